@@ -8,11 +8,13 @@
 # `paws-top up` provides the passwords. Ports and other settings have their defaults here and can be changed in .env.
 # Addresses are static, because Sentinel resolves names only once, when it reads its configuration.
 #
-# Volumes are kept when the profile changes. To start from existing data, each system needs at least:
-#   - etcd: two of the three members.
+# Volumes are kept when the profile changes. The services may start in any order: each image's start script waits for
+# the members that may have newer data, and logs why. To start from existing data, each system needs at least:
+#   - etcd: two of the three members. A member that lost its volume rejoins them.
 #   - Patroni: the last leader or its synchronous standby. Any other member waits forever ("not the healthiest node");
 #     also start the members named in the /sync key in etcd, or all of them.
-#   - Redis: the last master, or a replica plus all three Sentinels, which promote it after 15 s.
+#   - Redis: the last master, or all three nodes if it lost its volume. Otherwise a replica plus the Sentinels: it takes
+#     over after 30 s, unless they saw the master outlive it. REPLICAOF NO ONE makes a waiting replica take over at once.
 #
 # A service may depend only on services that are in all of its profiles. Compose hashes depends_on, and would otherwise
 # recreate the container on every profile change.

@@ -1,0 +1,159 @@
+"""Waits until Patroni can start without losing data.
+
+While etcd has the cluster's keys, Patroni is safe by itself. Without them, the first member to start would lead: an
+empty one runs initdb, and one with old data makes the others rewind. So the members compare their data directories
+first, and the one with the newest goes ahead.
+"""
+import base64
+import http.client
+import json
+import os
+import re
+import socket
+import subprocess
+import threading
+import time
+from pathlib import Path
+
+DATA = Path('/var/lib/postgresql/data')
+POSITION_PORT = 8007  # a waiting member sends its position to whoever connects
+EMPTY = []
+# Seconds without a member coming or going, after which this one stops waiting for the absent ones.
+ALONE_SECONDS = 5  # for a former primary that is started alone
+ABSENT_SECONDS = 30
+
+# The members' hosts differ only in their last digit. The first member is the only one in the small profiles.
+me = os.environ['PATRONI_RESTAPI_CONNECT_ADDRESS'].rpartition(':')[0]
+members = [me[:-1] + digit for digit in '123']
+peers = {member: 'unknown' for member in members if member != me}
+last_log = None
+
+
+def log(text):
+    global last_log
+    if text != last_log:
+        print(time.strftime('%Y-%m-%d %H:%M:%S'), 'start:', text, flush=True)
+    last_log = text
+
+
+def has_key(name):
+    """Returns whether etcd has one of the cluster's keys, or None if no member with a quorum answers."""
+    key = base64.b64encode(f"/service/{os.environ['PATRONI_SCOPE']}/{name}".encode()).decode()
+    for address in os.environ['PATRONI_ETCD3_HOSTS'].split(','):
+        connection = http.client.HTTPConnection(address, timeout=2)
+        try:
+            connection.request('POST', '/v3/kv/range', json.dumps({'key': key}))
+            response = connection.getresponse()
+            if response.status == 200:
+                return 'kvs' in json.load(response)
+            if response.status < 500:
+                return True  # etcd demands a login, which a new cluster does not
+        except (OSError, http.client.HTTPException):
+            continue
+        finally:
+            connection.close()
+    return None
+
+
+def parse_lsn(text):
+    high, low = text.split('/')
+    return int(high, 16) << 32 | int(low, 16)
+
+
+def read_position():
+    """Returns the timeline, the last WAL record, and whether this was a primary. A larger list is newer."""
+    if not (DATA / 'global/pg_control').exists():
+        return EMPTY
+    output = subprocess.check_output(['pg_controldata', DATA], text=True)
+    control = dict(re.findall(r'^(.+?): +(.*)$', output, re.MULTILINE))
+    timeline = int(control["Latest checkpoint's TimeLineID"])
+    start = control["Latest checkpoint's REDO location"]
+    history = max(DATA.glob('pg_wal/*.history'), default=None)
+    if history and int(history.stem, 16) > timeline:
+        timeline = int(history.stem, 16)
+        start = re.findall(r'^\d+\t(\S+)', history.read_text(), re.MULTILINE)[-1]
+
+    # pg_waldump ends with an error that names the last valid record.
+    dump = ['pg_waldump', '--quiet', '--path', DATA / 'pg_wal', '--timeline', str(timeline), '--start', start]
+    last = re.search(r'error in WAL record at (\w+/\w+)', subprocess.run(dump, capture_output=True, text=True).stderr)
+    was_primary = 'recovery' not in control['Database cluster state']
+    return [timeline, max(parse_lsn(start), parse_lsn(last[1]) if last else 0), was_primary]
+
+
+def serve(position):
+    with socket.create_server(('', POSITION_PORT)) as server:
+        while True:
+            with server.accept()[0] as connection:
+                connection.sendall(json.dumps(position).encode())
+
+
+def ask(peer):
+    """Returns a peer's position, 'absent', or 'busy' if it is starting, paused, or already runs Patroni."""
+    try:
+        connection = socket.create_connection((peer, POSITION_PORT), timeout=1)
+    except ConnectionRefusedError:
+        return 'busy'
+    except OSError:
+        return 'absent'
+    try:
+        with connection:
+            return json.loads(connection.recv(100))
+    except (OSError, ValueError):
+        return 'busy'
+
+
+def watch(peer):
+    while True:
+        peers[peer] = ask(peer)
+        time.sleep(0.1)
+
+
+def find_obstacle(position, states, quiet_seconds):
+    """Returns why this member must not go first, or None."""
+    for peer, state in states.items():
+        if state in ('unknown', 'busy'):
+            return f'{peer} may have newer data, or may be about to lead'
+        if state != 'absent' and (state > position or (state == position and peer < me)):
+            return f'{peer} goes first, because its data is at least as new'
+
+    absent = [peer for peer, state in states.items() if state == 'absent']
+    patience = ABSENT_SECONDS if absent else 0
+    if len(absent) == len(states):
+        if position == EMPTY and me == members[0]:
+            patience = 0
+        elif position != EMPTY and position[-1]:
+            patience = ALONE_SECONDS
+    if quiet_seconds < patience:
+        return f"{' and '.join(absent)} may have newer data, and can start within {patience} s"
+    return None
+
+
+def wait_for_etcd():
+    """Returns whether etcd knows the cluster."""
+    began = time.monotonic()
+    while (is_known := has_key('initialize')) is None:
+        if time.monotonic() - began > 10:
+            log('waiting for etcd: no member with a quorum answers')
+        time.sleep(0.1)
+    return is_known
+
+
+def wait_for_turn():
+    position = read_position()
+    threading.Thread(target=serve, args=[position], daemon=True).start()
+    states, changed_at = None, None
+    # Patroni never runs initdb once `initialize` exists. That key appears before the first member has won the election.
+    while not has_key('initialize' if position == EMPTY else 'leader'):
+        if states != peers:
+            states, changed_at = dict(peers), time.monotonic()
+        obstacle = find_obstacle(position, states, time.monotonic() - changed_at)
+        if obstacle is None:
+            return
+        log(f'waiting: etcd does not know this cluster, and {obstacle}')
+        time.sleep(0.2)
+
+
+for member in peers:
+    threading.Thread(target=watch, args=[member], daemon=True).start()
+if not wait_for_etcd():
+    wait_for_turn()
