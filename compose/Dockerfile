@@ -34,11 +34,12 @@ RUN unpack etcd-server etcd-client
 
 FROM runtime AS etcd
 COPY --from=etcd-files /out /
-RUN install -d -o etcd -g etcd -m 0700 /var/lib/etcd
+COPY etcd/ /etc/paws/etcd/
+RUN chmod -R a+rX /etc/paws/ && install -d -o etcd -g etcd -m 0700 /var/lib/etcd
 ENV ETCDCTL_API=3
 USER etcd
 VOLUME /var/lib/etcd
-CMD ["etcd"]
+CMD ["/etc/paws/etcd/start"]
 
 # Patroni and PostgreSQL 15 --------------------------------------------------------------------------------------------
 FROM debian AS patroni-files

@@ -1,7 +1,6 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
-import { withActions } from '../helpers/action-driver.ts';
 import { execInService, sql } from '../helpers/drill.ts';
 import { expireLeaseOf, listPatroniMembers } from '../helpers/patroni-cluster.ts';
 import {
@@ -28,7 +27,7 @@ const settings = (body: object) =>
 const findLeader = async (service?: string): Promise<string> =>
   (await listPatroniMembers(service)).find(({ role }) => role === 'leader')?.name ?? '';
 
-test('an etcd member that lost its volume rejoins after the action that the doctor recommends', async () => {
+test('an etcd member that lost its volume rejoins by itself', async () => {
   const lost = (await status()).report.etcd?.members.find(({ leader }) => !leader)?.name ?? '';
   const container = await containerOf(lost);
   await container.stop();
@@ -39,12 +38,6 @@ test('an etcd member that lost its volume rejoins after the action that the doct
   await remover.start();
   await removed;
   await container.start();
-  const found = await waitForFinding('containers.restart-loop', /etcd.* lost its data/);
-  expect(fixCommandOf(found)).toContain('"Rejoin cluster"');
-  await withActions(async ({ act }) => {
-    const { progress } = await act('etcd.rejoin', { on: lost });
-    expect(progress).toMatchObject({ stage: 'done', result: expect.stringContaining(lost) });
-  });
   await waitUntilHealthy();
   expect((await status()).report.etcd?.quorum).toMatchObject({ size: 3, healthy: 3, canLose: 1 });
 });

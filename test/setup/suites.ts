@@ -156,6 +156,7 @@ export const filesOutsideGate = [
   'stack/proxies.e2e.test.ts',
   'stack/record-drill.e2e.test.ts',
   'stack/redis-roles.e2e.test.ts',
+  'stack/start-scripts.integration.test.ts',
   'stack/timeline.e2e.test.ts',
   'systems/etcd/actions/rejoin.integration.test.ts',
   'systems/find/colocated-systems.integration.test.ts',

@@ -1,0 +1,46 @@
+/** Runs members of the included stack with `docker compose` alone, so that only their start scripts protect the data. */
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { onTestFinished } from 'vitest';
+import { type AddressBlock, stackEnvironment } from '../helpers/addresses.ts';
+import { eventually } from '../helpers/stack.ts';
+
+const composeFile = join(import.meta.dirname, '../../compose/compose.yaml');
+const passwordNames = ['POSTGRES', 'REPLICATION', 'REWIND', 'PATRONI', 'APP', 'REDIS'];
+const password = 'plain-compose';
+
+export const membersOf = (system: string): readonly string[] => [1, 2, 3].map((number) => `${system}${number}`);
+
+/** The stack and its volumes are removed when the calling test ends. */
+export function openPlainCompose(block: AddressBlock) {
+  const env = {
+    ...stackEnvironment(block),
+    ...Object.fromEntries(passwordNames.map((name) => [`PAWS_${name}_PASSWORD`, password])),
+    COMPOSE_PROFILES: 'full',
+  };
+  const docker = async (...args: readonly string[]) => (await execa('docker', args, { env, stdin: 'ignore' })).stdout;
+  const compose = (...args: readonly string[]) => docker('compose', '--file', composeFile, ...args);
+  const containerOf = (service: string): string => `${block.project}-${service}-1`;
+  const logins = ['--env', `REDISCLI_AUTH=${password}`, '--env', `PGPASSWORD=${password}`];
+  onTestFinished(async () => void (await compose('down', '--volumes', '--timeout', '0')), 120_000);
+
+  return {
+    docker,
+    compose,
+    up: (...services: readonly string[]) => compose('up', '--detach', '--no-deps', ...services),
+    exec: (service: string, ...command: readonly string[]) =>
+      docker('exec', ...logins, containerOf(service), ...command),
+    async deleteVolumes(...services: readonly string[]): Promise<void> {
+      await docker('rm', '--force', ...services.map(containerOf));
+      await docker('volume', 'rm', ...services.map((service) => `${block.project}_${service}`));
+    },
+    /** Waits until the start script of the service's current run has logged a matching line. */
+    async waitForLog(service: string, pattern: RegExp): Promise<void> {
+      const startedAt = await docker('inspect', '--format', '{{.State.StartedAt}}', containerOf(service));
+      const readLog = () => docker('logs', '--since', startedAt, containerOf(service));
+      await eventually(async () => pattern.test(await readLog()) || null, 90_000);
+    },
+  };
+}
+
+export type PlainCompose = ReturnType<typeof openPlainCompose>;
