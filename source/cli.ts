@@ -156,6 +156,7 @@ async function up(flags: Flags, [argument]: readonly string[]): Promise<number> 
     pull: flags.pull,
     renewAnonVolumes: flags.renewAnonVolumes,
     runJobs: flags.runJobs,
+    leader: flags.leader,
     resetVariables: flags.resetVariables,
     async ready(project) {
       const { checkStackReadiness } = await import('./actions/project/up/wait.ts');

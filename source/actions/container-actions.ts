@@ -20,6 +20,9 @@ import {
   runContainerOperation,
 } from './container-operation.ts';
 import { waitUntilServing } from './service-wait.ts';
+import type { ResumingVerb } from './start-in-order.ts';
+
+const loadOrder = () => import('./start-in-order.ts');
 
 const base = { scope: 'container', system: null, acceptsMultiple: true, prompt: null } as const;
 
@@ -95,27 +98,28 @@ async function previewRestart(context: ActionContext): Promise<ActionPreview> {
   return { ...preview, effects: [...preview.effects, note] };
 }
 
-/** Builds `preview` and `run` for start or unpause, which cause no downtime. `run` waits until each target is healthy. */
-function resumingAction(verb: 'start' | 'unpause', pastParticiple: string): Pick<Action, 'preview' | 'run'> {
+/** Builds the work of start or unpause, which cause no downtime. `run` waits until each target is healthy. */
+function resumingAction(verb: ResumingVerb, pastParticiple: string): Pick<Action, 'changes' | 'preview' | 'run'> {
   const limit = `up to ${healthyTimeoutMs / 1_000} s`;
   return {
-    preview: async ({ targets }: ActionContext) =>
-      createActionPreview({
+    changes: async ({ dependencies, targets }) =>
+      (await loadOrder()).describeReturn(dependencies, verb, targets.map(targetContainerName)),
+    async preview({ dependencies, targets }: ActionContext) {
+      const order = await (await loadOrder()).orderContainers(dependencies, targets.map(targetContainerName));
+      return createActionPreview({
         effects: [
+          ...order.losses,
+          ...order.effects,
           `Waits ${limit}${targets.length > 1 ? ' each' : ''} for ${formatTargetNames(targets)} to become healthy.`,
         ],
         commands: targets.flatMap(apiCall(verb)),
         choices: [{ id: 'go', label: verb }],
-      }),
+      });
+    },
     async run(running: ActionRunContext) {
-      const { targets, dependencies, log, signal } = running;
+      const { targets, log } = running;
       const since = Date.now();
-      // Start all targets before waiting: an etcd or Patroni member that starts alone waits for its peers.
-      for (const target of targets) {
-        signal.throwIfAborted();
-        await requireCapability(dependencies.platform, 'control')[verb](targetContainerName(target));
-        log(`${target.name} ${pastParticiple}`);
-      }
+      await (await loadOrder()).startInOrder(running, verb, targets.map(targetContainerName));
 
       for (const target of targets) {
         await waitUntilHealthy(running, target, since);
@@ -135,10 +139,6 @@ export const containerActions: readonly Action[] = [
     description: 'Starts the container and waits until it is healthy.',
     danger: 'safe',
     unavailable: createContainerStateCheck(['exited', 'created', 'dead']),
-    async changes({ dependencies, targets }) {
-      const { describeStarts } = await import('../guard/ignored-data.ts');
-      return describeStarts(dependencies, targets.map(targetContainerName));
-    },
     ...resumingAction('start', 'started'),
   },
   {

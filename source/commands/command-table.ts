@@ -60,6 +60,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'runJobs',
       'renewAnonVolumes',
       'service',
+      'leader',
       'resetVariables',
       'resetFiles',
       'dryRun',

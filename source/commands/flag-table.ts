@@ -128,6 +128,11 @@ export const flagTable = {
     completion: pullPolicies,
   },
   renewAnonVolumes: { type: 'boolean', default: false, description: 'replace the anonymous volumes with new ones' },
+  leader: {
+    type: 'string',
+    placeholder: 'NAME',
+    description: 'keep the data of this Redis node, and let the others copy it',
+  },
   runJobs: { type: 'boolean', default: false, description: 'also run the unchanged jobs that the services wait for' },
   service: {
     type: 'string',

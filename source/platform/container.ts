@@ -37,6 +37,8 @@ export type ContainerDetails = {
   readonly hasRandomPort?: true;
   readonly networks: readonly {
     readonly name: string;
+    /** The id of the network that it joins when it starts; present only while it is stopped. */
+    readonly id?: string;
     readonly address: string | null;
     /** The IPv6 address, if the container also has an IPv4 address. */
     readonly ipv6?: string;

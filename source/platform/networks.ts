@@ -3,6 +3,7 @@ import { networkInterfaces } from 'node:os';
 import type { ContainerDetails } from './container.ts';
 
 export type EngineNetwork = {
+  readonly id?: string | undefined;
   readonly name: string;
   readonly project: string | null;
   readonly subnets: readonly string[];

@@ -104,6 +104,8 @@ export const filesOutsideGate = [
   'actions/project/generated.integration.test.ts',
   'actions/project/migration.integration.test.ts',
   'actions/project/pulls.integration.test.ts',
+  'actions/project/recovery/resources.integration.test.ts',
+  'actions/project/recovery/sentinel.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
   'application/app.e2e.test.ts',

@@ -1,6 +1,7 @@
 /** The screen's actions on a Compose project. Their work is imported on first use, because this table loads at the start. */
 import { describeRemoval } from '../../guard/removal.ts';
-import type { ContainerRow } from '../../model/report.ts';
+import { conditionOf } from '../../model/finding.ts';
+import type { ContainerRow, Report } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
 import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
 import type { Action, ActionTarget } from '../../systems/contract/actions/types.ts';
@@ -36,6 +37,9 @@ const checkService =
   };
 
 const isStopped = ({ state }: ContainerRow): boolean => ['exited', 'created', 'dead', 'missing'].includes(state);
+const needsResuming = ({ containers, verdict }: Report): boolean =>
+  containers.some(({ state }) => state === 'paused') ||
+  verdict.reasons.some(({ code }) => conditionOf(code) === 'network-lost');
 const requireContainers = (_: ActionTarget, { report }: StackState): string | null =>
   report.containers.some(({ state }) => state !== 'missing') ? null : 'the stack has no containers';
 
@@ -91,10 +95,12 @@ export const projectActions: readonly Action[] = [
     id: 'stack.up',
     label: 'Start all',
     description:
-      'Starts the services that do not run, in the order of their dependencies. Unchanged jobs do not run again.',
+      'Starts, unpauses and reconnects the services, those with the newest data first. Unchanged jobs do not run again.',
     danger: 'safe',
     unavailable: (_, { report }) =>
-      report.containers.length === 0 || report.containers.some(isStopped) ? null : 'no stopped containers',
+      report.containers.length === 0 || report.containers.some(isStopped) || needsResuming(report)
+        ? null
+        : 'no stopped containers',
     changes: async (context, choice) => (await import('./start-action.ts')).listStartChanges(context, choice),
     preview: async (context) => (await import('./start-action.ts')).previewStart(context),
     run: async (running) => (await import('./start-action.ts')).runStart(running),

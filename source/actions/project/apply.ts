@@ -18,12 +18,17 @@ import { type LaunchChoice, rememberLaunch } from '../../platform/compose/projec
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { StartTask } from '../../systems/contract/actions/start-order.ts';
 import { isImageCall } from './calls.ts';
+import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import type { PreparedChange } from './prepare.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
 import { type AwaitedContainer, assertNoneFailed, waitForContainers } from './readiness.ts';
-import type { ComposeCall, ProjectPlan } from './types.ts';
+import { reconnect } from './recovery/networks.ts';
+import type { ComposeCall, PlanStep, ProjectPlan } from './types.ts';
 import { findDeviations, findOutcome } from './verify.ts';
+
+type StepContext = { readonly progress: ChangeProgress; readonly openDependencies: ActionDependenciesOpener };
 
 const callTimeoutMs = 3_600_000;
 /** After a cancellation, a replacement that has begun gets this long to finish, so that the service is not left down. */
@@ -45,7 +50,7 @@ export async function makeImages(change: PreparedChange, progress: ChangeProgres
 /** Changes the containers, after `makeImages`. Returns those that it started, which may not be healthy yet. @throws StackError */
 export async function changeContainers(
   change: PreparedChange,
-  progress: ChangeProgress,
+  { progress, openDependencies }: StepContext,
 ): Promise<readonly AwaitedContainer[]> {
   const { engine, launch, facts, request } = change;
   const list = async () =>
@@ -65,9 +70,9 @@ export async function changeContainers(
   let after = before;
   try {
     for (const call of calls.filter((other) => !isImageCall(other))) {
-      if (call.awaits.length > 0)
+      if ('awaits' in call && call.awaits.length > 0)
         await waitForContainers(engine.platform, findAwaited(call, await list()), running, acceptClosedPorts);
-      await runCall(change, call, running);
+      await runStep(change, call, { progress: running, openDependencies });
     }
   } catch (error) {
     // Compose only says that a dependency has failed. Its log says why.
@@ -99,6 +104,8 @@ export async function changeContainers(
     .map((planned) => ({
       ...(findOutcome(planned, after) as ContainerDetails).container,
       mustComplete: planned.outcome === 'completes',
+      // Its health check has failed in the meantime.
+      mayRecover: planned.kind === 'resume' || planned.kind === 'reconnect',
     }));
 }
 
@@ -129,6 +136,23 @@ const gerunds: Readonly<Record<ComposeCall['step'], string>> = {
   start: 'starting',
   restart: 'restarting',
 };
+
+async function runStep(change: PreparedChange, step: PlanStep, context: StepContext): Promise<void> {
+  if (step.step === 'settle') return runTask(change.plan.project, step.task, context);
+  if (step.step !== 'reconnect') return runCall(change, step, context.progress);
+
+  context.progress.note(
+    `reconnecting ${formatList([...new Set(step.reconnections.map(({ container }) => container))])}`,
+  );
+  await reconnect(change.engine.platform, step.reconnections);
+}
+
+async function runTask(project: string, task: StartTask, { progress, openDependencies }: StepContext): Promise<void> {
+  progress.note(`waiting until ${task.what}`);
+  const { dependencies, close } = await openDependencies(project);
+  const signal = progress.signal ?? new AbortController().signal;
+  await task.run({ dependencies, log: progress.note, signal }).finally(close);
+}
 
 async function runCall(
   { engine, inputs, facts, plan }: PreparedChange,

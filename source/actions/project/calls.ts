@@ -3,15 +3,17 @@
  * changes. Then one `up` does the rest, unless it would start something that is left out. Pure.
  */
 import { exists, isAlive, isEnabled, type Selection } from './select.ts';
-import type { ComposeCall, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
+import type { ComposeCall, PlanStep, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
 export type Draft = { readonly facts: ProjectFacts; readonly request: ProjectRequest; readonly selection: Selection };
 type Services = readonly ServiceFacts[];
 
-const splitByInput = (services: Services): readonly Services[] => [
+export const splitByInput = (services: Services): readonly Services[] => [
   ...Map.groupBy(services, ({ input }) => input).values(),
 ];
-export const isImageCall = ({ step }: ComposeCall): boolean => step === 'pull' || step === 'build';
+export const isComposeCall = (call: PlanStep): call is ComposeCall => 'args' in call;
+export const isImageCall = (call: PlanStep): call is ComposeCall & { readonly step: 'pull' | 'build' } =>
+  call.step === 'pull' || call.step === 'build';
 export const isIsolated = ({ args }: ComposeCall): boolean => args.includes('--no-deps');
 
 const isResized = ({ selection }: Draft, service: ServiceFacts): boolean =>
@@ -25,7 +27,7 @@ export function listLoaded({ facts, selection }: Draft, call: ComposeCall): Serv
   return [...new Set([...named, ...selection.dependenciesOf(named)])];
 }
 
-function createCall(
+export function createCall(
   { facts, selection }: Draft,
   step: ComposeCall['step'],
   args: readonly string[],
@@ -160,7 +162,7 @@ const toStartCall = (call: ComposeCall): ComposeCall => ({
   args: call.args.with(1, '--detach'),
 });
 
-type Work = Readonly<Record<'resumed' | 'started' | 'restarted', Services> & { needsCreation: boolean }>;
+export type Work = Readonly<Record<'resumed' | 'started' | 'restarted', Services> & { needsCreation: boolean }>;
 
 /** Adds the starts to the calls that create containers. */
 export function completeCalls(draft: Draft, creations: readonly ComposeCall[], work: Work): readonly ComposeCall[] {
@@ -177,18 +179,22 @@ export function completeCalls(draft: Draft, creations: readonly ComposeCall[], w
   return [
     ...splitByInput(resumed).map((group) => createCall(draft, 'resume', ['unpause'], group)),
     ...(isOneCommand ? creations.map(toStartCall) : separate),
-    ...splitByInput(restarted).map((group) => ({
-      ...createCall(draft, 'restart', ['restart', '--no-deps'], group),
-      awaits: listAwaited(draft, group),
-    })),
+    ...listRestartCalls(draft, restarted),
   ];
+}
+
+export function listRestartCalls(draft: Draft, restarted: Services): readonly ComposeCall[] {
+  return splitByInput(restarted).map((group) => ({
+    ...createCall(draft, 'restart', ['restart', '--no-deps'], group),
+    awaits: listAwaited(draft, group),
+  }));
 }
 
 /**
  * Compose orders the services of one call by itself. It cannot if the chain between two of them leads through a service
  * that the call leaves out, such as a finished migration, so the second then gets a later call.
  */
-function listStartCalls(draft: Draft, starting: Services): readonly ComposeCall[] {
+export function listStartCalls(draft: Draft, starting: Services): readonly ComposeCall[] {
   const turns = new Map<ServiceFacts, number>();
   function findTurn(service: ServiceFacts): number {
     if (turns.has(service)) return turns.get(service) ?? 0;

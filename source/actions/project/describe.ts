@@ -5,13 +5,13 @@ import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
-import { type Draft as CallDraft, findImageWork } from './calls.ts';
+import { type Draft as CallDraft, findImageWork, isComposeCall } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';
 import type { PlannedChange, ProjectFacts, ProjectPlan, ServiceFacts } from './types.ts';
 
 type Draft = CallDraft &
-  Pick<ProjectPlan, 'changes' | 'possibleChanges' | 'calls'> & {
+  Pick<ProjectPlan, 'changes' | 'possibleChanges' | 'calls' | 'reconnections'> & {
     readonly previews: readonly Preview[];
     /** The services that may get a new container, and those whose files are applied. */
     readonly created: readonly ServiceFacts[];
@@ -25,7 +25,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
   );
   const resources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
   const added = changes.length > 0 ? [] : previews.flatMap(({ steps }) => steps?.createdResources ?? []);
-  const losses = describeLosses(draft);
+  const losses = [...(facts.order?.losses ?? []), ...describeLosses(draft)];
   const tabulated = [
     ...describeChanges(changes),
     ...describeFollowers(draft),
@@ -38,6 +38,8 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...describeImages(draft),
     ...resources.map((resource) => `Replaces the ${resource}.`),
     ...added.map((resource) => `Creates the ${resource}.`),
+    ...describeReconnections(draft),
+    ...(facts.order?.effects ?? []),
     ...tabulated,
     ...describeExceptions(draft),
     ...describeWhatIsLeft(draft),
@@ -82,6 +84,7 @@ function explainChange({ kind, service, differences }: PlannedChange, names: str
     create: `${names} not yet created`,
     start: 'not running',
     resume: 'paused',
+    reconnect: 'lacks its network, address or name',
     restart: 'follows a dependency',
   }[kind];
 }
@@ -134,6 +137,19 @@ export function describeUnclearValue({ services }: ProjectFacts, variable: strin
   );
 }
 
+function describeReconnections({ reconnections }: Draft): readonly string[] {
+  const removed = reconnections.filter(({ cause }) => cause === 'removed');
+  const sentences = [...Map.groupBy(removed, ({ attachment }) => attachment.network)].map(([network, group]) => {
+    const verb = group.some(({ isMissing }) => isMissing) ? 'Creates it again, and connects' : 'Connects';
+    return `The network ${network} was removed. ${verb} ${plural(group.length, 'container')} to the new one.`;
+  });
+  for (const { container, attachment } of reconnections.filter(({ cause }) => cause !== 'removed')) {
+    const address = attachment.ipv4 === null ? '' : ` with the address ${attachment.ipv4}`;
+    sentences.push(`Connects ${container} to the network ${attachment.network}${address}, as its files declare.`);
+  }
+  return sentences;
+}
+
 function describeImages(draft: Draft): readonly string[] {
   const { facts, calls } = draft;
   const { built, fetched } = findImageWork(draft);
@@ -144,7 +160,7 @@ function describeImages(draft: Draft): readonly string[] {
     return image.isBuilt ? 'Pulls or builds' : 'Pulls';
   });
   const providers = facts.services.filter(
-    ({ name, isProvider }) => isProvider && calls.some(({ services }) => services.includes(name)),
+    ({ name, isProvider }) => isProvider && calls.filter(isComposeCall).some(({ services }) => services.includes(name)),
   );
 
   const sentences = [...byVerb].map(([verb, services]) => `${verb} ${formatImages(services)}.`);
@@ -207,6 +223,8 @@ function describeChange({ kind, outcome, differences }: PlannedChange, names: st
       return `Restarts ${names}.`;
     case 'resume':
       return `Unpauses ${names}.`;
+    case 'reconnect':
+      return `Reconnects ${names}.`;
     case 'remove':
       return `Stops and removes ${names}.`;
     default:
@@ -323,6 +341,9 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
 function describeWhatIsLeft(draft: Draft): readonly string[] {
   const { facts, request, selection, created } = draft;
   const sentences: string[] = [];
+  const held = [...selection.running].filter(({ isHeld }) => isHeld);
+  if (held.length > 0) sentences.push(`Leaves ${formatNames(held)} alone, because a running drill holds that fault.`);
+
   const failed = selection.keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
   if (failed.length > 0)
     sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
@@ -363,6 +384,7 @@ const participles: Readonly<Record<PlannedChange['kind'], string>> = {
   replace: 'replaced',
   restart: 'restarted',
   resume: 'unpaused',
+  reconnect: 'reconnected',
   remove: 'removed',
 };
 

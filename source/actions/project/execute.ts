@@ -60,7 +60,7 @@ export async function executeChanges(
       const apply = async (): Promise<void> => {
         // A switchover takes seconds, and Compose reads the files anew.
         if (haveFilesChanged(change.launch.fileTimes)) throw createOutdatedError();
-        const applied = { ...change, started: await changeContainers(change, progress) };
+        const applied = { ...change, started: await changeContainers(change, execution) };
         results.push(applied);
         await (execution.wait?.(applied) ?? waitForChange(applied, execution));
       };

@@ -13,6 +13,7 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { isImageCall } from './calls.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { describeReplacement } from './next-container.ts';
 import { checkPlannedStart } from './planned-start.ts';
@@ -31,11 +32,18 @@ export type Removal = {
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
 /** Tells the guard what a plan does. All of it may happen at once. */
-export async function describeToGuard({ plan, services, request, engine }: PreparedChange): Promise<StackChange> {
+export async function describeToGuard({
+  plan,
+  services,
+  request,
+  engine,
+  facts,
+}: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
-  const dangers: Danger[] = [];
-  const doubts: DataDoubt[] = [];
-  const built = plan.calls.filter(({ step }) => step === 'build').flatMap((call) => call.services);
+  const dangers: Danger[] = [...(facts.order?.dangers ?? [])];
+  const doubts: DataDoubt[] = [...(facts.order?.doubts ?? [])];
+  const builds = plan.calls.filter(isImageCall).filter(({ step }) => step === 'build');
+  const built = builds.flatMap((call) => call.services);
   const builtImages = services
     .filter(({ declared }) => built.includes(declared.name))
     .map(({ imageName }) => imageName);

@@ -4,15 +4,17 @@ import type { ComposeSteps } from '../../platform/compose/project/dry-run.ts';
 import { completeCalls, type Draft, findImageWork, isIsolated, listImageCalls, listLoaded } from './calls.ts';
 import { describePlan } from './describe.ts';
 import { belongsTo, checkImageCall, type DryRun, type Preview, previewCreations } from './preview.ts';
+import { listStagedSteps } from './recovery/stages.ts';
 import { isAlive, selectServices } from './select.ts';
 import type {
   Blocker,
-  ComposeCall,
   ContainerFacts,
   PlannedChange,
+  PlanStep,
   ProjectFacts,
   ProjectPlan,
   ProjectRequest,
+  Reconnection,
   ServiceFacts,
 } from './types.ts';
 
@@ -33,7 +35,8 @@ export async function planProjectChange(
   );
   const possibleChanges = listPossibleChanges(draft).filter((change) => !isCovered([change], changes));
   const changesToApply = changes.length > 0 ? changes : possibleChanges;
-  const calls = [...imageCalls.flat(), ...listContainerCalls(draft, previews, changesToApply)];
+  const reconnections = listPlannedReconnections(facts, changes);
+  const calls = [...imageCalls.flat(), ...listContainerCalls(draft, previews, changesToApply, reconnections)];
 
   const created = findServices(facts, [...changes, ...possibleChanges].filter(makesContainer));
   // The plan explains the kept values of these services. A request that may replace containers also covers unchanged
@@ -53,9 +56,10 @@ export async function planProjectChange(
     changes,
     possibleChanges,
     calls,
+    reconnections,
     offeredJobs: selection.offeredJobs.map(({ name }) => name),
     unclearVariables: [...new Set(unclear)].sort(),
-    ...describePlan({ ...draft, changes, possibleChanges, calls, previews, created, concerned }),
+    ...describePlan({ ...draft, changes, possibleChanges, calls, reconnections, previews, created, concerned }),
     blockers: blockers.filter((blocker) => blocker !== null).slice(0, 1),
   };
 }
@@ -66,7 +70,7 @@ export async function planProjectChange(
  */
 export function isCovered(changes: readonly PlannedChange[], others: readonly PlannedChange[]): boolean {
   return changes.every(({ service, kind, outcome }) => {
-    const coveringKinds = kind === 'start' || kind === 'restart' ? [kind, 'replace'] : [kind];
+    const coveringKinds = ['start', 'restart', 'reconnect'].includes(kind) ? [kind, 'replace'] : [kind];
     return others.some(
       (other) => other.service === service && other.outcome === outcome && coveringKinds.includes(other.kind),
     );
@@ -76,6 +80,13 @@ export function isCovered(changes: readonly PlannedChange[], others: readonly Pl
 const makesContainer = ({ kind }: PlannedChange): boolean => kind === 'create' || kind === 'replace';
 const findServices = ({ services }: ProjectFacts, changes: readonly PlannedChange[]): readonly ServiceFacts[] =>
   services.filter(({ name }) => changes.some(({ service }) => service === name));
+
+/** A new container gets its networks from Compose. */
+function listPlannedReconnections(facts: ProjectFacts, changes: readonly PlannedChange[]): readonly Reconnection[] {
+  const kept = changes.filter((change) => !makesContainer(change) && change.outcome !== 'stopped');
+  const all = facts.services.flatMap(({ reconnections = [] }) => reconnections);
+  return all.filter(({ container }) => kept.some((change) => change.container === container));
+}
 
 /** Returns the steps of the dry run that names the service, or else loads it as a dependency. Null if there are none. */
 function findDryRunSteps(draft: Draft, service: ServiceFacts, previews: readonly Preview[]): ComposeSteps | null {
@@ -108,7 +119,8 @@ function listContainerCalls(
   draft: Draft,
   previews: readonly Preview[],
   changes: readonly PlannedChange[],
-): readonly ComposeCall[] {
+  reconnections: readonly Reconnection[],
+): readonly PlanStep[] {
   const creationCalls = previews.map(({ call }) => call);
   // A container that the creation calls stop needs only a start to complete its restart.
   const stoppedByCreation = previews.flatMap(({ steps }) => steps?.stopped ?? []);
@@ -120,14 +132,18 @@ function listContainerCalls(
   const needsRestart = ({ kind, container }: PlannedChange): boolean =>
     kind === 'restart' && !stoppedByCreation.includes(container);
   const needsStart = (change: PlannedChange): boolean =>
-    change.outcome !== 'stopped' && !needsResume(change) && !needsRestart(change);
+    change.outcome !== 'stopped' && change.kind !== 'reconnect' && !needsResume(change) && !needsRestart(change);
 
-  return completeCalls(draft, creationCalls, {
+  const work = {
     needsCreation: changes.some(needsCreation) || createsResources,
     resumed: findServices(draft.facts, changes.filter(needsResume)),
     started: findServices(draft.facts, changes.filter(needsStart)),
     restarted: findServices(draft.facts, changes.filter(needsRestart)),
-  });
+  };
+  const { order, services } = draft.facts;
+  const isPlain = !order?.stages.length && reconnections.length === 0 && !services.some(({ isHeld }) => isHeld);
+  if (isPlain) return completeCalls(draft, creationCalls, work);
+  return listStagedSteps(draft, creationCalls, { ...work, changes, reconnections });
 }
 
 /** Compose may notice a missing variable or image only after it has stopped the old container. */
@@ -154,9 +170,10 @@ function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSt
   function findKind(container: ContainerFacts): PlannedChange['kind'] | null {
     if (removed.includes(container.name)) return 'remove';
     if (replaced.includes(container.name)) return 'replace';
+    if (service.isHeld) return null;
     if (!isAlive(container)) return mustRun || selection.restarted.has(service) ? 'start' : null;
     if (stopped.includes(container.name) || selection.restarted.has(service)) return 'restart';
-    return mustRun && container.state === 'paused' ? 'resume' : null;
+    return mustRun ? findRepair(service, container) : null;
   }
 
   function toChange(container: string, kind: PlannedChange['kind']): PlannedChange {
@@ -173,6 +190,15 @@ function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSt
   }
   const added = created.filter((name) => belongsTo(facts, service, name));
   return [...changes, ...added.map((name) => toChange(name, 'create'))];
+}
+
+/** Returns what a container that has not stopped needs in order to serve again. */
+function findRepair(
+  { reconnections = [] }: ServiceFacts,
+  { name, state }: ContainerFacts,
+): PlannedChange['kind'] | null {
+  if (state === 'paused') return 'resume';
+  return reconnections.some(({ container }) => container === name) ? 'reconnect' : null;
 }
 
 /** Compose numbers new replicas after the highest, and removes the highest first. */

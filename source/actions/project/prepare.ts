@@ -1,11 +1,11 @@
 /** Reads what a plan needs from the engine and from Compose, and changes nothing. */
 
 import { StackError } from '../../base/errors.ts';
-import { formatList } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SubprocessResult } from '../../base/process/run.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
-import { findPortConflicts, publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import {
   type ResolvedLaunchService,
   readDifferences,
@@ -27,8 +27,12 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
+import { readRecoveryFacts } from './recovery/facts.ts';
+import { orderPlannedStart } from './recovery/members.ts';
+import { findTakenAddresses, findTakenSubnets, formatReconnection } from './recovery/networks.ts';
 import { findDataInUse } from './shared-data.ts';
-import type { Blocker, PrintablePlan, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
+import { findTakenPorts } from './taken-ports.ts';
+import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
 
 /** A plan with what it takes to apply it. Unlike the plan, it holds secrets. */
 export type PreparedChange = {
@@ -81,20 +85,21 @@ export async function prepareChange(
   const unclear = services.flatMap(({ unclearVariables, input }) =>
     unclearVariables.filter((name) => name in input.values),
   );
-  const { version } = await engine.compose();
+  const [{ version }, recovery] = await Promise.all([engine.compose(), readRecoveryFacts(reader, services, request)]);
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
     ...describeProject(launch, profiles, version),
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
-    services: services.map((service) =>
-      toServiceFacts(service, {
+    services: services.map((service) => ({
+      ...recovery.describe(service),
+      ...toServiceFacts(service, {
         engine,
         request,
         unclear,
         input: inputs.indexOf(service.input),
         differences: differences.get(service.declared.name) ?? [],
       }),
-    ),
+    })),
   });
 
   // The differences seldom change the command, so its dry run need not wait for them.
@@ -106,15 +111,22 @@ export async function prepareChange(
     ),
     planProjectChange(toFacts(new Map()), request, dryRun),
   ]);
-  const facts = toFacts(differences);
+  const unordered = await planProjectChange(toFacts(differences), request, dryRun);
+  const order = await orderPlannedStart({ engine, services, containers: all, plan: unordered }, request.leader ?? null);
+  const facts = { ...toFacts(differences), order };
   const plan = await planProjectChange(facts, request, dryRun);
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
   const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
-  const blockers = [...plan.blockers, ...sharing.blockers, ...(await findTakenPorts(engine, plan, services, all))];
-  const commands = plan.calls.map((call) =>
-    formatComposeCommand((inputs[call.input] as ComposeInput).project, call.profiles, [...call.args, ...call.services]),
-  );
+  const start = { ...plan, services, containers: all, networks: recovery.networks };
+  const blockers = [
+    ...findTakenSubnets(start),
+    ...plan.blockers,
+    ...sharing.blockers,
+    ...findTakenAddresses(start),
+    ...(await findTakenPorts(engine, plan, services, all)),
+  ];
+  const commands = plan.calls.flatMap((step) => formatStep(step, inputs));
   return {
     plan: { ...plan, effects: [...sharing.doubts, ...plan.effects], blockers, commands },
     request,
@@ -126,6 +138,16 @@ export async function prepareChange(
     plannedAt,
     readings,
   };
+}
+
+function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {
+  if (step.step === 'settle') return [sanitizeLine(`# wait until ${step.task.what}`)];
+  if (step.step === 'reconnect')
+    return step.reconnections
+      .flatMap(formatReconnection)
+      .map((words) => words.map(sanitizeLine).map(quoteForShell).join(' '));
+  const { project } = inputs[step.input] as ComposeInput;
+  return [formatComposeCommand(project, step.profiles, [...step.args, ...step.services])];
 }
 
 function describeProject(
@@ -189,43 +211,4 @@ export function createDryRun(engine: ProjectEngine, inputs: readonly ComposeInpu
     answers.set(key, answer);
     return answer;
   };
-}
-
-/** The engine notices a taken port only at the start, when the old container is gone. */
-async function findTakenPorts(
-  { platform }: ProjectEngine,
-  { changes }: ProjectPlan,
-  all: readonly ResolvedLaunchService[],
-  containers: readonly ContainerDetails[],
-): Promise<readonly Blocker[]> {
-  const created = changes.filter(
-    ({ kind, outcome }) => (kind === 'create' || kind === 'replace') && outcome !== 'stopped',
-  );
-  // A project with adjustable addresses gets other ports when it starts.
-  const starting = all.filter(
-    ({ declared, project }) =>
-      project.addresses === undefined && created.some(({ service }) => service === declared.name),
-  );
-
-  // One at a time, because two tests of one port would take it from each other.
-  const conflicts: Blocker[] = [];
-  for (const { project, declared, resolved } of starting) {
-    const fixed = (resolved.ports ?? []).filter(
-      ({ published, protocol = 'tcp' }) => Number(published) > 0 && protocol === 'tcp',
-    );
-    const ports = fixed.map(({ host_ip: hostIp = '', published, target }) => ({
-      hostIp,
-      hostPort: Number(published),
-      port: target,
-      variable: declared.ports.find(({ port }) => port === target)?.variable ?? null,
-    }));
-    const found = await findPortConflicts({
-      project,
-      services: [{ ...declared, ports }],
-      containers,
-      hasLocalPorts: publishesOnThisMachine(platform),
-    });
-    conflicts.push(...found);
-  }
-  return conflicts;
 }

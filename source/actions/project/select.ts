@@ -9,6 +9,8 @@
  * | a finished job that a service waits for      | runs only if it has changed    | leaving it out         |
  * | a value from an earlier shell                | stays                          | the environment        |
  * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
+ *
+ * `recovery/` adds the order of members, lost networks and held faults.
  */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 

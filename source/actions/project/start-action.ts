@@ -3,18 +3,17 @@
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
-import { describeStarts } from '../../guard/ignored-data.ts';
 import type { StackChange } from '../../model/guard.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
 import { formatPath, listOfferedFiles } from '../../platform/compose/project/advice.ts';
 import { selectProject } from '../../platform/compose/project/select.ts';
-import { requireCapability } from '../../platform/platform.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
 import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
+import { describeReturn, orderContainers, startInOrder } from '../start-in-order.ts';
 import { defaultIncludedProfile } from './included/checks.ts';
 import { prepareIncludedStack } from './included/preparation.ts';
 import { createActionProgress } from './progress.ts';
@@ -53,10 +52,7 @@ const maxOfferedFiles = 6;
 export async function listStartChanges(context: ActionContext, choice: string): Promise<readonly StackChange[]> {
   if (choice.startsWith(fileChoicePrefix)) return [];
   const start = await starts.get(context, null);
-  if (start.kind === 'containers') {
-    const names = start.rows.map(({ name }) => name);
-    return describeStarts(context.dependencies, names);
-  }
+  if (start.kind === 'containers') return describeReturn(context.dependencies, 'start', listNames(start.rows));
   return start.kind === 'project' ? listStackChanges(context, request) : [];
 }
 
@@ -91,8 +87,11 @@ async function previewSelected(context: ActionContext): Promise<ActionPreview> {
   const start = await starts.renew(context, null);
   if (start.kind === 'project') return previewChange(context, request, 'start');
   if (start.kind === 'containers') {
+    const order = await orderContainers(context.dependencies, listNames(start.rows));
     return createActionPreview({
       effects: [
+        ...order.losses,
+        ...order.effects,
         `Starts ${formatFullList(start.rows.map(displayName))} and waits until the stack is healthy.`,
         `Their dependencies are unknown, and a job among them runs again: ${start.reason}.`,
       ],
@@ -130,18 +129,12 @@ export async function runStart(running: ActionRunContext): Promise<string> {
   return `${plural(count, 'container')} started; the stack is healthy`;
 }
 
-/** Starts all containers before waiting: an etcd or Patroni member that starts alone waits for its peers. */
-async function startContainers(
-  { dependencies, log, signal }: ActionRunContext,
-  rows: readonly ContainerRow[],
-): Promise<number> {
-  for (const row of rows) {
-    signal.throwIfAborted();
-    await requireCapability(dependencies.platform, 'control').start(row.name);
-    log(`${displayName(row)} started`);
-  }
+async function startContainers(running: ActionRunContext, rows: readonly ContainerRow[]): Promise<number> {
+  await startInOrder(running, 'start', listNames(rows));
   return rows.length;
 }
+
+const listNames = (rows: readonly ContainerRow[]): readonly string[] => rows.map(({ name }) => name);
 
 async function startIncludedStack(running: ActionRunContext, project: ComposeProject): Promise<number> {
   const { dependencies, log, signal } = running;

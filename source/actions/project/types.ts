@@ -10,6 +10,8 @@ import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
+import type { NetworkAttachment } from '../../platform/faults/undo-steps.ts';
+import type { StartOrder, StartTask } from '../../systems/contract/actions/start-order.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
 
 export type ProjectRequest = {
@@ -36,6 +38,19 @@ export type ProjectRequest = {
   readonly values?: ValueChoice;
   readonly origins?: ValueOrigins;
   readonly files?: FileChoice;
+  /** The member that has the newest data, according to the user. */
+  readonly leader?: string | undefined;
+  /** The ids or names of the containers on which a running drill holds a fault. */
+  readonly held?: readonly string[];
+};
+
+/** `removed`: the container refers to a network that was removed. `misconfigured`: it lacks its address or its name. */
+export type Reconnection = {
+  readonly container: string;
+  readonly attachment: NetworkAttachment;
+  readonly cause: 'disconnected' | 'removed' | 'misconfigured';
+  /** The engine has no network of that name. */
+  readonly isMissing: boolean;
 };
 
 export type ContainerFacts = {
@@ -94,6 +109,10 @@ export type ServiceFacts = {
   readonly blankVariables: Readonly<Record<'container' | 'build', readonly string[]>>;
   /** The volumes that it had at the last start, and that its new container will not mount. */
   readonly abandonedVolumes: readonly string[];
+  /** The networks that its containers lack. */
+  readonly reconnections?: readonly Reconnection[];
+  /** A running drill holds a fault on it. */
+  readonly isHeld?: boolean;
 };
 
 export type ProjectFacts = {
@@ -110,12 +129,14 @@ export type ProjectFacts = {
   readonly replacesDependents: boolean;
   /** Compose is always told which containers to replace. */
   readonly namesReplacements: boolean;
+  /** The order in which the members that the plan starts must return. */
+  readonly order?: StartOrder;
 };
 
 export type PlannedChange = {
   readonly container: string;
   readonly service: string;
-  readonly kind: 'create' | 'replace' | 'start' | 'restart' | 'resume' | 'remove';
+  readonly kind: 'create' | 'replace' | 'start' | 'restart' | 'resume' | 'reconnect' | 'remove';
   /** What the container does afterwards. */
   readonly outcome: 'runs' | 'completes' | 'stopped';
   readonly differences: readonly Difference[];
@@ -132,6 +153,11 @@ export type ComposeCall = {
   readonly awaits: readonly Pick<ServiceDependency, 'service' | 'condition'>[];
 };
 
+export type PlanStep =
+  | ComposeCall
+  | { readonly step: 'reconnect'; readonly reconnections: readonly Reconnection[] }
+  | { readonly step: 'settle'; readonly task: StartTask };
+
 export type Blocker = { readonly code: ErrorCode; readonly message: string };
 
 export type ProjectPlan = {
@@ -139,7 +165,8 @@ export type ProjectPlan = {
   readonly changes: readonly PlannedChange[];
   /** What changes as well if a pull or a build yields another image. */
   readonly possibleChanges: readonly PlannedChange[];
-  readonly calls: readonly ComposeCall[];
+  readonly calls: readonly PlanStep[];
+  readonly reconnections: readonly Reconnection[];
   /** The jobs that `runsJobs` would add. */
   readonly offeredJobs: readonly string[];
   /** The variables about which to ask the user. Without an answer, their values stay. */

@@ -9,7 +9,7 @@ import { describeUnclearValue } from './describe.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProjectRequest } from './types.ts';
 
-type Variant = Pick<ProjectRequest, 'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins'>;
+type Variant = Pick<ProjectRequest, 'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins' | 'leader'>;
 
 /** A dialog's input holds what has been chosen so far. */
 export const parseVariant = (input: string): Variant => JSON.parse(input || '{}');
@@ -22,7 +22,11 @@ const createChoice = (id: string, label: string, variant: Variant): ActionChoice
 
 export function listVariants(changes: readonly PreparedChange[], input: string): readonly ActionChoice[] {
   const [first] = changes;
-  if (first === undefined || !traitsOf(first.launch.project).hasUserFiles) return [];
+  if (first === undefined) return [];
+  const leaders = (first.facts.order?.candidates ?? []).map((leader) =>
+    createChoice(`leader-${leader}`, `keep the data of ${leader} …`, { ...parseVariant(input), leader }),
+  );
+  if (!traitsOf(first.launch.project).hasUserFiles) return leaders;
 
   const { builds, replaces, skipsCache, pull, renewsVolumes } = first.request;
   const jobs = [...new Set(changes.flatMap(({ plan }) => plan.offeredJobs))];
@@ -33,7 +37,7 @@ export function listVariants(changes: readonly PreparedChange[], input: string):
   const mounts = targets.flatMap(({ containers }) => containers[0]?.mounts ?? []);
   const hasAnonymousVolume = mounts.some(({ name }) => isAnonymousVolume(name ?? ''));
 
-  const choices: ActionChoice[] = [];
+  const choices = [...leaders];
   const offer = (id: string, label: string, added: Variant) =>
     choices.push(createChoice(id, label, { ...parseVariant(input), ...added }));
   if (jobs.length > 0) offer('run-jobs', `also run ${formatList(jobs)} (J) …`, { runsJobs: true });

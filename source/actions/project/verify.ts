@@ -51,6 +51,7 @@ function checkPlanned(
 
   const isNew = current.container.id !== previous?.container.id;
   if (isNew !== (kind === 'create' || kind === 'replace')) return isNew ? 'was replaced' : 'was not replaced';
+  if (kind === 'reconnect') return null; // that step checks its own result
   if (kind === 'resume') return current.container.state === 'paused' ? 'is still paused' : null;
 
   const hasStarted = isNew ? current.container.state !== 'created' : current.lastStartAt !== previous?.lastStartAt;

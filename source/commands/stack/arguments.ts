@@ -53,6 +53,7 @@ export function parseStackArgument(
     findGiven({
       'a folder': isFolder,
       '--dry-run': flags.dryRun,
+      '--leader': flags.leader !== undefined,
       '--reset-variables': flags.resetVariables,
       '--env-file': flags.envFile.length > 0,
     }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });

@@ -23,6 +23,7 @@ import {
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
+import { listHeldContainers } from '../../journal/held-faults.ts';
 import { lockStack } from '../../journal/stack-lock.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
@@ -37,7 +38,7 @@ type Context = Omit<UpOptions, 'project'> &
     readonly containers: readonly ContainerDetails[];
   };
 
-function readRequestFlags(context: Context): Partial<ProjectRequest> {
+async function readRequestFlags(context: Context): Promise<Partial<ProjectRequest>> {
   const { build = false, noCache = false, renewAnonVolumes = false, runJobs = false, pull, files } = context;
   return {
     builds: build,
@@ -48,10 +49,12 @@ function readRequestFlags(context: Context): Partial<ProjectRequest> {
     runsJobs: runJobs || context.composeFile !== null,
     values: context.resetVariables ? 'reset' : 'update',
     files,
+    leader: context.leader,
+    held: await listHeldContainers(context.env, context.project.name, context.setup.platform.address),
   };
 }
 
-/** Scripts run `up --compose-file` and the included stack's `up` without `--yes`, and also to repair a fault that is held. */
+/** Scripts run `up --compose-file` and the included stack's `up` without `--yes`, and also beside a drill. */
 const isScripted = ({ composeFile, project }: Context): boolean => composeFile !== null || project.isShipped;
 const mayAsk = (context: Context): boolean => !context.yes && !context.dryRun && !isScripted(context);
 
@@ -119,7 +122,7 @@ async function reviewAgain(context: Context, change: PreparedChange): Promise<Pr
 }
 
 export async function startProfile(context: Context, profile: string): Promise<boolean> {
-  const start = { ...context, profile, ...choosePreparation(context.project, readRequestFlags(context)) };
+  const start = { ...context, profile, ...choosePreparation(context.project, await readRequestFlags(context)) };
   if (context.dryRun) {
     const { change, leaving } = await planProfileStart(start);
     await review(context, change, leaving);
@@ -139,7 +142,7 @@ export async function startProfile(context: Context, profile: string): Promise<b
 
 export async function startProject(context: Context): Promise<boolean> {
   const { project, progress, services = [], signal } = context;
-  const request = requestServices(services, readRequestFlags(context));
+  const request = requestServices(services, await readRequestFlags(context));
   const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
   const change = await review(context, proposed);
   if (context.dryRun) return true;

@@ -3,6 +3,7 @@
 import type { RunSubprocess } from '../../base/process/run.ts';
 import type { StepProgress } from '../deployment.ts';
 import type { EngineWithTools } from '../engine-cli.ts';
+import type { EngineNetwork } from '../networks.ts';
 import type { Platform } from '../platform.ts';
 import type { ComposeProject, RunCompose } from './compose.ts';
 import type { ComposeService } from './compose-file.ts';
@@ -51,6 +52,10 @@ export type ImageBuild = { run(compose: RunCompose): Promise<void> };
 export type EngineInventory = {
   /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
   listVolumes(project: string): Promise<ReadonlyMap<string, string>>;
+  /** Returns the names of all volumes, whatever their labels. @throws StackError */
+  listAllVolumes(): Promise<readonly string[]>;
+  /** @throws StackError */
+  listNetworks(): Promise<readonly EngineNetwork[]>;
 };
 
 export type ProjectResources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly string[]>>;

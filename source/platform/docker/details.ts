@@ -65,6 +65,7 @@ type RawHealth = {
 type RawBinding = { HostIp?: string; HostPort?: string };
 type RawPorts = Readonly<Record<string, readonly RawBinding[] | null>> | null;
 type RawNetwork = Partial<{
+  NetworkID: string;
   IPAddress: string;
   GlobalIPv6Address: string;
   MacAddress: string;
@@ -256,6 +257,7 @@ function parseTcpPort(key: string): number | null {
 function toNetworks(raw: ContainerInspectResponse): ContainerDetails['networks'] {
   const networks = Object.entries(raw.NetworkSettings?.Networks ?? {}).map(([name, network]) => ({
     name,
+    ...(network?.NetworkID && !raw.State?.Pid ? { id: network.NetworkID } : {}),
     address:
       network?.IPAddress ||
       network?.GlobalIPv6Address ||

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import { findCompose } from '../compose/compose.ts';
 import { servicesInProfile } from '../compose/compose-file.ts';
 import { findContainerPublishingPort, isPortFree, publishesOnThisMachine } from '../compose/preflight.ts';
@@ -12,7 +12,7 @@ import { appendSystemDirsToPath } from '../programs.ts';
 import { readOomKillCount } from './cgroup.ts';
 import { readEngineInfo } from './cli-queries.ts';
 import { findDriftedContainers, readStaleImages } from './deploy/drift.ts';
-import { parseEngineNetworks } from './networks.ts';
+import { readEngineNetworks } from './networks.ts';
 import { formatInstallInstructions } from './setup/setup-advice.ts';
 import { readMachineInfo } from './setup/setup-machine.ts';
 import { readStaleNatRules } from './stale-nat-rules.ts';
@@ -60,7 +60,7 @@ export async function readEngineFacts(
     readOrDefault('the engine’s version', engine.version(), ''),
     readOrDefault('the engine’s system information', readEngineInfo(cli), { cgroup: null, dataFolder: null }),
     readOrDefault('the engine’s clock', engine.skew(), null),
-    readOrDefault('the engine’s networks', readNetworks(cli), []),
+    readOrDefault('the engine’s networks', readEngineNetworks(cli), []),
     readOrDefault('ports', findHeldPorts(dependencies), []),
     readOrDefault('images', readStaleImages(cli, project, containers), []),
     readOrDefault('whether the containers match the compose file', findDrift(), []),
@@ -104,15 +104,6 @@ function countOomKills(containers: readonly ContainerDetails[]): EngineFacts['ou
     return [name, pid === null ? 0 : (readOomKillCount(id, pid) ?? 0)] as const;
   });
   return Object.fromEntries(kills.filter(([, count]) => count > 0));
-}
-
-async function readNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
-  const listed = await cli(['network', 'ls', '--quiet']);
-  const ids = listed.stdout.split(/\s+/).filter(Boolean);
-  const inspected = await cli(['network', 'inspect', ...ids]);
-  if (inspected.exitCode !== 0 && inspected.stdout === '')
-    throw new StackError('rejected', lastOutputLines(inspected, 1));
-  return parseEngineNetworks(inspected.stdout);
 }
 
 function nonEngineRoutes(networks: readonly EngineNetwork[]): EngineFacts['routes'] {

@@ -1,4 +1,17 @@
+import { StackError } from '../../base/errors.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
+import { requireZeroExitCode } from '../compose/compose.ts';
 import type { EngineNetwork } from '../networks.ts';
+
+/** @throws StackError */
+export async function readEngineNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
+  const listed = requireZeroExitCode(await cli(['network', 'ls', '--quiet']), 'network ls');
+  const ids = listed.stdout.split(/\s+/).filter(Boolean);
+  const inspected = await cli(['network', 'inspect', ...ids]);
+  if (inspected.exitCode !== 0 && inspected.stdout === '')
+    throw new StackError('rejected', lastOutputLines(inspected, 1));
+  return parseEngineNetworks(inspected.stdout);
+}
 
 /** Parses the output of `network inspect`. Docker lists the subnets in `IPAM.Config`, Podman in `subnets`. */
 export function parseEngineNetworks(json: string): EngineNetwork[] {
@@ -6,6 +19,7 @@ export function parseEngineNetworks(json: string): EngineNetwork[] {
     Name?: string;
     name?: string;
     Id?: string;
+    id?: string;
     network_interface?: string;
     Labels?: Record<string, string> | null;
     labels?: Record<string, string> | null;
@@ -20,6 +34,7 @@ export function parseEngineNetworks(json: string): EngineNetwork[] {
       ...(network.subnets ?? []).map((config) => config.subnet),
     ];
     return {
+      id: network.Id ?? network.id,
       name: network.Name ?? network.name ?? '',
       project: labels['com.docker.compose.project'] ?? null,
       subnets: subnets.filter((subnet) => subnet !== undefined),

@@ -6,6 +6,7 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
+import type { OrderStart } from './actions/start-order.ts';
 
 /** What the guard needs to know about a system that stores data. `Report` is that of one cluster. */
 export type DataRules<Report = never> = {
@@ -25,6 +26,8 @@ export type DataRules<Report = never> = {
     read: ReadDataFiles,
     readLastRun: () => Promise<LastRun | null>,
   ): Promise<IgnoredData | null>;
+  /** For a system whose members may overwrite each other's data when they return. */
+  loadStartOrder?(): Promise<OrderStart>;
   /** Reads the last lines of a run. Null if they show no clean shutdown. Pure. */
   readShutdown?(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
@@ -72,6 +75,8 @@ export type DataSetup = {
   readonly loads?: string;
   readonly snapshot?: string;
   readonly isReplica?: boolean;
+  /** The host that it is set to replicate from. */
+  readonly master?: string | undefined;
   /** The path of the configuration file or script that decides this, if there is one. */
   readonly source: string | null;
   /** False if a file cannot be read, or a script may override it. */

@@ -41,6 +41,7 @@ export const etcdDataRules: DataRules<EtcdReport> = {
     };
   },
   writesAtStart: true,
+  loadStartOrder: async () => (await import('./start-order.ts')).orderEtcdStart,
   // An empty member must be removed and added again (etcd.io, "Runtime reconfiguration").
   refills: () => 'no',
   quorum: ({ members, quorum }) => ({

@@ -32,6 +32,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
       isCertain: directory !== null && !(await mayOverrideDirectory('patroni', { argv, env }, read)),
     };
   },
+  loadStartOrder: async () => (await import('./start-order.ts')).createPatroniOrder(patroniDataRules),
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // In maintenance mode it does neither.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),

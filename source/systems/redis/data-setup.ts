@@ -101,9 +101,14 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
   const directives = path === undefined ? {} : await readDirectives(path, read);
   const setting = (name: string): string | null => optionValue(args, name) ?? directives?.[name] ?? null;
   const files = describeFiles((name) => optionValue(optionsInVariables(settings.env), name) ?? setting(name));
+  const options = [...args, ...optionsInVariables(settings.env)];
+  const upstream = ['replicaof', 'slaveof']
+    .map((name) => optionValue(options, name) ?? directives?.[name])
+    .find(Boolean);
+  const master = upstream?.match(/[^\s"']+/)?.[0];
   if (server === undefined || directives === null) {
     const showsAppendOnly = files.loads !== files.snapshot;
-    return { directory: setting('dir'), ...(showsAppendOnly && files), source, isCertain: false };
+    return { directory: setting('dir'), ...(showsAppendOnly && files), master, source, isCertain: false };
   }
 
   const others = commands.filter((command) => command !== server && !isNeutral(command));
@@ -112,7 +117,5 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
     others.some(redisDiscovery.matchesCommand) ||
     (await mayEntrypointSet(dataSettingInScript, commands, read));
   const isCertain = operand === path && !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
-  const options = [...args, ...optionsInVariables(settings.env)];
-  const isReplica = ['replicaof', 'slaveof'].some((name) => optionValue(options, name) ?? directives[name]);
-  return { directory: setting('dir') ?? '.', ...files, isReplica, source, isCertain };
+  return { directory: setting('dir') ?? '.', ...files, isReplica: master !== undefined, master, source, isCertain };
 }

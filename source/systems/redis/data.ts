@@ -83,6 +83,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   findFiles: findRedisFiles,
   findIgnoredData: findIgnoredSnapshot,
   readShutdown: readRedisShutdown,
+  loadStartOrder: async () => (await import('./start-order/order.ts')).orderRedisStart,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").

@@ -159,6 +159,15 @@ async function verifyLogin(access: MemberAccess): Promise<void> {
 /** Converts the Redis notation `redis1 6379` to `redis1:6379`. */
 const toHostPort = (text: string): string => text.trim().split(/\s+/).slice(0, 2).join(':');
 
+/** Where the usual images keep a Sentinel's file. */
+export const sentinelConfigPaths: readonly string[] = [
+  '/data/sentinel.conf',
+  '/usr/local/etc/redis/sentinel.conf',
+  '/etc/redis/sentinel.conf',
+  '/etc/sentinel.conf',
+  '/opt/bitnami/redis-sentinel/etc/sentinel.conf',
+];
+
 export const sentinelDiscovery: DiscoveryRules = {
   matchesCommand: ({ program, args }) =>
     /^(redis|valkey)-sentinel$/.test(program) || (serverProgram.test(program) && isSentinel(args)),
@@ -182,13 +191,7 @@ export const sentinelDiscovery: DiscoveryRules = {
         'SENTINEL_PASSWORD',
         'ALLOW_EMPTY_PASSWORD',
       ],
-      defaultPaths: [
-        '/data/sentinel.conf',
-        '/usr/local/etc/redis/sentinel.conf',
-        '/etc/redis/sentinel.conf',
-        '/etc/sentinel.conf',
-        '/opt/bitnami/redis-sentinel/etc/sentinel.conf',
-      ],
+      defaultPaths: sentinelConfigPaths,
     }),
   names: ({ env }) => [env.REDIS_SENTINEL_ANNOUNCE_IP ?? null],
   instancePort,

@@ -46,6 +46,23 @@ export function readSavedAt(file: Buffer): number | null {
   return index < 0 ? null : file.readInt32LE(index + field.length) * 1_000;
 }
 
+/** `id` names a master's stream of writes, and `offset` counts its bytes (redis.io, "Redis replication"). */
+export type ReplicationPosition = { readonly id: string; readonly offset: number };
+
+/** Reads the AUX fields `repl-id` and `repl-offset`. A server that has never replicated writes neither. */
+export function readPosition(file: Buffer): ReplicationPosition | null {
+  const text = file.toString('latin1', 0, 1_024);
+  const id = /repl-id\(([0-9a-f]{40})/.exec(text)?.[1];
+  const field = 'repl-offset';
+  const start = text.indexOf(field) + field.length;
+  if (id === undefined || start < field.length || file.length < start + 21) return null;
+
+  // A number beyond 32 bits is stored as text, after its length.
+  const first = file.readUInt8(start);
+  if (first < integerEncoding) return { id, offset: Number(text.slice(start + 1, start + 1 + first)) };
+  return first < compressedEncoding ? { id, offset: file.readIntLE(start + 1, 2 ** (first - integerEncoding)) } : null;
+}
+
 /** Leaves out compressed names. Ends at a type that it does not know, such as a stream or a module's. */
 export function listSnapshotKeys(file: Buffer, limit: number): readonly SnapshotKey[] {
   let offset = headerBytes;

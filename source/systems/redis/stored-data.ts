@@ -16,7 +16,7 @@ const maxComparedBytes = 256;
  * Only a database with keys is saved. It begins with SELECTDB, its number and RESIZEDB (src/rdb.c, rdbSaveDb). An empty
  * server's snapshot has about 100 bytes, so one that was too long to read has data.
  */
-function hasData(file: FileEntry | null | undefined): boolean {
+export function hasData(file: FileEntry | null | undefined): boolean {
   if (file?.kind !== 'file') return false;
   const { head, isWhole } = file;
   const selectDb = 0xfe;
@@ -26,10 +26,10 @@ function hasData(file: FileEntry | null | undefined): boolean {
 }
 
 /** Before Redis 7, the append-only file has neither a folder nor a manifest (redis.io, "Redis persistence"). */
-const listLogNames = (log: string): readonly string[] => [`${log}.manifest`, posix.basename(log)];
+export const listLogNames = (log: string): readonly string[] => [`${log}.manifest`, posix.basename(log)];
 
 /** Returns the files of the append-only file `log`, given the entries of `listLogNames`. A missing part is null. */
-async function readLog(
+export async function readLog(
   log: string,
   [manifest, single]: readonly (FileEntry | null)[],
   read: ReadDataFiles,

@@ -13,7 +13,8 @@ import { blockedIntentReason } from '../history/state-history.ts';
 
 export type FixOffer = { readonly label: string; readonly intent: KeyIntent };
 
-const startActions = ['member.unpause', 'container.unpause', 'container.start'];
+const startAll = 'stack.up';
+const startActions = ['member.unpause', 'container.unpause', 'container.start', startAll];
 
 /** The actions that the manual's fixes name, by code or by its last part. The first available one is offered. */
 const actionsByCode: Readonly<Record<string, readonly string[]>> = {
@@ -21,6 +22,8 @@ const actionsByCode: Readonly<Record<string, readonly string[]>> = {
   'leader-down': startActions,
   'all-down': startActions,
   'containers.not-running': startActions,
+  'containers.project-stopped': [startAll],
+  'network-lost': [startAll],
   'etcd.no-space': ['etcd.free-space'],
   'etcd.corrupt': ['etcd.rejoin'],
   'etcd.not-a-member': ['etcd.rejoin'],
@@ -67,15 +70,25 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
   if (ids === startActions && finding.evidence?.length) return null;
 
   const subjects = listSubjects(finding, view);
-  for (const action of ids.flatMap((id) => actions.list().filter((candidate) => candidate.id === id))) {
+  // Members that return one by one may overwrite each other's data, so several get one plan.
+  const preferred = ids === startActions && countAbsent(view) > 1 ? [startAll, ...ids] : ids;
+  for (const action of preferred.flatMap((id) => actions.list().filter((candidate) => candidate.id === id))) {
     const item = toActionMenuItem(action, subjects, view);
     if (item === null || item.unavailableReason !== null) continue;
 
     const names = item.targets.map(({ name }) => name).join(', ');
+    if (action.id === startAll) return { label: `Bring back ${names}`, intent: { ui: 'act', actions: [startAll] } };
     const label = session === '' ? `${action.label} ${names}` : `End session ${session} on ${names}`;
     return { label, intent: { ui: 'act', actions: [action.id], on: subjects, input: session } };
   }
   return null;
+}
+
+/** Counts the containers that do not run or are cut off. */
+function countAbsent({ report }: StackView): number {
+  const stopped = report.containers.filter(({ state, isJob }) => state !== 'running' && !isJob);
+  const cutOff = report.verdict.reasons.filter(({ code }) => conditionOf(code) === 'network-lost');
+  return stopped.length + cutOff.length;
 }
 
 /** A finding that names no member is about its whole system. */

@@ -34,6 +34,7 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
       start: {
         project: project.name,
         changes,
+        reconnections: [],
         possibleChanges: [],
         offeredJobs: [],
         unclearVariables: [],

@@ -80,7 +80,8 @@ async function change(dependencies: ActionDependencies, request: ProjectRequest)
   if (prepared.plan.unclearVariables.includes('FLAG'))
     prepared = await prepareChange(dependencies.engine, project, { ...request, origins: { FLAG: 'shell' } });
   await makeImages(prepared, quiet);
-  await waitForContainers(dependencies.platform, await changeContainers(prepared, quiet), quiet);
+  const context = { progress: quiet, openDependencies: async () => ({ dependencies, close: () => {} }) };
+  await waitForContainers(dependencies.platform, await changeContainers(prepared, context), quiet);
   return prepared.plan.changes;
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { isComposeCall } from '../../../source/actions/project/calls.ts';
 import { isCovered, planProjectChange } from '../../../source/actions/project/plan.ts';
 import type { DryRun } from '../../../source/actions/project/preview.ts';
 import type {
@@ -54,8 +55,8 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
   });
 
   test('dependencies are left out only if Compose would change them', async () => {
-    expect((await replay('scaled dependency')).calls[0]?.args.at(-1)).toBe('--scale=worker=2');
-    expect((await replay('edited dependency')).calls[0]?.args.at(-1)).toBe('--no-deps');
+    expect((await replay('scaled dependency')).calls.find(isComposeCall)?.args.at(-1)).toBe('--scale=worker=2');
+    expect((await replay('edited dependency')).calls.find(isComposeCall)?.args.at(-1)).toBe('--no-deps');
   });
 
   test('without an exception, a change is one plain command', async () => {
@@ -206,7 +207,7 @@ test('a running dependency is left out if its new image keeps the dry run from a
     hasSucceeded: false,
     output: 'No such image: db:2',
   }));
-  expect(calls.map(({ args, services: names }) => [args.at(-1), ...names].join(' '))).toEqual([
+  expect(calls.filter(isComposeCall).map(({ args, services: names }) => [args.at(-1), ...names].join(' '))).toEqual([
     '--no-deps web',
     '--no-deps web',
   ]);

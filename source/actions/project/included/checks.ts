@@ -6,6 +6,7 @@ import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { secretsFilePath } from '../../../platform/compose/secrets.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';
+import { isImageCall } from '../calls.ts';
 import type { PreparedChange } from '../prepare.ts';
 import type { Blocker } from '../types.ts';
 
@@ -17,9 +18,7 @@ export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedCha
   if (!isShipped) return [];
 
   const command = ['paws-top up', ...facts.profiles].join(' ');
-  const built = plan.calls
-    .filter(({ step }) => step === 'build' || step === 'pull')
-    .flatMap(({ services }) => services);
+  const built = plan.calls.filter(isImageCall).flatMap(({ services }) => services);
   const images = new Set(
     facts.services.filter((service) => built.includes(service.name)).map(({ image }) => image.name),
   );

@@ -49,7 +49,7 @@ export function isHarmlessStart({ plan, request }: PreparedChange): boolean {
   const expectsNewImages = request.builds || request.pull === 'always';
   const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
   const onlyStarts = expected.every(
-    ({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'),
+    ({ kind, outcome }) => kind === 'create' || kind === 'reconnect' || (kind === 'start' && outcome === 'runs'),
   );
   return onlyStarts && plan.losses.length === 0;
 }

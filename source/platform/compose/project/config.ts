@@ -102,6 +102,9 @@ export type ResolvedService = Readonly<
     configs: readonly { source: string; target?: string }[];
     depends_on: Readonly<Record<string, unknown>>;
     network_mode: string;
+    networks: Readonly<
+      Record<string, { ipv4_address?: string; ipv6_address?: string; aliases?: readonly string[] } | null>
+    >;
     ipc: string;
     pid: string;
     volumes_from: readonly string[];
@@ -130,6 +133,9 @@ export type ResolvedConfig = {
   readonly models?: Readonly<Record<string, { readonly model?: string }>>;
   readonly services: Readonly<Record<string, ResolvedService>>;
   readonly volumes?: Readonly<Record<string, { readonly name?: string; readonly external?: unknown }>>;
+  readonly networks?: Readonly<
+    Record<string, { readonly name?: string; readonly ipam?: { readonly config?: readonly { subnet?: string }[] } }>
+  >;
 };
 
 const timeoutMs = 60_000;

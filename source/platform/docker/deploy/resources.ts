@@ -6,10 +6,13 @@ import type { EngineInventory, ProjectResources, RemovalOptions, ResourceRemover
 import type { Platform } from '../../platform.ts';
 import { listProjectVolumes, projectLabelFilter, stackResourceListArgs } from '../cli-queries.ts';
 import { swarmNodeOf } from '../docker.ts';
+import { readEngineNetworks } from '../networks.ts';
 
 export function createEngineInventory(cli: RunSubprocess): EngineInventory {
   return {
     listVolumes: (project) => listProjectVolumes(cli, project),
+    listAllVolumes: () => listIds(cli, ['volume', 'ls', '--quiet']),
+    listNetworks: () => readEngineNetworks(cli),
   };
 }
 

@@ -11,8 +11,6 @@ import { readSoleMasterName } from '../sentinel/failover.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 import type { RedisProbeResult } from '../types.ts';
 
-const timeoutMs = 1_000;
-
 /** A Redis server or Sentinel, with a session for sending it commands. */
 export type RedisNodeHandle = {
   readonly member: Member;
@@ -27,7 +25,7 @@ export type RedisNodeHandles = {
 };
 
 /** Creates a session for every Redis server and Sentinel. The sessions connect on first use. */
-export function openRedisNodes(access: readonly MemberAccess[]): RedisNodeHandles {
+export function openRedisNodes(access: readonly MemberAccess[], timeoutMs = 1_000): RedisNodeHandles {
   const open = (system: 'redis' | 'sentinel'): readonly RedisNodeHandle[] =>
     access
       .filter(({ member }) => member.system === system)
@@ -81,7 +79,7 @@ export async function setReplicaPriority({ session }: RedisNodeHandle, priority:
 }
 
 /** Runs CONFIG REWRITE. Ignores the refusal from a node that was started without a config file. @throws StackError */
-async function rewriteConfig(session: RedisSession): Promise<void> {
+export async function rewriteConfig(session: RedisSession): Promise<void> {
   await session.send(['config', 'rewrite']).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
   });

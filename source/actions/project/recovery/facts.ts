@@ -1,0 +1,41 @@
+/** Reads what keeps a project's existing containers from simply starting again. */
+import { type ResolvedLaunchService, readDifferences } from '../../../platform/compose/project/compare.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import type { EngineNetwork } from '../../../platform/networks.ts';
+import { openEngineInventory } from '../../../platform/providers.ts';
+import { isAlive } from '../select.ts';
+import type { ProjectRequest, ServiceFacts } from '../types.ts';
+import { listReconnections } from './networks.ts';
+
+export type RecoveryFacts = {
+  /** The engine's networks; null if no container needed them to be read. */
+  readonly networks: readonly EngineNetwork[] | null;
+  describe(service: ResolvedLaunchService): Pick<ServiceFacts, 'reconnections' | 'isHeld'>;
+};
+
+/** @throws StackError */
+export async function readRecoveryFacts(
+  engine: ProjectEngine,
+  services: readonly ResolvedLaunchService[],
+  { held = [] }: ProjectRequest,
+): Promise<RecoveryFacts> {
+  const list = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
+    service.containers.flatMap((details) => listReconnections(service, details, networks, isEdited));
+  const suspects = services.filter((service) => list(service, null, false).length > 0);
+  const isAnyStopped = services.some(({ containers }) => containers.some(({ container }) => !isAlive(container)));
+  const [networks, differences] = await Promise.all([
+    suspects.length > 0 || isAnyStopped ? (await openEngineInventory(engine.cli)).listNetworks() : null,
+    suspects.length > 0 ? readDifferences(engine, suspects, services) : null,
+  ]);
+
+  return {
+    networks,
+    describe(service) {
+      const isEdited = differences?.get(service.declared.name)?.some(({ kind }) => kind !== 'newer-image') === true;
+      const isHeld = service.containers.some(
+        ({ container }) => held.includes(container.id) || held.includes(container.name),
+      );
+      return { reconnections: list(service, networks, isEdited), isHeld };
+    },
+  };
+}

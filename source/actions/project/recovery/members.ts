@@ -1,0 +1,143 @@
+/** Shows the systems their members as a plan finds them, also those that have no container. */
+import { StackError } from '../../../base/errors.ts';
+import {
+  describeStoredMember,
+  findSystem,
+  hasEmptyDirectory,
+  type MemberSource,
+  maxStateBytes,
+  orderStart,
+} from '../../../guard/start-order.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ResolvedLaunchService } from '../../../platform/compose/project/compare.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import { findPlace, listNextMounts } from '../../../platform/compose/project/mounts.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { openEngineInventory } from '../../../platform/providers.ts';
+import { assignReplicaNames } from '../../../platform/replicas.ts';
+import { anyOrder, type StartOrder, type StoredMember } from '../../../systems/contract/actions/start-order.ts';
+import { runStackDiscovery } from '../../../systems/find/stack-discovery.ts';
+import { createNextReader, predictStartup } from '../next-container.ts';
+import type { PlannedChange, ProjectPlan } from '../types.ts';
+
+type Project = {
+  readonly engine: ProjectEngine;
+  readonly services: readonly ResolvedLaunchService[];
+  /** All containers of the engine. */
+  readonly containers: readonly ContainerDetails[];
+  readonly plan: ProjectPlan;
+};
+
+/** `leader` is the member that the user has named. @throws StackError */
+export async function orderPlannedStart(project: Project, leader: string | null): Promise<StartOrder> {
+  const { engine, plan, containers } = project;
+  const services = project.services.filter(
+    (service) => !service.isJob && findSystem(service.containers[0] ?? predictStartup(service)) !== undefined,
+  );
+  assertIsMember(leader, services);
+  const changes = plan.changes.filter(
+    ({ service, outcome }) => outcome === 'runs' && services.some(({ declared }) => declared.name === service),
+  );
+  // Members that all run are in step, and the plan moves their leaders before it replaces them.
+  const isAnyDown = changes.some(({ kind }) => kind !== 'replace' && kind !== 'restart');
+  const isAnyStopped = services.some((service) =>
+    service.containers.some(({ container }) => container.state !== 'running'),
+  );
+  const canRead = engine.platform.openFiles !== undefined;
+  if (services.length < 2 || changes.length === 0 || !(isAnyDown || isAnyStopped) || !canRead) return anyOrder;
+
+  let discovery: Promise<readonly MemberAccess[]> | undefined;
+  const discover = async () => (await runStackDiscovery(engine.platform, containers, { project: plan.project })).access;
+  const source = { platform: engine.platform, access: () => (discovery ??= discover()) };
+  const hasAllContainers = services.every((service) => service.containers.length > 0);
+  const volumes = hasAllContainers ? [] : await (await openEngineInventory(engine.cli)).listAllVolumes();
+  const members = services.flatMap((service) => listMembers(source, service, changes, volumes));
+  return orderStart(members, leader);
+}
+
+function assertIsMember(leader: string | null, services: readonly ResolvedLaunchService[]): void {
+  const replicas = services.flatMap(({ containers }) => assignReplicaNames(containers));
+  const names = [
+    ...services.map(({ declared }) => declared.name),
+    ...replicas.map(({ container }) => container.replica),
+  ];
+  if (leader === null || names.includes(leader)) return;
+  throw new StackError('usage.unknown-service', `--leader names "${leader}", which is not a member of this stack`);
+}
+
+function listMembers(
+  source: MemberSource,
+  service: ResolvedLaunchService,
+  changes: readonly PlannedChange[],
+  volumes: readonly string[],
+): readonly StoredMember[] {
+  const own = changes.filter((change) => change.service === service.declared.name);
+  if (service.containers.length === 0) {
+    const member = describeAbsentMember(source, service, own[0], volumes);
+    return member === null ? [] : [member];
+  }
+
+  const members: StoredMember[] = [];
+  for (const details of assignReplicaNames(service.containers)) {
+    const change = own.find(({ container }) => container === details.container.name);
+    const member = describeStoredMember(source, details, change !== undefined);
+    if (member === null) continue;
+    const aliases = [...member.aliases, ...listDeclaredNames(service)];
+    members.push({ ...member, aliases, state: findStateAtStart(member, change) });
+  }
+  return members;
+}
+
+function findStateAtStart({ state }: StoredMember, change: PlannedChange | undefined): StoredMember['state'] {
+  if (change?.kind === 'replace' || change?.kind === 'restart') return 'stopped';
+  // It may still have another network.
+  return change?.kind === 'reconnect' ? 'suspended' : state;
+}
+
+const listDeclaredNames = ({ declared }: ResolvedLaunchService): readonly string[] =>
+  [declared.name, ...declared.aliases].map((name) => name.toLowerCase());
+
+/** Returns null for a service that has never been started, and is not started now. */
+function describeAbsentMember(
+  { platform }: MemberSource,
+  service: ResolvedLaunchService,
+  change: PlannedChange | undefined,
+  volumes: readonly string[],
+): StoredMember | null {
+  const { resolved, config, image, declared, project } = service;
+  const predicted = predictStartup(service);
+  const startup = { ...predicted, origin: { ...predicted.origin, isShipped: project.isShipped } };
+  const system = findSystem(startup);
+  const mounts = listNextMounts(resolved, config, new Map(), { imageVolumes: image?.volumes ?? [] });
+  const named = [...mounts.values()].filter(({ type, source }) => type === 'volume' && source !== '');
+  const hasNoVolume = named.every(({ source }) => !volumes.includes(source));
+  const missingVolume = hasNoVolume ? (named[0]?.source ?? null) : null;
+  if (system === undefined || (change === undefined && missingVolume !== null)) return null;
+
+  const readFiles: StoredMember['readFiles'] = async (paths) => {
+    // A new container has no earlier data outside its mounts.
+    const places = paths.map((path) => findPlace(path, mounts));
+    const stored = places.filter((place) => place !== null);
+    const mounted = stored.filter(({ type, source }) => type !== 'volume' || volumes.includes(source));
+    if (mounted.length === 0) return paths.map(() => null);
+    if (image === null) throw new StackError('precondition.missing-image', `the image of ${declared.name} is missing`);
+    const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
+    return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
+  };
+  return {
+    name: declared.name,
+    container: change?.container ?? `${project.name}-${declared.name}-1`,
+    system,
+    aliases: listDeclaredNames(service),
+    state: 'stopped',
+    isStarted: change !== undefined,
+    startup,
+    run: null,
+    missingVolume,
+    readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: missingVolume === null }),
+    readFiles,
+    isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),
+    readLog: async () => [],
+    findAccess: async () => null,
+  };
+}

@@ -1,0 +1,145 @@
+/** Finds the containers that lack a network which their files declare, and connects them again. */
+import { StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import type { ResolvedLaunchService } from '../../../platform/compose/project/compare.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { NetworkAttachment } from '../../../platform/faults/undo-steps.ts';
+import { cidrsOverlap, type EngineNetwork } from '../../../platform/networks.ts';
+import { type Platform, requireCapability } from '../../../platform/platform.ts';
+import { isAlive } from '../select.ts';
+import type { Blocker, PlannedChange, Reconnection } from '../types.ts';
+
+/** The settings are those of `createEndpointSettings` in docker/compose, pkg/compose/create.go. */
+function listDeclaredNetworks(service: ResolvedLaunchService, container: string): readonly NetworkAttachment[] {
+  const { resolved, config, declared, project } = service;
+  if (resolved.network_mode !== undefined) return [];
+  return Object.entries(resolved.networks ?? {}).map(([key, settings]) => ({
+    network: config.networks?.[key]?.name ?? `${project.name}_${key}`,
+    ipv4: settings?.ipv4_address ?? null,
+    ipv6: settings?.ipv6_address ?? null,
+    aliases: [container, declared.name, ...(settings?.aliases ?? [])],
+    links: [],
+  }));
+}
+
+/** A stopped container refers to its network by an id, which a network of the same name does not have (docker/compose#5745). */
+function isRemoved({ id }: ContainerDetails['networks'][number], networks: readonly EngineNetwork[] | null): boolean {
+  return id !== undefined && networks !== null && !networks.some((network) => id === network.id || id === network.name);
+}
+
+/**
+ * Lists what a container lacks. `networks` are the engine's, or null if they were not read. `isEdited`: its files may
+ * have changed, so only a loss that no edit can explain counts.
+ */
+export function listReconnections(
+  service: ResolvedLaunchService,
+  details: ContainerDetails,
+  networks: readonly EngineNetwork[] | null,
+  isEdited: boolean,
+): readonly Reconnection[] {
+  const { name: container } = details.container;
+  const isMissing = (network: string): boolean => networks !== null && !networks.some(({ name }) => name === network);
+
+  function findCause({ network, ipv4 }: NetworkAttachment): Reconnection['cause'] | null {
+    const current = details.networks.find(({ name }) => name === network);
+    if (current === undefined) {
+      const isCutOff = details.networks.length === 0 && details.container.network !== 'none';
+      const sharesNetwork = details.container.network?.startsWith('container:') === true;
+      // A network that the files have renamed changes no service's hash.
+      const mayBeNew = isEdited || isMissing(network);
+      return !sharesNetwork && (isCutOff || !mayBeNew) ? 'disconnected' : null;
+    }
+    if (!isAlive(details.container) && isRemoved(current, networks)) return 'removed';
+    // The engines' default networks have no names for their containers.
+    const lacksName = !current.aliases.includes(service.declared.name) && !/^(bridge|podman)$/.test(network);
+    return !isEdited && (lacksName || (ipv4 !== null && current.address !== ipv4)) ? 'misconfigured' : null;
+  }
+
+  const reconnections: Reconnection[] = [];
+  for (const attachment of listDeclaredNetworks(service, container)) {
+    const cause = findCause(attachment);
+    if (cause !== null) reconnections.push({ container, attachment, cause, isMissing: isMissing(attachment.network) });
+  }
+  return reconnections;
+}
+
+/** Returns the commands that a user would type. */
+export function formatReconnection({ container, attachment, cause }: Reconnection): readonly (readonly string[])[] {
+  const { network, ipv4, ipv6, aliases } = attachment;
+  const connect = ['docker', 'network', 'connect', ...aliases.flatMap((alias) => ['--alias', alias])];
+  if (ipv4 !== null) connect.push('--ip', ipv4);
+  if (ipv6 !== null) connect.push('--ip6', ipv6);
+  connect.push(network, container);
+  return cause === 'disconnected' ? [connect] : [['docker', 'network', 'disconnect', network, container], connect];
+}
+
+/** @throws StackError unless every container has its network afterwards */
+export async function reconnect(platform: Platform, reconnections: readonly Reconnection[]): Promise<void> {
+  const control = requireCapability(platform, 'control');
+  // One container may hold the address of another, so all leave first.
+  for (const { container, attachment, cause } of reconnections)
+    if (cause !== 'disconnected') await control.disconnect(container, attachment.network);
+
+  for (const { container, attachment } of reconnections) {
+    await control.connect(container, attachment);
+    const current = (await control.networksOf(container)).find(({ network }) => network === attachment.network);
+    if (current !== undefined && (attachment.ipv4 === null || current.ipv4 === attachment.ipv4)) continue;
+    const problem = `${container} is not connected to ${attachment.network} as its files declare`;
+    throw new StackError(
+      'rejected.plan-deviation',
+      `${problem}; check whether another program is changing the project`,
+    );
+  }
+}
+
+type Start = {
+  readonly services: readonly ResolvedLaunchService[];
+  readonly changes: readonly PlannedChange[];
+  readonly reconnections: readonly Reconnection[];
+  /** All containers and networks of the engine. */
+  readonly containers: readonly ContainerDetails[];
+  readonly networks: readonly EngineNetwork[] | null;
+};
+
+/** The engine would refuse these starts, without saying who has the address. */
+export function findTakenAddresses({ services, changes, reconnections, containers }: Start): readonly Blocker[] {
+  const leaving = [
+    ...changes.filter(({ kind }) => kind === 'replace' || kind === 'remove'),
+    ...reconnections.filter(({ cause }) => cause !== 'disconnected'),
+  ].map(({ container }) => container);
+  const staying = containers.filter(({ container }) => isAlive(container) && !leaving.includes(container.name));
+
+  const blockers: Blocker[] = [];
+  for (const change of changes.filter(({ outcome }) => outcome !== 'stopped')) {
+    const service = services.find(({ declared }) => declared.name === change.service);
+    const declared = service === undefined ? [] : listDeclaredNetworks(service, change.container);
+    for (const { network, ipv4 } of declared.filter((attachment) => attachment.ipv4 !== null)) {
+      const holder = staying.find(({ networks }) =>
+        networks.some(({ name, address }) => name === network && address === ipv4),
+      );
+      if (holder === undefined || holder.container.name === change.container) continue;
+      const { name } = holder.container;
+      const problem = `the address ${ipv4} (${change.service}) is already in use by the container ${name}`;
+      const fix = `free it with docker network disconnect ${network} ${name}`;
+      blockers.push({ code: 'precondition.address-in-use', message: sanitizeLine(`${problem}; ${fix}`) });
+    }
+  }
+  return blockers;
+}
+
+/** While a network is gone, another may take its subnet, and the members' data has addresses from it. */
+export function findTakenSubnets({ services, reconnections, networks }: Start): readonly Blocker[] {
+  const missing = reconnections.filter(({ isMissing }) => isMissing).map(({ attachment }) => attachment.network);
+  const declared = Object.values(services[0]?.config.networks ?? {}).filter(({ name }) => missing.includes(name ?? ''));
+  const blockers: Blocker[] = [];
+  for (const { name, ipam } of declared) {
+    for (const { subnet = '' } of ipam?.config ?? []) {
+      const holder = networks?.find(({ subnets }) => subnets.some((other) => cidrsOverlap(other, subnet)));
+      if (holder === undefined) continue;
+      const problem = `the network ${name} was removed, and the network ${holder.name} now overlaps its subnet ${subnet}`;
+      const fix = `take down what uses that network, and run docker network rm ${holder.name}`;
+      blockers.push({ code: 'precondition.subnet-conflict', message: sanitizeLine(`${problem}; ${fix}`) });
+    }
+  }
+  return blockers;
+}

@@ -1,0 +1,92 @@
+/** Writes the steps of a start that Compose cannot do in one go: in stages, with reconnections, or around a held fault. Pure. */
+import {
+  createCall,
+  createUpCall,
+  type Draft,
+  isolate,
+  listLoaded,
+  listRestartCalls,
+  listStartCalls,
+  splitByInput,
+  type Work,
+} from '../calls.ts';
+import type { ComposeCall, PlannedChange, PlanStep, Reconnection, ServiceFacts } from '../types.ts';
+
+type Services = readonly ServiceFacts[];
+
+export type Recovery = Work & {
+  readonly changes: readonly PlannedChange[];
+  readonly reconnections: readonly Reconnection[];
+};
+
+export function listStagedSteps(
+  draft: Draft,
+  creations: readonly ComposeCall[],
+  recovery: Recovery,
+): readonly PlanStep[] {
+  const { facts, selection } = draft;
+  const { changes, reconnections, resumed, started, restarted, needsCreation } = recovery;
+  const stages = facts.order?.stages ?? [];
+  const serviceOf = (container: string) => changes.find((change) => change.container === container)?.service;
+  const findOrderedStage = ({ name }: ServiceFacts): number =>
+    stages.findIndex(({ containers }) => containers.some((container) => serviceOf(container) === name));
+
+  /** A service without a place in the order starts at once, unless it depends on one that comes later. */
+  function findStage(service: ServiceFacts): number {
+    const ordered = findOrderedStage(service);
+    if (ordered >= 0) return ordered;
+    const mustWait = selection.dependenciesOf([service]).some((dependency) => findOrderedStage(dependency) > 0);
+    return mustWait && started.includes(service) ? stages.length : 0;
+  }
+  const isLeftAt = (stage: number, service: ServiceFacts): boolean =>
+    service.isHeld === true || findStage(service) > stage;
+
+  function listSteps(stage: number): readonly PlanStep[] {
+    const members = facts.services.filter((service) => findStage(service) === stage);
+    const select = (services: Services): Services => services.filter((service) => members.includes(service));
+    const due = reconnections.filter(({ container }) => members.some(({ name }) => name === serviceOf(container)));
+    const left = facts.services.filter((service) => isLeftAt(stage, service));
+    const task = stages[stage]?.task;
+
+    const steps: PlanStep[] = splitByInput(select(resumed)).map((group) =>
+      createCall(draft, 'resume', ['unpause'], group),
+    );
+    if (stage === 0 && needsCreation) steps.push(...creations.flatMap((call) => sparePaused(draft, call, left)));
+    if (stage === 0)
+      steps.push(...listNetworkCreations(draft, reconnections).flatMap((call) => sparePaused(draft, call, left)));
+    if (due.length > 0) steps.push({ step: 'reconnect', reconnections: due });
+    steps.push(...listStartCalls(draft, select(started)).map((call) => withoutAwaiting(call, left)));
+    if (task !== undefined) steps.push({ step: 'settle', task });
+    return steps;
+  }
+
+  const all = Array.from({ length: stages.length + 1 }, (_, stage) => listSteps(stage));
+  return [...all.flat(), ...listRestartCalls(draft, restarted)];
+}
+
+/** Any `up` fails if it loads a paused container, even with `--no-start` (docker/compose, pkg/compose/convergence.go). */
+function sparePaused(draft: Draft, call: ComposeCall, left: Services): readonly ComposeCall[] {
+  const paused = left.filter(({ containers }) => containers.some(({ state }) => state === 'paused'));
+  const loaded = call.args.includes('--no-deps')
+    ? draft.facts.services.filter(({ name }) => call.services.includes(name))
+    : listLoaded(draft, call);
+  if (!loaded.some((service) => paused.includes(service))) return [call];
+
+  const isNamed = (service: ServiceFacts): boolean =>
+    call.services.includes(service.name) || draft.selection.open.has(service);
+  const services = loaded.filter((service) => isNamed(service) && !paused.includes(service)).map(({ name }) => name);
+  const args = call.args.filter((arg) => arg !== '--no-deps');
+  return services.length === 0 ? [] : [isolate({ ...call, args, services })];
+}
+
+/** An `up` that changes no container still creates the networks of its services. */
+function listNetworkCreations(draft: Draft, reconnections: readonly Reconnection[]): readonly ComposeCall[] {
+  const needy = reconnections.filter(({ isMissing }) => isMissing).map(({ container }) => container);
+  const services = draft.facts.services.filter(({ containers }) => containers.some(({ name }) => needy.includes(name)));
+  return splitByInput(services).map((group) => isolate(createUpCall(draft, ['--no-recreate'], group)));
+}
+
+const withoutAwaiting = (call: ComposeCall, left: Services): ComposeCall => ({
+  ...call,
+  awaits: call.awaits.filter(({ service }) => !left.some(({ name }) => name === service)),
+});

@@ -1,0 +1,59 @@
+/** Finds the ports that a plan needs and something else has. The engine notices that only when the old container is gone. */
+import { findPortConflicts, publishesOnThisMachine } from '../../platform/compose/preflight.ts';
+import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
+import type { ProjectEngine } from '../../platform/compose/project/config.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Blocker, PlannedChange, ProjectPlan } from './types.ts';
+
+type Binding = { readonly hostIp: string; readonly hostPort: number; readonly port: number };
+
+function listDeclaredBindings({ resolved }: ResolvedLaunchService): readonly Binding[] {
+  const fixed = (resolved.ports ?? []).filter(
+    ({ published, protocol = 'tcp' }) => Number(published) > 0 && protocol === 'tcp',
+  );
+  return fixed.map(({ host_ip: hostIp = '', published, target }) => ({
+    hostIp,
+    hostPort: Number(published),
+    port: target,
+  }));
+}
+
+/** A container that exists keeps the ports that it was created with. */
+function listKeptBindings({ containers }: ResolvedLaunchService, starts: readonly PlannedChange[]): readonly Binding[] {
+  const started = containers.filter(({ container }) => starts.some((start) => start.container === container.name));
+  const fixed = started.flatMap(({ ports }) => ports).filter(({ hostPort }) => hostPort !== null);
+  return fixed.map(({ hostIp, hostPort, port }) => ({ hostIp: hostIp ?? '', hostPort: hostPort ?? 0, port }));
+}
+
+export async function findTakenPorts(
+  { platform }: ProjectEngine,
+  { changes }: ProjectPlan,
+  services: readonly ResolvedLaunchService[],
+  containers: readonly ContainerDetails[],
+): Promise<readonly Blocker[]> {
+  // One at a time, because two tests of one port would take it from each other.
+  const conflicts: Blocker[] = [];
+  for (const service of services) {
+    const { project, declared } = service;
+    const own = changes.filter((change) => change.service === declared.name && change.outcome !== 'stopped');
+    const isCreated = own.some(({ kind }) => kind === 'create' || kind === 'replace');
+    // A project with adjustable addresses gets other ports when it starts.
+    if (isCreated && project.addresses !== undefined) continue;
+
+    const starts = own.filter(({ kind }) => kind === 'start');
+    const bindings = isCreated ? listDeclaredBindings(service) : listKeptBindings(service, starts);
+    const ports = bindings.map((binding) => ({
+      ...binding,
+      variable: declared.ports.find(({ port }) => port === binding.port)?.variable ?? null,
+    }));
+    const found = await findPortConflicts({
+      project,
+      services: [{ ...declared, ports }],
+      containers,
+      hasLocalPorts: publishesOnThisMachine(platform),
+    });
+    // An engine that has just started may be starting this very container.
+    conflicts.push(...found.filter(({ isHeldByDockerProxy }) => isCreated || !isHeldByDockerProxy));
+  }
+  return conflicts;
+}

@@ -1,0 +1,55 @@
+/** Starts or unpauses existing containers without a project's plan, in the order that their data calls for. */
+import { displayName } from '../base/replicas.ts';
+import { describeStarts } from '../guard/ignored-data.ts';
+import { describeStoredMember, orderStart } from '../guard/start-order.ts';
+import type { StackChange } from '../model/guard.ts';
+import { requireCapability } from '../platform/platform.ts';
+import { assignReplicaNames } from '../platform/replicas.ts';
+import { anyOrder, type StartContext, type StartOrder } from '../systems/contract/actions/start-order.ts';
+import type { ActionDependencies } from '../systems/contract/actions/types.ts';
+
+export type ResumingVerb = 'start' | 'unpause';
+
+/** `names` are those of the containers that return. @throws StackError */
+export async function orderContainers(dependencies: ActionDependencies, names: readonly string[]): Promise<StartOrder> {
+  if (dependencies.platform.openFiles === undefined) return anyOrder;
+  const containers = assignReplicaNames(await dependencies.containers()).filter(({ origin }) => !origin.isOneOff);
+  const members = containers.map((details) =>
+    describeStoredMember(dependencies, details, names.includes(details.container.name)),
+  );
+  return orderStart(members.filter((member) => member !== null));
+}
+
+/** Tells the guard what the return of these containers would cost. */
+export async function describeReturn(
+  dependencies: ActionDependencies,
+  verb: ResumingVerb,
+  names: readonly string[],
+): Promise<readonly StackChange[]> {
+  const [{ dangers, doubts }, starts] = await Promise.all([
+    orderContainers(dependencies, names),
+    verb === 'start' ? describeStarts(dependencies, names) : [],
+  ]);
+  return [...starts, { containers: [], dangers, doubts }];
+}
+
+/** Waits only between the stages: an etcd or Patroni member that starts alone waits for its peers. @throws StackError */
+export async function startInOrder(context: StartContext, verb: ResumingVerb, names: readonly string[]): Promise<void> {
+  const { dependencies, log, signal } = context;
+  const { stages } = await orderContainers(dependencies, names);
+  const rows = dependencies.stackState()?.report.containers ?? [];
+  async function resume(containers: readonly string[]): Promise<void> {
+    for (const name of containers) {
+      signal.throwIfAborted();
+      await requireCapability(dependencies.platform, 'control')[verb](name);
+      const row = rows.find((candidate) => candidate.name === name);
+      log(`${row === undefined ? name : displayName(row)} ${verb === 'start' ? 'started' : 'unpaused'}`);
+    }
+  }
+
+  await resume(names.filter((name) => !stages.some(({ containers }) => containers.includes(name))));
+  for (const { containers, task } of stages) {
+    await resume(containers);
+    await task?.run(context);
+  }
+}

@@ -1,0 +1,127 @@
+/** Asks each system in which order its members must return, and which start would lose the newest data. */
+import { StackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { displayName } from '../base/replicas.ts';
+import type { SystemName } from '../base/topology.ts';
+import { retryOnce } from '../base/wait.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { logTimeoutMs, streamLogLines, type TimedLine } from '../platform/log-lines.ts';
+import type { Platform } from '../platform/platform.ts';
+import { systemNames } from '../systems/by-system.ts';
+import {
+  anyOrder,
+  mergeStartOrders,
+  type StartOrder,
+  type StoredMember,
+} from '../systems/contract/actions/start-order.ts';
+import { recogniseContainerRole } from '../systems/find/recognise.ts';
+import { findDataDirectory, type Startup } from './directories.ts';
+import { createRestartReader } from './next-start.ts';
+import { dataRulesBySystem } from './rules.ts';
+
+/** Enough for a Sentinel's configuration, and for the header of a data file. */
+export const maxStateBytes = 256 * 1_024;
+/** A replica without a master logs three lines a second. */
+const logLineCount = 5_000;
+
+/** A read that fails twice is a danger, because any member may then be the stale one. */
+export async function orderStart(members: readonly StoredMember[], leader: string | null = null): Promise<StartOrder> {
+  const started = members.filter(({ isStarted }) => isStarted);
+  if (started.length === 0) return anyOrder;
+
+  const orders = [...dataRulesBySystem].map(async ([system, rules]): Promise<StartOrder> => {
+    if (rules.loadStartOrder === undefined || !members.some((member) => member.system === system)) return anyOrder;
+    const order = await rules.loadStartOrder();
+    return retryOnce(() => order(members, leader)).catch((error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      const text = `cannot tell which ${system} member has the newest data: ${error.message}; try again`;
+      return { ...anyOrder, dangers: [{ harm: 'data-loss', text, hasFix: true }] };
+    });
+  });
+  const order = mergeStartOrders(await Promise.all(orders));
+  return { ...order, dangers: order.dangers.map((danger) => ({ ...danger, text: sanitizeLine(danger.text) })) };
+}
+
+export const findSystem = (startup: Startup): SystemName | undefined => {
+  const role = recogniseContainerRole(startup);
+  return systemNames.find((name) => name === role);
+};
+
+/** Whether a stopped member's data directory is missing or empty. False if its settings do not show the directory. */
+export async function hasEmptyDirectory(startup: Startup, readFiles: StoredMember['readFiles']): Promise<boolean> {
+  const directory = findDataDirectory(startup);
+  if (directory === null) return false;
+  const [folder] = await readFiles([directory]);
+  return folder?.isEmpty ?? true;
+}
+
+function findState({ container, networks }: ContainerDetails): StoredMember['state'] {
+  if (container.state === 'paused') return 'suspended';
+  if (container.state !== 'running') return 'stopped';
+  const sharesNetwork = container.network?.startsWith('container:') === true;
+  return networks.length > 0 || sharesNetwork ? 'running' : 'suspended';
+}
+
+async function readLog(platform: Platform, id: string, pattern: RegExp): Promise<readonly TimedLine[]> {
+  const lines: TimedLine[] = [];
+  let last: TimedLine[] = [];
+  function onLine(line: TimedLine): void {
+    const isMatch = pattern.test(line.text);
+    if (isMatch) lines.push(line);
+    last = isMatch ? [] : [line];
+  }
+
+  const consumer = { signal: AbortSignal.timeout(logTimeoutMs), onLine, mayContinue: () => true };
+  await streamLogLines({ platform, id }, { tail: logLineCount }, consumer).catch((error: unknown) => {
+    // With a logging driver such as `none`, the engine answers 501 (moby daemon/logs.go).
+    const status =
+      error instanceof StackError ? (error.cause as { statusCode?: number } | undefined)?.statusCode : null;
+    if (status !== 501) throw error;
+  });
+  return [...lines, ...last];
+}
+
+export type MemberSource = {
+  readonly platform: Platform;
+  /** Discovers the running members. It is called only if their logs do not show their roles. */
+  access(): Promise<readonly MemberAccess[]>;
+};
+
+/** Returns null unless the container runs a member. */
+export function describeStoredMember(
+  { platform, access }: MemberSource,
+  details: ContainerDetails,
+  isStarted: boolean,
+): StoredMember | null {
+  const system = findSystem(details);
+  if (system === undefined) return null;
+
+  const { container, hostname, networks, lastStartAt } = details;
+  const state = findState(details);
+  const addresses = networks.flatMap(({ address, aliases }) => [address, ...aliases]);
+  const aliases = [container.name, container.service, hostname, ...addresses].filter((alias) => alias !== null);
+  const run = { endedAt: container.finishedAt ?? null, isCleanExit: container.exitCode === 0 };
+
+  const readFiles: StoredMember['readFiles'] = async (paths) => {
+    const files = await platform.openFiles?.();
+    if (files === undefined) throw new StackError('precondition.unsupported', 'this platform cannot read their files');
+    return Promise.all(paths.map((path) => files.readEntry(container.id, path, maxStateBytes)));
+  };
+  return {
+    name: displayName(container),
+    container: container.name,
+    system,
+    aliases: aliases.map((alias) => alias.toLowerCase()),
+    state,
+    isStarted,
+    startup: details,
+    run: lastStartAt === undefined ? null : { ...run, startedAt: lastStartAt },
+    missingVolume: null,
+    readSettings: createRestartReader(platform, details),
+    readFiles,
+    isEmpty: async () => state === 'stopped' && hasEmptyDirectory(details, readFiles),
+    readLog: (pattern) => readLog(platform, container.id, pattern),
+    findAccess: async () => (await access()).find(({ member }) => member.container === container.name) ?? null,
+  };
+}

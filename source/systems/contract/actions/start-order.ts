@@ -1,0 +1,107 @@
+/** How a system says in which order its members must return, so that the newest data survives. */
+import type { SystemName } from '../../../base/topology.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Danger, DataDoubt } from '../../../model/guard.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { FileEntry } from '../../../platform/files.ts';
+import type { TimedLine } from '../../../platform/log-lines.ts';
+import type { ReadContainerFile } from '../../find/discovery-types.ts';
+import type { ActionRunContext } from './types.ts';
+
+/** A member before a start, whether or not it has a container. Holds secrets. Every read throws StackError. */
+export type StoredMember = {
+  readonly name: string;
+  /** The name that its container has, or will have. */
+  readonly container: string;
+  readonly system: SystemName;
+  /** The names and addresses by which its peers may know it, in lower case. */
+  readonly aliases: readonly string[];
+  /** `suspended`: it is paused or cut off from its network, and keeps what it has in memory. */
+  readonly state: 'running' | 'suspended' | 'stopped';
+  /** The change starts, unpauses or reconnects it. */
+  readonly isStarted: boolean;
+  readonly startup: Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin'>;
+  /** Its last run, in epoch ms; null if it has no container that has run. */
+  readonly run: { readonly startedAt: number; readonly endedAt: number | null; readonly isCleanExit: boolean } | null;
+  /** Its named volume, if none of those that it declares exists. */
+  readonly missingVolume: string | null;
+  readonly readSettings: ReadContainerFile;
+  /** Takes absolute paths. A missing file is null. */
+  readonly readFiles: (paths: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
+  /** Whether it is stopped, and its data directory is known to be missing or empty. */
+  isEmpty(): Promise<boolean>;
+  /** Returns those of its latest log lines that match, and the last line. */
+  readLog(pattern: RegExp): Promise<readonly TimedLine[]>;
+  /** Null unless it can be queried. */
+  findAccess(): Promise<MemberAccess | null>;
+};
+
+export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'>;
+
+/** Work between two stages. `what` completes "waiting until". */
+export type StartTask = { readonly what: string; run(context: StartContext): Promise<void> };
+
+/** Containers that return together. The next stage begins when the task is done. */
+export type StartStage = { readonly containers: readonly string[]; readonly task?: StartTask | undefined };
+
+export type StartOrder = {
+  readonly stages: readonly StartStage[];
+  /** Sentences for the plan. `losses` say which members have lost their data, and need the user's consent. */
+  readonly effects: readonly string[];
+  readonly losses: readonly string[];
+  readonly dangers: readonly Danger[];
+  readonly doubts: readonly DataDoubt[];
+  /** The members among which the user must choose, because the evidence does not show which has the newest data. */
+  readonly candidates: readonly string[];
+};
+
+export const anyOrder: StartOrder = { stages: [], effects: [], losses: [], dangers: [], doubts: [], candidates: [] };
+
+/** `members` has those of every system. `leader` is the member that has the newest data, according to the user. */
+export type OrderStart = (members: readonly StoredMember[], leader: string | null) => Promise<StartOrder>;
+
+/** `text` ends with the way out. */
+export const refuseStart = (text: string): StartOrder => ({
+  ...anyOrder,
+  dangers: [{ harm: 'data-loss', text, hasFix: true }],
+});
+
+/** The stages of independent clusters run side by side, so each list of stages keeps its own tasks. */
+export function mergeStartOrders(orders: readonly StartOrder[]): StartOrder {
+  const stageCount = Math.max(0, ...orders.map(({ stages }) => stages.length));
+  const stages = Array.from({ length: stageCount }, (_, index) =>
+    mergeStages(orders.map((order) => order.stages[index]).filter((stage) => stage !== undefined)),
+  );
+  return {
+    stages,
+    effects: orders.flatMap(({ effects }) => effects),
+    losses: orders.flatMap(({ losses }) => losses),
+    dangers: orders.flatMap(({ dangers }) => dangers),
+    doubts: orders.flatMap(({ doubts }) => doubts),
+    candidates: orders.flatMap(({ candidates }) => candidates),
+  };
+}
+
+function mergeStages(stages: readonly StartStage[]): StartStage {
+  const containers = stages.flatMap((stage) => stage.containers);
+  const tasks = stages.map(({ task }) => task).filter((task) => task !== undefined);
+  if (tasks.length === 0) return { containers };
+
+  async function run(context: StartContext): Promise<void> {
+    // A task that fails must not leave another running after the plan has ended.
+    const results = await Promise.allSettled(tasks.map((task) => task.run(context)));
+    const failure = results.find((result) => result.status === 'rejected');
+    if (failure !== undefined) throw failure.reason;
+  }
+  return { containers, task: { what: tasks.map(({ what }) => what).join(', and '), run } };
+}
+
+export const listStartedContainers = (members: readonly Pick<StoredMember, 'container' | 'isStarted'>[]): string[] =>
+  members.filter(({ isStarted }) => isStarted).map(({ container }) => container);
+
+/** Says that a member has no data, as a clause. */
+export const describeEmptyMember = ({ name, missingVolume }: Pick<StoredMember, 'name' | 'missingVolume'>): string =>
+  missingVolume === null ? `${name} has no stored data` : `${name} has no data: the volume ${missingVolume} is missing`;
+
+/** Long enough for Sentinel's default down-after time, its TILT mode and a second attempt at a failover. */
+export const startTaskTimeoutMs = 150_000;

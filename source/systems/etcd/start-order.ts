@@ -1,0 +1,89 @@
+/** Orders the start of etcd members of which some have lost their data. */
+import { formatList } from '../../base/format.ts';
+import { majorityOf } from '../../base/tolerance.ts';
+import {
+  anyOrder,
+  describeEmptyMember,
+  listStartedContainers,
+  mergeStartOrders,
+  type OrderStart,
+  refuseStart,
+  type StartOrder,
+  type StartTask,
+  type StoredMember,
+  startTaskTimeoutMs,
+} from '../contract/actions/start-order.ts';
+import { extractCommands } from '../find/command.ts';
+import { etcdSetting } from './discovery.ts';
+import { openEtcdProbe } from './probes/probe.ts';
+
+const probeTimeoutMs = 5_000;
+
+function readSetting({ startup: { argv, env } }: StoredMember, name: string): string | null {
+  const args = extractCommands(argv, env).flatMap((command) => command.args);
+  return etcdSetting({ args, env, file: null }, name);
+}
+
+export const orderEtcdStart: OrderStart = async (members) => {
+  const all = members.filter(({ system }) => system === 'etcd');
+  const clusters = Map.groupBy(all, (member) => readSetting(member, 'initial-cluster') ?? member.container);
+  const started = [...clusters.values()].filter(
+    (cluster) => cluster.length > 1 && cluster.some(({ isStarted }) => isStarted),
+  );
+  return mergeStartOrders(await Promise.all(started.map(orderCluster)));
+};
+
+/** Empty members that are a majority found a new cluster by themselves (etcd.io, "Disaster recovery"). */
+async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrder> {
+  const areEmpty = await Promise.all(cluster.map((member) => member.isEmpty()));
+  const survivors = cluster.filter((_, index) => !areEmpty[index]);
+  const empty = cluster.filter((member, index) => areEmpty[index] && member.isStarted);
+  // A member that is set to join an existing cluster founds none.
+  const founders = empty.filter((member) => readSetting(member, 'initial-cluster-state') !== 'existing');
+  const [survivor] = survivors;
+  if (survivor === undefined || founders.length === 0) return anyOrder;
+
+  const names = formatList(survivors.map(({ name }) => name));
+  const needed = majorityOf(cluster.length);
+  if (survivors.length < needed && !(await hasLeader(survivor))) {
+    const problem = `${empty.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
+    const fix = `restore the volumes, or rebuild the cluster from ${survivor.name} as paws-top help troubleshooting describes`;
+    return refuseStart(`${problem}; ${fix}`);
+  }
+
+  const containers = survivors.map(({ container }) => container);
+  const active = survivors.filter(({ state, isStarted }) => isStarted || state === 'running');
+  const task = active.length < needed ? undefined : waitForLeader(containers, names);
+  return {
+    ...anyOrder,
+    stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
+    losses: empty.map((member) => `${describeEmptyMember(member)}. It starts after ${names}, and must rejoin them.`),
+  };
+}
+
+/** The cluster may have been made smaller than its members' settings say. @throws StackError */
+async function hasLeader(member: StoredMember): Promise<boolean> {
+  const access = member.state === 'running' ? await member.findAccess() : null;
+  if (access === null) return false;
+  const probe = openEtcdProbe(access, probeTimeoutMs);
+  const { leaderId } = await probe.query().finally(() => probe.close());
+  return leaderId !== null;
+}
+
+function waitForLeader(containers: readonly string[], names: string): StartTask {
+  const what = `${names} have elected a leader`;
+  return {
+    what,
+    async run({ dependencies, signal }) {
+      await dependencies.refresh();
+      await dependencies.waitUntil(
+        ({ snapshot }) =>
+          (snapshot.etcd ?? []).some(
+            ({ container, reading }) =>
+              containers.includes(container) && reading.status === 'ok' && reading.value?.leaderId != null,
+          ),
+        { timeoutMs: startTaskTimeoutMs, what, signal },
+      );
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/**
+ * Orders the start of Patroni members that have lost data. While the store has the cluster's keys, Patroni lets neither
+ * an empty nor a stale member lead. Without them, the first member founds the cluster (patroni/ha.py, bootstrap).
+ */
+import { posix } from 'node:path';
+import { formatList } from '../../base/format.ts';
+import {
+  anyOrder,
+  describeEmptyMember,
+  listStartedContainers,
+  mergeStartOrders,
+  type OrderStart,
+  type StartOrder,
+  type StartTask,
+  type StoredMember,
+  startTaskTimeoutMs,
+} from '../contract/actions/start-order.ts';
+import type { DataRules } from '../contract/data-rules.ts';
+
+/** From global/pg_control. `isPrimary`: it did not run as a standby. */
+type ControlData = { readonly timeline: number; readonly isPrimary: boolean };
+type StoredNode = { readonly member: StoredMember; readonly data: ControlData | 'missing' | 'unknown' };
+type DirectoryRules = Pick<DataRules, 'findDeclaredDirectory' | 'readSetup'>;
+
+/** As compose/patroni/patroni.yml sets it. */
+const includedDirectory = '/var/lib/postgresql/data';
+/** The offsets in ControlFileData since PostgreSQL 11, and two values of DBState (src/include/catalog/pg_control.h). */
+const controlFile = { state: 16, timeline: 48, recoveryStates: [2, 5] };
+
+export function parseControlData(file: Buffer): ControlData | 'unknown' {
+  if (file.length < controlFile.timeline + 4) return 'unknown';
+  const isPrimary = !controlFile.recoveryStates.includes(file.readUInt32LE(controlFile.state));
+  return { timeline: file.readUInt32LE(controlFile.timeline), isPrimary };
+}
+
+async function readNode(member: StoredMember, rules: DirectoryRules): Promise<StoredNode> {
+  if (member.missingVolume !== null) return { member, data: 'missing' };
+  const { startup, readSettings, readFiles } = member;
+  const configured = startup.origin.isShipped
+    ? includedDirectory
+    : (await rules.readSetup(startup, readSettings))?.directory;
+  const directory = configured ?? rules.findDeclaredDirectory(startup);
+  if (directory === null) return { member, data: 'unknown' };
+
+  const [file] = await readFiles([posix.resolve(startup.workingDirectory || '/', directory, 'global/pg_control')]);
+  if (file) return { member, data: parseControlData(file.head) };
+  // A member that runs may be copying the leader.
+  return { member, data: member.state === 'stopped' ? 'missing' : 'unknown' };
+}
+
+/** A store is taken to be lost if all its members start without data. */
+export const createPatroniOrder =
+  (rules: DirectoryRules): OrderStart =>
+  async (members) => {
+    const all = members.filter(({ system }) => system === 'patroni');
+    if (all.length < 2 || !all.some(({ isStarted }) => isStarted)) return anyOrder;
+
+    const store = members.filter(({ system }) => system === 'etcd');
+    const areEmpty = await Promise.all(store.map((member) => member.isEmpty()));
+    const isStoreLost = store.length > 0 && areEmpty.every(Boolean);
+    const active = all.filter(({ state, isStarted }) => isStarted || state === 'running');
+    const clusters = Map.groupBy(active, ({ startup }) => startup.env.PATRONI_SCOPE);
+    const orders = [...clusters.values()].map(async (cluster) => {
+      if (isStoreLost) return orderWithoutStore(await Promise.all(cluster.map((member) => readNode(member, rules))));
+      return describeMissingVolumes(cluster);
+    });
+    return mergeStartOrders(await Promise.all(orders));
+  };
+
+/** A member that is added to a running cluster has no volume yet either, which is no loss. */
+function describeMissingVolumes(cluster: readonly StoredMember[]): StartOrder {
+  const empty = cluster.filter(({ missingVolume }) => missingVolume !== null);
+  if (empty.length === cluster.length) return anyOrder;
+  return { ...anyOrder, effects: empty.map((member) => `${describeEmptyMember(member)}. It copies the leader.`) };
+}
+
+export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
+  const holders = nodes.filter(({ data }) => data !== 'missing');
+  if (holders.length === 0 || nodes.length < 2) return anyOrder;
+
+  const first = findNewestNodes(holders).map(({ member }) => member);
+  const later = nodes.map(({ member }) => member).filter((member) => !first.includes(member));
+  const names = formatList(first.map(({ name }) => name));
+  const empty = nodes.filter(({ data }) => data === 'missing').map(({ member }) => member);
+  return {
+    ...anyOrder,
+    stages: [
+      { containers: listStartedContainers(first), task: waitForLeader(first) },
+      { containers: listStartedContainers(later) },
+    ],
+    losses: [
+      `etcd has no data, so Patroni no longer knows its leader. The cluster starts from ${names}.`,
+      ...empty.map((member) => `${describeEmptyMember(member)}. It starts last, and copies the leader.`),
+    ],
+  };
+}
+
+/** Each promotion begins a timeline. Where that does not decide, Patroni compares the members that start together. */
+function findNewestNodes(holders: readonly StoredNode[]): readonly StoredNode[] {
+  const controlOf = ({ data }: StoredNode): ControlData | null => (typeof data === 'string' ? null : data);
+  if (holders.some((node) => controlOf(node) === null)) return holders;
+
+  const timeline = Math.max(...holders.map((node) => controlOf(node)?.timeline ?? 0));
+  const latest = holders.filter((node) => controlOf(node)?.timeline === timeline);
+  const primaries = latest.filter((node) => controlOf(node)?.isPrimary);
+  return primaries.length > 0 ? primaries : latest;
+}
+
+function waitForLeader(members: readonly StoredMember[]): StartTask {
+  const what = `${members.map(({ name }) => name).join(' or ')} leads Patroni`;
+  return {
+    what,
+    async run({ dependencies, signal }) {
+      await dependencies.refresh();
+      await dependencies.waitUntil(({ report }) => report.patroni?.leader != null, {
+        timeoutMs: startTaskTimeoutMs,
+        what,
+        signal,
+      });
+    },
+  };
+}

@@ -1,0 +1,171 @@
+/** Decides which node of a replication group has the newest data. Pure. */
+import type { StoredMember } from '../../contract/actions/start-order.ts';
+import type { ReplicationPosition } from '../snapshot-keys.ts';
+import type { NodeHistory } from './history.ts';
+
+/** The files that a node loads. Their times are epoch ms, in whole seconds. */
+export type StoredData = {
+  readonly hasKeys: boolean;
+  readonly isAppendOnly: boolean;
+  readonly modifiedAt: number;
+  /** When the append-only file got its last command; null if it has none. */
+  readonly loggedAt: number | null;
+  /** Null unless the snapshot is the newest file, and says where it was in its master's stream. */
+  readonly position: ReplicationPosition | null;
+};
+
+export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isStarted' | 'run' | 'missingVolume'> & {
+  /** Null if its settings cannot be read. */
+  readonly startsAsMaster: boolean | null;
+  /** Its role is in a file that Redis rewrites, so the role that it starts in is the one that it had last. */
+  readonly isRoleSaved: boolean;
+  readonly history: NodeHistory | null;
+  /** `volatile`: it saves nothing, by design. `unknown`: its settings do not show where it saves. */
+  readonly data: StoredData | 'missing' | 'volatile' | 'unknown';
+};
+
+/** The master in the Sentinels' newest saved state. `isComplete`: every Sentinel has a saved state. */
+export type SavedMaster = { readonly node: NodeFacts; readonly epoch: number; readonly isComplete: boolean };
+
+export type NewestData =
+  /** `lastMaster` differs from `node` if it has lost data that `node` still has. */
+  | { readonly kind: 'found'; readonly node: NodeFacts; readonly lastMaster: NodeFacts | null }
+  /** Each of these nodes may have writes that the others lack. */
+  | { readonly kind: 'undecided'; readonly nodes: readonly NodeFacts[] }
+  /** No node has any data. */
+  | { readonly kind: 'nothing' }
+  /** Nothing can be read about these nodes. */
+  | { readonly kind: 'unknown' };
+
+/** Two files that were written at the same moment may differ by this much. */
+const fileTimeErrorMs = 1_000;
+
+const filesOf = ({ data }: NodeFacts): StoredData | null => (typeof data === 'string' ? null : data);
+const ledOf = ({ history }: NodeFacts) => (history?.kind === 'led' ? history : null);
+const undecided = (nodes: readonly NodeFacts[]): NewestData => ({ kind: 'undecided', nodes });
+
+/** It has copied a master in its present run, so its memory is ahead of its snapshot. */
+const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
+  state !== 'stopped' && history?.kind === 'copied' && history.at >= (run?.startedAt ?? 0);
+
+const holdsKeys = (node: NodeFacts): boolean => {
+  const files = filesOf(node);
+  return files?.isAppendOnly ? files.hasKeys : isLiveCopy(node) || files?.hasKeys === true || node.data === 'unknown';
+};
+
+/** Whether it started empty, and `other` has keys from before that. */
+function hasOutlivedData(node: NodeFacts, other: NodeFacts): boolean {
+  const emptyAt = ledOf(node)?.emptyAt ?? null;
+  const files = filesOf(other);
+  if (emptyAt === null || files === null || node.data === 'volatile') return false;
+  return files.hasKeys && files.modifiedAt + fileTimeErrorMs < emptyAt && other.state !== 'running';
+}
+
+/** A master whose keys have all been deleted is empty too, but has lost nothing. */
+export function hasLostData(node: NodeFacts, nodes: readonly NodeFacts[]): boolean {
+  if (node.state === 'stopped' && (node.data === 'missing' || node.data === 'volatile')) return true;
+  return nodes.some((other) => other !== node && hasOutlivedData(node, other));
+}
+
+export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster | null): NewestData {
+  const candidates = listPossibleMasters(nodes, saved);
+  if (candidates === null) return { kind: 'unknown' };
+
+  const lastMaster = candidates.length > 1 ? findSuccessor(candidates, nodes, saved) : (candidates[0] ?? null);
+  if (lastMaster === null) return candidates.length > 1 ? undecided(candidates) : pickNewestCopy(nodes, null);
+
+  const others = nodes.filter((node) => node !== lastMaster);
+  if (hasLostData(lastMaster, nodes)) {
+    const hasNewKeys = lastMaster.state === 'stopped' && filesOf(lastMaster)?.hasKeys === true;
+    if (hasNewKeys) return undecided([lastMaster, ...others.filter(holdsKeys)]);
+    // Such a group's snapshots are only what its full synchronisations have left behind.
+    return pickNewestCopy(lastMaster.data === 'volatile' ? others.filter(isLiveCopy) : others, lastMaster);
+  }
+
+  const copies = others.filter((node) => !candidates.includes(node) && holdsKeys(node));
+  const ahead = copies.filter((copy) => isAhead(copy, lastMaster));
+  if (ahead.length > 0) return pickNewestCopy(ahead, lastMaster);
+
+  const isConfirmed = saved?.node === lastMaster && saved.isComplete;
+  const writtenLater = isConfirmed ? [] : copies.filter((copy) => wasWrittenLater(copy, lastMaster));
+  if (writtenLater.length > 0) return undecided([lastMaster, ...writtenLater]);
+  return { kind: 'found', node: lastMaster, lastMaster };
+}
+
+/** Returns null if nothing is known but the roles that the nodes were given at first. */
+function listPossibleMasters(nodes: readonly NodeFacts[], saved: SavedMaster | null): readonly NodeFacts[] | null {
+  // A node that has copied a master since is no master, whatever an older state says.
+  const open = nodes.filter(({ history }) => history?.kind !== 'copied');
+  const hasLed = (node: NodeFacts): boolean =>
+    ledOf(node) !== null || node === saved?.node || (node.isRoleSaved && node.startsAsMaster === true);
+  if (open.some(hasLed)) return open.filter(hasLed);
+  if (open.some(({ data }) => data === 'unknown')) return null;
+  return open.filter(({ startsAsMaster }) => startsAsMaster === true);
+}
+
+/** Returns the master that has replaced all the others; null if nothing shows that. */
+function findSuccessor(
+  masters: readonly NodeFacts[],
+  nodes: readonly NodeFacts[],
+  saved: SavedMaster | null,
+): NodeFacts | null {
+  function wasPromotedAfter(node: NodeFacts, other: NodeFacts): boolean {
+    // Without a container, the last change of its files is the latest sign of its life.
+    const since = ledOf(other)?.since ?? (other.run === null ? filesOf(other)?.modifiedAt : undefined);
+    return (ledOf(node)?.promotedAt ?? 0) > (since ?? Infinity);
+  }
+
+  const promoted = masters.find((node) => masters.every((other) => other === node || wasPromotedAfter(node, other)));
+  if (promoted !== undefined) return promoted;
+  // Epoch 0 is also the state of Sentinels that have forgotten a failover.
+  if (saved !== null && saved.epoch > 0 && masters.includes(saved.node)) return saved.node;
+
+  const holders = masters.filter((node) => !hasLostData(node, nodes));
+  return holders.length > 1 ? null : (holders[0] ?? masters[0] ?? null);
+}
+
+/** Returns by how many bytes the snapshot of `a` is ahead; null unless both are of one stream, and all that they have. */
+function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
+  const [first, second] = [a, b].map((node) => (node.state === 'stopped' ? filesOf(node)?.position : null));
+  return first && second && first.id === second.id ? first.offset - second.offset : null;
+}
+
+/** A crash costs a master without an append-only file the writes since its last snapshot. Its replicas may have them. */
+function isAhead(copy: NodeFacts, master: NodeFacts): boolean {
+  const lead = comparePositions(copy, master);
+  if (lead !== null) return lead > 0;
+
+  const files = filesOf(master);
+  const hasCrashed = master.state === 'stopped' && master.run?.isCleanExit === false;
+  if (files === null || files.isAppendOnly || !hasCrashed) return false;
+  return isLiveCopy(copy) || (filesOf(copy)?.modifiedAt ?? 0) > files.modifiedAt + fileTimeErrorMs;
+}
+
+/** A master stores each write before its replicas do, so a later write suggests a failover that left no other trace. */
+function wasWrittenLater(copy: NodeFacts, master: NodeFacts): boolean {
+  const copied = filesOf(copy);
+  const own = filesOf(master);
+  if (copied === null || own === null || master.state !== 'stopped') return false;
+  if (comparePositions(copy, master) !== null) return false;
+  const writtenAt = copied.isAppendOnly ? copied.loggedAt : copied.modifiedAt;
+  return (writtenAt ?? 0) > own.modifiedAt + fileTimeErrorMs;
+}
+
+/** A replica's files change only with what it gets from its master. Returns null if they do not show when that ended. */
+function findLastCopyTime(node: NodeFacts): number | null {
+  const files = filesOf(node);
+  if (files?.isAppendOnly || !isLiveCopy(node)) return files?.modifiedAt ?? null;
+  return node.state === 'running' ? Number.MAX_SAFE_INTEGER : null;
+}
+
+function pickNewestCopy(nodes: readonly NodeFacts[], lastMaster: NodeFacts | null): NewestData {
+  const holders = nodes.filter(holdsKeys);
+  if (holders.length > 1 && holders.some((node) => findLastCopyTime(node) === null)) return undecided(holders);
+
+  const endOf = ({ state, run }: NodeFacts): number =>
+    state === 'running' ? Number.MAX_SAFE_INTEGER : (run?.endedAt ?? 0);
+  const [node] = holders.toSorted(
+    (a, b) => comparePositions(b, a) || (findLastCopyTime(b) ?? 0) - (findLastCopyTime(a) ?? 0) || endOf(b) - endOf(a),
+  );
+  return node === undefined ? { kind: 'nothing' } : { kind: 'found', node, lastMaster };
+}

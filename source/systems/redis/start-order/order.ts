@@ -1,0 +1,239 @@
+/**
+ * Orders the start of Redis nodes that replicate. A replica overwrites its data with its master's, and the Sentinels
+ * promote whichever replica answers (redis.io, "High availability with Redis Sentinel"). So the node with the newest
+ * data must be the master before any other node returns.
+ */
+import { formatList } from '../../../base/format.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import { quoteForShell } from '../../../base/shell.ts';
+import {
+  anyOrder,
+  describeEmptyMember,
+  listStartedContainers,
+  mergeStartOrders,
+  type OrderStart,
+  refuseStart,
+  type StartOrder,
+  type StartStage,
+  type StoredMember,
+} from '../../contract/actions/start-order.ts';
+import { mergeOverlappingGroups } from '../../contract/clusters.ts';
+import { findNewestData, hasLostData, type NewestData, type NodeFacts, type SavedMaster } from './newest.ts';
+import { type MonitoredMaster, type NodeSetup, readMonitoredMasters, readNodeFacts, readNodeSetup } from './read.ts';
+import { RoleKeeper } from './roles.ts';
+
+/** `master` is a node's container; null if the file names no node. `epoch` is null without a saved state. */
+export type SentinelFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isStarted' | 'missingVolume'> & {
+  readonly master: string | null;
+  readonly epoch: number | null;
+};
+
+export type GroupFacts = {
+  readonly nodes: readonly NodeFacts[];
+  readonly sentinels: readonly SentinelFacts[];
+  readonly isIncluded: boolean;
+};
+
+type Active = Pick<StoredMember, 'state' | 'isStarted'>;
+const isActive = ({ state, isStarted }: Active): boolean => isStarted || state === 'running';
+const formatNames = (members: readonly { readonly name: string }[]): string =>
+  formatList(members.map(({ name }) => name));
+
+export const orderRedisStart: OrderStart = async (members, leader) => {
+  const nodes = members.filter(({ system }) => system === 'redis');
+  const sentinels = members.filter(({ system }) => system === 'sentinel');
+  const all = [...nodes, ...sentinels];
+  if (nodes.length < 2 || !all.some(({ isStarted }) => isStarted)) return anyOrder;
+
+  const isIncluded = nodes.every(({ startup }) => startup.origin.isShipped);
+  // The rules of a profile decide whether its only node may run without the others (last-master.ts).
+  const [only, ...others] = all.filter(isActive);
+  if (isIncluded && others.length === 0 && only?.missingVolume === null) return anyOrder;
+
+  const [setups, monitored] = await Promise.all([
+    Promise.all(nodes.map(readNodeSetup)),
+    Promise.all(sentinels.map(readMonitoredMasters)),
+  ]);
+  const findContainer = (host: string | null): string | null => findMemberByAddress(nodes, host)?.container ?? null;
+  const groups = isIncluded ? [nodes.map(({ container }) => container)] : groupNodes(setups, monitored, findContainer);
+
+  const orders = groups.map(async (group) => {
+    const facts = await Promise.all(setups.filter(({ member }) => group.includes(member.container)).map(readNodeFacts));
+    const watching = sentinels.map((sentinel, index) =>
+      describeSentinel(sentinel, monitored[index] ?? [], group, findContainer),
+    );
+    return orderGroup(
+      { nodes: facts, sentinels: watching.filter((sentinel) => sentinel !== null), isIncluded },
+      leader,
+    );
+  });
+  return mergeStartOrders(await Promise.all(orders));
+};
+
+type FindContainer = (host: string | null) => string | null;
+
+/** Only a setting that makes one node copy another joins them, so a cache beside them stays alone. */
+function groupNodes(
+  setups: readonly NodeSetup[],
+  monitored: readonly (readonly MonitoredMaster[])[],
+  findContainer: FindContainer,
+): readonly (readonly string[])[] {
+  const declared = setups.map(({ member, master }) => [member.container, findContainer(master)]);
+  const watched = monitored.flat().map(({ host, replicas }) => [host, ...replicas].map(findContainer));
+  const links = [...declared, ...watched].map((names) => names.filter((name) => name !== null));
+  return mergeOverlappingGroups(links).filter((group) => group.length > 1);
+}
+
+/** Returns null if the Sentinel is known to monitor only other nodes. */
+function describeSentinel(
+  { name, container, state, isStarted, missingVolume }: StoredMember,
+  masters: readonly MonitoredMaster[],
+  group: readonly string[],
+  findContainer: FindContainer,
+): SentinelFacts | null {
+  const isOurs = ({ host, replicas }: MonitoredMaster): boolean =>
+    [host, ...replicas].some((other) => group.includes(findContainer(other) ?? ''));
+  const own = masters.find(isOurs);
+  if (own === undefined && masters.length > 0 && masters.every(({ host }) => findContainer(host) !== null)) return null;
+  const master = own === undefined ? null : findContainer(own.host);
+  return { name, container, state, isStarted, missingVolume, master, epoch: own?.epoch ?? null };
+}
+
+function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
+  const saved = sentinels.filter(({ epoch }) => epoch !== null);
+  const [newest] = saved.toSorted((a, b) => (b.epoch ?? 0) - (a.epoch ?? 0));
+  const node = nodes.find(({ container }) => container === newest?.master);
+  if (node === undefined) return null;
+  return { node, epoch: newest?.epoch ?? 0, isComplete: saved.length === sentinels.length };
+}
+
+const isRunningMaster = ({ state, history }: NodeFacts): boolean =>
+  state === 'running' && history?.kind === 'led' && history.isMaster;
+
+/** Pure, apart from the tasks that it returns. */
+export function orderGroup(group: GroupFacts, leader: string | null): StartOrder {
+  const { nodes, sentinels } = group;
+  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
+
+  const chosen = nodes.find(({ name }) => name === leader);
+  const newest: NewestData =
+    chosen === undefined
+      ? findNewestData(nodes, findSavedMaster(group))
+      : { kind: 'found', node: chosen, lastMaster: null };
+  if (newest.kind === 'nothing') return anyOrder;
+  if (newest.kind === 'found') return orderAfter(newest.node, newest.lastMaster, group);
+
+  const started = nodes.filter(({ isStarted }) => isStarted);
+  if (started.length === 0) return anyOrder;
+  if (newest.kind === 'unknown') {
+    const why = 'neither files nor logs show which node was the last master';
+    return nodes.some(isRunningMaster) ? anyOrder : { ...anyOrder, doubts: [{ name: formatNames(nodes), why }] };
+  }
+  // Masters that all run already are a split brain, which the verdict reports.
+  return newest.nodes.every(isRunningMaster) ? anyOrder : refuseUndecided(newest.nodes);
+}
+
+function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {
+  const times = nodes.map(({ name, data }) =>
+    typeof data === 'string'
+      ? `${name}'s files are unknown`
+      : `${name} last stored data at ${new Date(data.modifiedAt).toISOString().replace('.000', '')}`,
+  );
+  const problem = `cannot tell whether ${nodes.map(({ name }) => name).join(' or ')} has the newest data (${times.join(', ')})`;
+  const fix = 'back up their volumes, and add --leader NAME to paws-top up; the other nodes then copy that one';
+  return { ...refuseStart(`${problem}; ${fix}`), candidates: nodes.map(({ name }) => name) };
+}
+
+function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: GroupFacts): StartOrder {
+  const { nodes, sentinels } = group;
+  const others = nodes.filter((node) => node !== source);
+  const started = others.filter(({ isStarted }) => isStarted);
+  const rival = others.find(isRunningMaster);
+  if (!isActive(source)) {
+    const mayLead = sentinels.some(isActive) || started.some(({ startsAsMaster }) => startsAsMaster !== false);
+    return started.length > 0 && mayLead ? refuseStaleStart(started, source, group) : anyOrder;
+  }
+  if (rival !== undefined && source.isStarted) {
+    const problem = `${rival.name} is running as the master without the data of ${source.name}, and would overwrite it`;
+    return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
+  }
+  if (rival !== undefined || needsNoOrder(source, group)) return anyOrder;
+
+  const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
+  const forgetful = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
+  const losses = [
+    ...emptied.map((node) => `${describeEmptyMember(node)}. It starts after ${source.name}, and copies it.`),
+    ...forgetful.map((sentinel) => `${describeEmptyMember(sentinel)}. It learns the master again.`),
+  ];
+  const reason = source === lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
+  const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
+  const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
+  if (!isRoutine && !group.isIncluded) effects.push(describeRoles(source, group));
+  return { ...anyOrder, stages: listStages(source, group, isRoutine), effects, losses: isRoutine ? [] : losses };
+}
+
+const mayReturnAsMaster = ({ isStarted, startsAsMaster, history }: NodeFacts): boolean =>
+  isStarted && (startsAsMaster !== false || history?.kind === 'led');
+
+const isNamedByAll = (source: NodeFacts, { sentinels }: GroupFacts): boolean =>
+  sentinels.filter(isActive).every(({ master }) => master === source.container);
+
+/** Whether the source is, or will be, the master in whatever order the others return. */
+function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
+  const { nodes, sentinels } = group;
+  if (sentinels.length === 0) return source.startsAsMaster === true;
+  if (!isRunningMaster(source)) return nodes.filter(isActive).length < 2 && source.startsAsMaster === true;
+
+  const running = sentinels.filter(({ state }) => state === 'running');
+  if (running.length > 0) return running.some(({ master }) => master === source.container || master === null);
+  const mayMislead = (sentinel: SentinelFacts): boolean => sentinel.isStarted && sentinel.master !== source.container;
+  return (
+    source.startsAsMaster === true &&
+    !nodes.some(mayReturnAsMaster) &&
+    (group.isIncluded || !sentinels.some(mayMislead))
+  );
+}
+
+function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
+  const heir = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';
+  return `Uses REPLICAOF to make the other nodes copy ${source.name}. After that, ${heir} is the master.`;
+}
+
+function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { isIncluded }: GroupFacts): StartOrder {
+  const problem = `${formatNames(started)} may become the master without the last writes, which only ${source.name} is known to have`;
+  const command = isIncluded ? 'paws-top up full' : 'paws-top up .';
+  return refuseStart(`${problem}; start ${source.name} first, or start everything with ${command}`);
+}
+
+/**
+ * Sentinels return after the nodes, when every node has the newest data, and every name resolves. They return with the
+ * source if some of them run already, because those may need the others' votes to accept it.
+ */
+function listStages(source: NodeFacts, group: GroupFacts, isRoutine: boolean): readonly StartStage[] {
+  const { nodes, sentinels, isIncluded } = group;
+  const others = nodes.filter((node) => node !== source);
+  const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
+  const roles = new RoleKeeper({
+    nodes: nodes.map(({ container }) => container),
+    sentinels: sentinels.map(({ container }) => container),
+    source,
+    successors: others
+      .filter(({ state, history }) => state === 'running' && history?.kind !== 'led')
+      .map(({ container }) => container),
+    declaredMaster: declaredMaster?.container ?? null,
+    isRoutine,
+    findsOwnRoles: isIncluded,
+  });
+
+  const areSentinelsEarly = isIncluded || sentinels.some(({ state }) => state === 'running');
+  const early = areSentinelsEarly ? listStartedContainers(sentinels) : [];
+  const late = areSentinelsEarly ? [] : listStartedContainers(sentinels);
+  const running = sentinels.filter(({ state, isStarted }) => state === 'running' && !isStarted);
+  const awaited = [...early, ...running.map(({ container }) => container)];
+  const returning = listStartedContainers(others);
+  return [
+    { containers: [...listStartedContainers([source]), ...early], task: roles.lead(awaited) },
+    { containers: returning, task: isRoutine ? undefined : roles.join(returning) },
+    { containers: late, task: isRoutine || isIncluded ? undefined : roles.align(late) },
+  ];
+}

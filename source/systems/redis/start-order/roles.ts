@@ -1,0 +1,262 @@
+/** Gives the nodes their roles between the stages of a start. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import type { Reading } from '../../../base/reading.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
+import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../contract/actions/start-order.ts';
+import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
+import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
+import type { SentinelMaster } from '../sentinel/types.ts';
+
+type Node = NonNullable<Snapshot['redis']>[number];
+type Polled = { readonly name: string; readonly container: string; readonly reading: Reading<unknown> };
+
+/** A replication group. Its members are named by their containers. */
+export type StartedGroup = {
+  readonly nodes: readonly string[];
+  readonly sentinels: readonly string[];
+  /** The node with the newest data. */
+  readonly source: { readonly name: string; readonly container: string };
+  /** The running replicas. The Sentinels may be promoting one of them already. */
+  readonly successors: readonly string[];
+  /** The master that a group without Sentinels is declared to have. */
+  readonly declaredMaster: string | null;
+  /** The source starts as the master, and no other node would, so no command is expected to be needed. */
+  readonly isRoutine: boolean;
+  /** The members' start scripts find the master by themselves. */
+  readonly findsOwnRoles: boolean;
+};
+
+/** What a Sentinel says about the group. */
+type Opinion = { readonly master: SentinelMaster; readonly named: Node | null };
+
+const intervalMs = 200;
+const silentKinds: readonly string[] = ['timeout', 'refused', 'closed', 'not-running'];
+
+const statusOf = (node: Node | null | undefined) => (node?.reading.status === 'ok' ? node.reading.value : null);
+
+/** A rejected login is an answer, and so is the lack of a route, because waiting would change neither. */
+const hasAnswered = (member: Polled | undefined): boolean =>
+  member?.reading.status === 'ok' || !silentKinds.includes(member?.reading.problem?.kind ?? 'timeout');
+
+function toAddress({ address }: SentinelMaster): RedisAddress {
+  const [ip = '', port = ''] = address.split(/:(?=\d+$)/);
+  return { ip: ip.replace(/^\[|\]$/g, ''), port };
+}
+
+/** One poll of a group. */
+class GroupView {
+  readonly nodes: readonly Node[];
+  /** The newest first. */
+  readonly opinions: readonly Opinion[];
+  readonly #snapshot: Snapshot;
+
+  constructor(snapshot: Snapshot, group: StartedGroup) {
+    this.#snapshot = snapshot;
+    this.nodes = (snapshot.redis ?? []).filter(({ container }) => group.nodes.includes(container));
+    this.opinions = (snapshot.sentinel ?? [])
+      .filter(({ container, reading }) => group.sentinels.includes(container) && reading.status === 'ok')
+      .flatMap(({ reading }) => reading.value?.masters ?? [])
+      .map((master) => ({ master, named: findMemberByAddress(this.nodes, master.address) }))
+      .filter((opinion) => opinion.named !== null || this.nodes.some((node) => this.listsAsReplica(opinion, node)))
+      .sort((a, b) => b.master.configEpoch - a.master.configEpoch);
+  }
+
+  find = (container: string): Node | undefined => this.nodes.find((node) => node.container === container);
+
+  listsAsReplica = ({ master }: Opinion, node: Node): boolean =>
+    master.replicas.some(({ address }) => findMemberByAddress(this.nodes, address) === node);
+
+  /** Whether a Sentinel takes the node for a replica of another master, and would make it one again. */
+  needsFailover = (node: Node): boolean =>
+    this.opinions.some((opinion) => opinion.named !== node && this.listsAsReplica(opinion, node));
+
+  follows = (node: Node, master: Node): boolean =>
+    findMemberByAddress(this.nodes, statusOf(node)?.masterAddress ?? null) === master;
+
+  hasExited = (container: string): boolean =>
+    this.#snapshot.containers.some(({ name, state }) => name === container && state === 'exited');
+
+  /** Lists those of the containers that may still answer. The wait at the end of the start reports one that has exited. */
+  listSilent(containers: readonly string[]): readonly string[] {
+    const members: readonly Polled[] = [...this.nodes, ...(this.#snapshot.sentinel ?? [])];
+    const isSilent = (name: string): boolean => !hasAnswered(members.find(({ container }) => container === name));
+    return containers.filter((name) => isSilent(name) && !this.hasExited(name));
+  }
+}
+
+/** Returns what it still waits for, or null when it is done. */
+type Step = (view: GroupView, context: StartContext) => Promise<string | null>;
+
+/** The tasks of one start. They share the leader, which a failover may change. */
+export class RoleKeeper {
+  readonly #group: StartedGroup;
+  #leader: string;
+
+  constructor(group: StartedGroup) {
+    this.#group = group;
+    this.#leader = group.source.container;
+  }
+
+  /** Makes the source the master, once no running Sentinel would turn it into a replica again. */
+  lead(sentinels: readonly string[]): StartTask {
+    const { source, successors, isRoutine } = this.#group;
+    return this.#createTask(`${source.name} is the master`, async (view, context) => {
+      if (view.hasExited(source.container)) throw createStartError(`${source.name} has exited`, source.name);
+      const silent = view.listSilent([source.container, ...sentinels]);
+      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+
+      const node = view.find(source.container);
+      const status = statusOf(node);
+      if (node === undefined || status === null) {
+        if (isRoutine) return null;
+        throw createStartError(`cannot query ${source.name}: ${node?.reading.problem?.message}`, source.name);
+      }
+      if (status.loading) return `${source.name} is loading its data`;
+
+      const successor = view.opinions[0]?.named;
+      if (successor && successors.includes(successor.container) && statusOf(successor)?.role === 'master') {
+        this.#leader = successor.container;
+        return null;
+      }
+
+      if (status.role === 'master') return this.#findObjection(view, node);
+      if (!this.#mayPromote(view, node)) return `${source.name} has not been promoted`;
+
+      await this.#send(context, node, ['replicaof', 'no', 'one']);
+      context.log(`promoted ${node.name}`);
+      return `${source.name} is still a replica`;
+    });
+  }
+
+  /** A start script of ours keeps the Sentinels from promoting its node, and tells them if something else does. */
+  #mayPromote(view: GroupView, node: Node): boolean {
+    const { successors, isRoutine, findsOwnRoles } = this.#group;
+    if (findsOwnRoles && isRoutine) return false;
+    return !view.needsFailover(node) || (findsOwnRoles && successors.length === 0);
+  }
+
+  /** Says why the Sentinels may still take the role from this master; null if they will not. */
+  #findObjection(view: GroupView, node: Node): string | null {
+    const isDisputed = this.#group.findsOwnRoles
+      ? view.opinions.some(({ named }) => named !== node)
+      : view.needsFailover(node);
+    if (isDisputed) return 'the Sentinels name another master';
+    // A Sentinel that takes the master for down promotes the first replica that appears.
+    const isDoubted = view.opinions.some(({ master, named }) => named === node && (master.sdown || master.odown));
+    return isDoubted ? 'the Sentinels still take it for down' : null;
+  }
+
+  /** Makes the nodes that have returned replicas of the leader. */
+  join(returned: readonly string[]): StartTask {
+    return this.#createTask('the other Redis nodes have copied the master', async (view, context) => {
+      const silent = view.listSilent(returned);
+      const leader = view.find(this.#leader);
+      if (leader === undefined || statusOf(leader)?.role !== 'master')
+        return this.#group.isRoutine && silent.length === 0 ? null : `${this.#leader} does not answer as the master`;
+
+      const others = view.nodes.filter((node) => node !== leader && statusOf(node) !== null);
+      for (const node of others.filter((other) => !view.follows(other, leader))) {
+        // It may have accepted writes since the plan was made.
+        if (statusOf(node)?.role === 'master' && !returned.includes(node.container))
+          throw createStartError(`${node.name} is running as a second master`, node.name);
+        await this.#follow(context, view, node, leader);
+      }
+
+      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+      const behind = others.filter((node) => !view.follows(node, leader) || statusOf(node)?.link !== 'up');
+      return behind.length === 0 ? null : `${formatList(behind.map(({ name }) => name))} cannot copy ${leader.name}`;
+    });
+  }
+
+  /** Hands the role over to the node that clients will be sent to, which has copied the newest data by now. */
+  align(sentinels: readonly string[]): StartTask {
+    let awaitedOffset: number | null = null;
+    return this.#createTask('clients are sent to the Redis master', async (view, context) => {
+      const silent = view.listSilent(sentinels);
+      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+
+      const leader = view.find(this.#leader);
+      const heir = view.opinions[0]?.named ?? view.find(this.#group.declaredMaster ?? '');
+      if (leader === undefined || heir === undefined || heir === leader || !view.follows(heir, leader)) return null;
+
+      awaitedOffset ??= statusOf(leader)?.offset ?? null;
+      const status = statusOf(heir);
+      if (status?.link !== 'up' || status.offset < (awaitedOffset ?? Infinity))
+        return `${heir.name} has not caught up with ${leader.name}`;
+
+      await this.#send(context, heir, ['replicaof', 'no', 'one']);
+      context.log(`promoted ${heir.name}, which has copied ${leader.name}`);
+      const others = view.nodes.filter((node) => node !== heir && node !== leader && statusOf(node) !== null);
+      for (const node of [leader, ...others]) await this.#follow(context, view, node, heir);
+      return null;
+    });
+  }
+
+  #createTask(what: string, step: Step): StartTask {
+    const run = async (context: StartContext): Promise<void> => {
+      const { dependencies, signal } = context;
+      const deadline = performance.now() + startTaskTimeoutMs;
+      for (;;) {
+        await dependencies.refresh();
+        const snapshot = dependencies.stackState()?.snapshot;
+        const obstacle = snapshot ? await step(new GroupView(snapshot, this.#group), context) : 'no poll has ended';
+        if (obstacle === null) return;
+        if (performance.now() > deadline) {
+          const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
+          throw new StackError('timeout.condition', `${problem}; ${describeHalt(this.#group.source.name)}`);
+        }
+        await sleep(intervalMs, undefined, { signal });
+      }
+    };
+    return { what, run };
+  }
+
+  async #follow(context: StartContext, view: GroupView, node: Node, master: Node): Promise<void> {
+    // A Sentinel corrects any other spelling of the address.
+    const opinion = view.opinions.find(({ named }) => named === master);
+    const { ip, port } = opinion ? toAddress(opinion.master) : await readAddress(context, master);
+    await this.#send(context, node, ['replicaof', ip, port]);
+    context.log(`made ${node.name} a replica of ${master.name}`);
+  }
+
+  /** The role is saved only where the Sentinels would save it too. */
+  #send(context: StartContext, node: Node, command: RedisCommand): Promise<void> {
+    return withNode(context, node, async ({ session }) => {
+      await session.send(command);
+      if (this.#group.sentinels.length > 0) await rewriteConfig(session);
+    });
+  }
+}
+
+const describeHalt = (name: string): string =>
+  `the rest was not started, so that the data is safe; look for the cause with paws-top logs ${name}, and try again`;
+
+const createStartError = (problem: string, name: string): StackError =>
+  new StackError('rejected.service-failed', `${problem}; ${describeHalt(name)}`);
+
+async function withNode<Result>(
+  { dependencies }: StartContext,
+  { name, container }: Node,
+  use: (handle: RedisNodeHandle) => Promise<Result>,
+): Promise<Result> {
+  const access = (await dependencies.access()).filter(({ member }) => member.container === container);
+  const handles = openRedisNodes(access, commandTimeoutMs);
+  const [handle] = handles.redis;
+  if (handle === undefined) throw createStartError(`${name} has disappeared`, name);
+  return use(handle).finally(handles.close);
+}
+
+/** A busy node needs longer for a change of role and a rewrite of its file than for a poll. */
+const commandTimeoutMs = 10_000;
+
+/** The engine resolves a container's name on every network that Compose creates. */
+const readAddress = (context: StartContext, node: Node): Promise<RedisAddress> =>
+  withNode(context, node, async ({ session }) => {
+    const [info] = await session.send(['info', 'server']);
+    const port = parseInfoReply(String(info)).get('tcp_port');
+    if (port === undefined) throw createStartError(`${node.name} does not report its port`, node.name);
+    return { ip: node.container, port };
+  });

@@ -1,0 +1,108 @@
+// @module-tag heavy
+/** `up` brings an ordinary Redis project back with its newest data. */
+import { execa } from 'execa';
+import { describe, expect, test } from 'vitest';
+import { withActions } from '../../../helpers/action-driver.ts';
+import { nodes, sentinels, startSentinelProject } from './sentinel-project.ts';
+
+const timeout = 300_000;
+
+describe.each(['saved', 'forgetful'] as const)('with %s Sentinels', (layout) => {
+  test('the last master starts before its stale replicas', { timeout }, async () => {
+    const stack = await startSentinelProject(layout);
+    await stack.docker('stop', 'redis2', 'redis3');
+    await stack.write('redis1', 'last', 0);
+    await stack.docker('stop', 'redis1');
+
+    const { preview } = await withActions(({ act }) => act('container.start', { on: 'redis2' }), stack.name);
+    expect(preview.choices.map(({ id }) => id)).toEqual(['cancel', 'go+allow-data-loss']);
+    await stack.expectRecovery('last');
+  });
+
+  test('a master that has lost its volume copies a replica', { timeout }, async () => {
+    const stack = await startSentinelProject(layout);
+    await stack.write('redis1', 'last', 2);
+    await stack.docker('stop', ...sentinels);
+    await stack.docker('stop', ...nodes);
+    await stack.deleteWithVolume('redis1');
+
+    expect(await stack.expectRefusal('up .')).toContain(`${stack.name}_redis1`);
+    await stack.expectRecovery('last');
+  });
+
+  test('the writes after a failover survive Sentinels that have forgotten it', { timeout }, async () => {
+    const stack = await startSentinelProject(layout);
+    await stack.write(await stack.failOver(), 'last', 1);
+    await stack.docker('stop', ...sentinels);
+    await stack.docker('stop', ...nodes);
+    await stack.deleteWithVolume(...sentinels);
+    await stack.expectRecovery('last');
+  });
+});
+
+test('a promoted node stays the master after a power cut, although its command makes it a replica', {
+  timeout,
+}, async () => {
+  const stack = await startSentinelProject('saved');
+  const master = await stack.failOver();
+  await stack.write(master, 'last', 1);
+  await stack.docker('kill', ...sentinels, 'redis2', 'redis3');
+  await stack.expectRecovery('last');
+  expect(await stack.send(master, 'role')).toMatch(/^master/);
+});
+
+test('the plan stops if nothing shows which node is the newest, and follows --leader', { timeout }, async () => {
+  const stack = await startSentinelProject('saved');
+  const master = await stack.failOver();
+  await stack.write(master, 'last', 1);
+  await stack.compose('down');
+  await execa('docker', ['volume', 'rm', ...sentinels.map((name) => `${stack.name}_${name}`)]);
+
+  expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
+  await stack.expectRecovery('last', `--leader ${master}`);
+});
+
+test('an empty master that runs is stopped before its replicas start', { timeout }, async () => {
+  const stack = await startSentinelProject('plain');
+  await stack.write('redis1', 'last', 2);
+  await stack.docker('stop', ...nodes);
+  // The engine reports the times of files in seconds.
+  for (const node of ['redis2', 'redis3'])
+    await stack.compose(`run --rm --no-deps ${node} find /data -type f -exec touch -d @1000000000 {} +`);
+  await stack.deleteWithVolume('redis1');
+  await stack.compose('up -d redis1');
+  await expect.poll(() => stack.send('redis1', 'ping')).toBe('PONG');
+
+  const [, fix = ''] = /run (docker stop [\w-]+)/.exec(await stack.expectRefusal('up . --yes')) ?? [];
+  await execa('sh', ['-c', fix]);
+  await stack.expectRecovery('last');
+  expect(await stack.send('redis1', 'role')).toMatch(/^master/);
+});
+
+test('paused, disconnected, stopped and removed members return in one plan', { timeout }, async () => {
+  const stack = await startSentinelProject('saved');
+  await stack.docker('pause', 'redis2');
+  await stack.docker('rm --force', 'redis3');
+  await stack.docker('stop', 'sentinel1');
+  await stack.write('redis1', 'last', 0);
+  await stack.docker(`network disconnect ${stack.name}_default`, 'redis1');
+
+  const { progress } = await withActions(({ act }) => act('stack.up'), stack.name);
+  expect(progress.stage, JSON.stringify(progress)).toBe('done');
+  const { stdout } = await stack.docker('inspect', 'redis1');
+  expect(JSON.parse(stdout)[0].NetworkSettings.Networks[`${stack.name}_default`]).toMatchObject({
+    IPAddress: `${stack.subnetPrefix}.1.1`,
+    Aliases: expect.arrayContaining(['redis1']),
+  });
+  await stack.expectRecovery('last');
+});
+
+test('the containers join the new network after the old one was removed', { timeout }, async () => {
+  const stack = await startSentinelProject('saved');
+  await stack.write('redis1', 'last', 2);
+  await stack.compose('stop');
+  await execa('docker', ['network', 'rm', `${stack.name}_default`]);
+
+  const { events } = await stack.watch(() => stack.expectRecovery('last'));
+  expect(new Set(Object.values(events))).toEqual(new Set(['start']));
+});

@@ -1,0 +1,209 @@
+import { describe, expect, test } from 'vitest';
+import { readPosition } from '../../../../source/systems/redis/snapshot-keys.ts';
+import { readHistory } from '../../../../source/systems/redis/start-order/history.ts';
+import type { NodeFacts, StoredData } from '../../../../source/systems/redis/start-order/newest.ts';
+import { orderGroup, type SentinelFacts } from '../../../../source/systems/redis/start-order/order.ts';
+import { parseMonitoredMasters } from '../../../../source/systems/redis/start-order/read.ts';
+
+const seconds = (count: number) => count * 1_000;
+const log = (at: number): StoredData => ({
+  hasKeys: true,
+  isAppendOnly: true,
+  modifiedAt: seconds(at),
+  loggedAt: seconds(at),
+  position: null,
+});
+const snapshot = (at: number, id: string, offset: number): StoredData => ({
+  ...log(at),
+  isAppendOnly: false,
+  loggedAt: null,
+  position: { id, offset },
+});
+const led = (more: object = {}) =>
+  ({ kind: 'led', since: 0, promotedAt: null, isMaster: true, emptyAt: null, ...more }) as const;
+const promoted = (at: number) => led({ since: seconds(at), promotedAt: seconds(at) });
+const copied = { kind: 'copied', at: seconds(1) } as const;
+const running = { state: 'running', isStarted: false } as const;
+const removed = { run: null, history: null };
+const crashed = { run: { startedAt: 0, endedAt: seconds(100), isCleanExit: false } };
+
+/** By default, r1 is the master of r2 and r3, and all were stopped together. */
+function order(
+  changes: Record<string, Partial<NodeFacts>>,
+  sentinels: Partial<SentinelFacts>[] = [{}, {}, {}],
+  leader = '',
+) {
+  const nodes = ['r1', 'r2', 'r3'].map(
+    (name): NodeFacts => ({
+      name,
+      container: name,
+      state: 'stopped',
+      isStarted: true,
+      run: { startedAt: 0, endedAt: seconds(100), isCleanExit: true },
+      missingVolume: null,
+      startsAsMaster: name === 'r1',
+      isRoleSaved: false,
+      history: name === 'r1' ? led() : copied,
+      data: log(100),
+      ...changes[name],
+    }),
+  );
+  const facts = sentinels.map((more, index): SentinelFacts => {
+    const name = `s${index + 1}`;
+    return {
+      name,
+      container: name,
+      state: 'stopped',
+      isStarted: true,
+      missingVolume: null,
+      master: 'r1',
+      epoch: 0,
+      ...more,
+    };
+  });
+  const result = orderGroup({ nodes, sentinels: facts, isIncluded: false }, leader);
+  if (result.candidates.length > 0) return `choose ${result.candidates.join(' ')}`;
+  if (result.dangers.length > 0) return 'refused';
+  if (result.doubts.length > 0) return 'warned';
+  return result.stages.map(({ containers }) => containers.join(' ')).join(' | ');
+}
+
+const three = (facts: Partial<SentinelFacts>) => [facts, facts, facts];
+const forgotten = three({ epoch: null });
+const lost = { ...removed, data: 'missing', missingVolume: 'data' } as const;
+const first = (name: string) => expect.stringMatching(new RegExp(`^${name} \\|`));
+
+test('the last master starts first, and the Sentinels last', () => {
+  expect(order({ r2: { data: log(50) } })).toBe('r1 | r2 r3 | s1 s2 s3');
+});
+
+test('Sentinels start with the master if one of them runs', () => {
+  expect(order({}, [running, {}, {}])).toBe('r1 s2 s3 | r2 r3 | ');
+});
+
+test.each([
+  ['a replica beside its running master', { r1: running }, three(running)],
+  ['a first start', { r1: lost, r2: lost, r3: lost }, forgotten],
+  ['replication without Sentinels', {}, []],
+  [
+    'a former master beside its successor',
+    { r3: { ...running, history: promoted(60) } },
+    three({ ...running, master: 'r3', epoch: 1 }),
+  ],
+  ['a cache without persistence', { r1: { data: 'volatile' } }, []],
+] as const)('%s needs no order', (_, changes, sentinels) => {
+  expect(order(changes, [...sentinels])).toBe('');
+});
+
+describe('after a failover', () => {
+  const failedOver = { r1: { data: log(50) }, r3: { history: promoted(60) } };
+
+  test.each([
+    ['remember it', three({ master: 'r3', epoch: 1 })],
+    ['have forgotten it', forgotten],
+    ['missed it', [{}, { epoch: null }, { epoch: null }]],
+  ])('the promoted node is first, if the Sentinels %s', (_, sentinels) => {
+    expect(order(failedOver, sentinels)).toEqual(first('r3'));
+  });
+
+  const withoutLogs = { r1: { ...removed, data: log(50) }, r2: removed, r3: removed };
+
+  test('the Sentinels decide if the logs are gone', () => {
+    expect(order(withoutLogs, three({ master: 'r3', epoch: 1 }))).toEqual(first('r3'));
+  });
+
+  test('the user decides if only the times of files suggest it', () => {
+    expect(order(withoutLogs, forgotten)).toBe('choose r1 r2 r3');
+    expect(order(withoutLogs, forgotten, 'r3')).toEqual(first('r3'));
+  });
+
+  test('the user decides if the former master has run again', () => {
+    expect(order({ ...failedOver, r1: { history: led({ since: seconds(200) }) } }, forgotten)).toBe('choose r1 r3');
+  });
+
+  test('the promoted node does not start beside a former master that runs', () => {
+    expect(order({ ...failedOver, r1: running }, forgotten)).toBe('refused');
+  });
+});
+
+describe('a master without its data', () => {
+  test('follows the replica with the newest copy', () => {
+    expect(order({ r1: lost, r2: { data: log(50) } })).toBe('r3 | r1 r2 | s1 s2 s3');
+  });
+
+  test('follows the replica that is further in its stream, whenever it was saved', () => {
+    expect(order({ r1: lost, r2: { data: snapshot(90, 'a', 900) }, r3: { data: snapshot(99, 'a', 800) } })).toEqual(
+      first('r2'),
+    );
+  });
+
+  test('must be stopped if it runs already', () => {
+    const empty = { history: led({ emptyAt: seconds(200) }), data: { ...log(200), hasKeys: false } };
+    expect(order({ r1: { ...running, ...empty } })).toBe('refused');
+    expect(order({ r1: empty })).toEqual(first('r2'));
+    expect(order({ r1: { ...empty, data: log(210) } })).toBe('choose r1 r2 r3');
+  });
+
+  test('is not one whose keys were deleted', () => {
+    expect(order({ r1: { data: { ...log(100), hasKeys: false } }, r2: { data: log(50) } })).toEqual(first('r1'));
+  });
+});
+
+test('a replica that runs is ahead of the snapshot of a master that crashed', () => {
+  const data = snapshot(10, 'a', 100);
+  expect(order({ r1: { ...crashed, data }, r2: { ...running, data }, r3: { data } })).toBe(' | r1 r3 | s1 s2 s3');
+});
+
+test('a replica does not start ahead of its stopped master, if Sentinels could promote it', () => {
+  const changes = { r1: { isStarted: false }, r3: { isStarted: false } };
+  expect(order(changes, three(running))).toBe('refused');
+  expect(order(changes, three({ isStarted: false }))).toBe('');
+});
+
+test('nodes about which nothing can be read start together, with a warning', () => {
+  const unread = { ...removed, data: 'unknown', startsAsMaster: null } as const;
+  expect(order({ r1: unread, r2: unread, r3: unread }, forgotten)).toBe('warned');
+});
+
+describe('a log', () => {
+  const read = (...texts: string[]) =>
+    readHistory(
+      texts.map((text, at) => ({ at, text })),
+      0,
+    );
+  const sync = '1:S 03 Jan 2027 * MASTER <-> REPLICA sync: Finished with success';
+  const promotion = '1:M 03 Jan 2027 * PRIMARY MODE enabled (user request)';
+  const start = ['1:M 03 Jan 2027 * Server initialized', '1:M 03 Jan 2027 * Ready to accept connections tcp'];
+
+  test('shows the last of a copy and a promotion', () => {
+    expect(read(promotion, sync)).toEqual({ kind: 'copied', at: 1 });
+    expect(read(sync, promotion)).toMatchObject({ kind: 'led', promotedAt: 1, isMaster: true });
+    expect(read(sync, promotion, '1:S 03 Jan 2027 * Connecting to MASTER')).toMatchObject({
+      kind: 'led',
+      isMaster: false,
+    });
+    expect(read('1:S 03 Jan 2027 * Connecting to MASTER')).toBeNull();
+  });
+
+  test('shows a start without data', () => {
+    expect(read(...start)).toMatchObject({ emptyAt: 1 });
+    expect(read(...start.toSpliced(1, 0, '1:M 03 Jan 2027 * DB loaded from disk'))).toMatchObject({ emptyAt: null });
+  });
+});
+
+test("a Sentinel's file has an epoch only once it was saved", () => {
+  const monitor = 'sentinel monitor shop "redis1" 6379 2\n';
+  expect(parseMonitoredMasters(monitor)).toEqual([{ host: 'redis1', replicas: [], epoch: null }]);
+  const saved = `${monitor}sentinel config-epoch shop 3\nsentinel known-replica shop 10.0.0.2 6379\nsentinel config-epoch other 9`;
+  expect(parseMonitoredMasters(saved)).toEqual([{ host: 'redis1', replicas: ['10.0.0.2'], epoch: 3 }]);
+});
+
+test.each([
+  ['\xc0\x05', 5],
+  ['\xc1\x00\x01', 256],
+  ['\x0a5000000000', 5_000_000_000],
+])("a snapshot's position is read in each encoding", (encoded, offset) => {
+  const id = 'ab'.repeat(20);
+  const text = `REDIS0012\xfa\x07repl-id\x28${id}\xfa\x0brepl-offset${encoded}\xfa\x08aof-base\xc0\x00\xff12345678`;
+  expect(readPosition(Buffer.from(text, 'latin1'))).toEqual({ id, offset });
+});
