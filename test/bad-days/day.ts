@@ -261,8 +261,12 @@ async function endMaintenance(day: Day): Promise<void> {
     await pause(samplePauseMs);
   }
 
-  const { stdout } = await runProduct(day.stack, ['status', '--json'], limitsMs.plan);
-  if (!namesResume(stdout)) report(day, [{ code: 'no-fix', text: 'status does not name patronictl resume' }]);
+  const { terminal } = day.screen;
+  terminal.press('f');
+  await terminal
+    .waitFor(namesResume, limitsMs.health * day.slowness)
+    .catch(() => report(day, [{ code: 'no-fix', text: 'the first cause does not name patronictl resume' }]));
+  await closeLayers(terminal);
   await runPatronictl(day.stack, 'resume');
   day.observer.history.isInMaintenance = false;
 }

@@ -19,7 +19,7 @@ export async function applyFault(
   async function run(command: readonly string[], services: readonly string[]): Promise<void> {
     if (services.length > 0) await docker(...command, ...services.map((service) => containerName(stack, service)));
   }
-  const stop = ['stop', '--time', '10'];
+  const stop = ['stop', '-t', '10'];
 
   switch (kind) {
     case 'kill':
@@ -75,10 +75,14 @@ async function restartEngine(): Promise<void> {
   const pid = Number(readFileSync('/var/run/docker.pid', 'utf8'));
   if (readFileSync(`/proc/${pid}/comm`, 'utf8') !== 'dockerd\n') throw new Error(`process ${pid} is not dockerd`);
   process.kill(pid, 'SIGTERM');
-  await eventually(() => (existsSync(`/proc/${pid}`) ? null : true), 180_000);
+  await eventually(() => (isRunning(pid) ? null : true), 180_000);
 
   // Without an init system, the engine is started as at the beginning of a test run.
   const options = { env: process.env, host: null, install: false, log: () => {}, connect: connectPlatform };
   const { platform } = await ensureEngine(options);
   platform.close();
 }
+
+/** Without an init system, an ended daemon may stay a zombie: state Z in proc_pid_stat(5). */
+const isRunning = (pid: number): boolean =>
+  existsSync(`/proc/${pid}`) && !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');
