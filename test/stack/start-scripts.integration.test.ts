@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { reserveAddresses } from '../helpers/addresses.ts';
 import { eventually } from '../helpers/stack.ts';
-import { membersOf, type PlainCompose, openPlainCompose } from './plain-compose.ts';
+import { membersOf, openPlainCompose, type PlainCompose } from './plain-compose.ts';
 
 // Each test starts the members that must not lead first, which is the worst order that `docker compose up` can choose.
 
