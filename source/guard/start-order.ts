@@ -1,4 +1,5 @@
 /** Asks each system in which order its members must return, and which start would lose the newest data. */
+import { posix } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
@@ -15,6 +16,7 @@ import {
   type StartOrder,
   type StoredMember,
 } from '../systems/contract/actions/start-order.ts';
+import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { findDataDirectory, type Startup } from './directories.ts';
 import { createRestartReader } from './next-start.ts';
@@ -54,6 +56,20 @@ export async function hasEmptyDirectory(startup: Startup, readFiles: StoredMembe
   if (directory === null) return false;
   const [folder] = await readFiles([directory]);
   return folder?.isEmpty ?? true;
+}
+
+/** The readers of settings return null for any failure. This one throws, unless the file is really missing. */
+export function confirmAbsence(
+  read: ReadContainerFile,
+  { workingDirectory }: Startup,
+  readFiles: StoredMember['readFiles'],
+): ReadContainerFile {
+  return async (name) => {
+    const text = await read(name);
+    if (text !== null) return text;
+    const [file] = await readFiles([posix.resolve(workingDirectory || '/', name)]);
+    return file?.kind === 'file' && file.isWhole ? file.head.toString() : null;
+  };
 }
 
 function findState({ container, networks }: ContainerDetails): StoredMember['state'] {
@@ -118,7 +134,7 @@ export function describeStoredMember(
     startup: details,
     run: lastStartAt === undefined ? null : { ...run, startedAt: lastStartAt },
     missingVolume: null,
-    readSettings: createRestartReader(platform, details),
+    readSettings: confirmAbsence(createRestartReader(platform, details), details, readFiles),
     readFiles,
     isEmpty: async () => state === 'stopped' && hasEmptyDirectory(details, readFiles),
     readLog: (pattern) => readLog(platform, container.id, pattern),

@@ -4,6 +4,7 @@ import { majorityOf } from '../../base/tolerance.ts';
 import {
   anyOrder,
   describeEmptyMember,
+  describeEmptyMembers,
   listStartedContainers,
   mergeStartOrders,
   type OrderStart,
@@ -57,7 +58,7 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
   return {
     ...anyOrder,
     stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
-    losses: empty.map((member) => `${describeEmptyMember(member)}. It starts after ${names}, and must rejoin them.`),
+    ...describeEmptyMembers(empty, `It starts after ${names}, and must rejoin them.`),
   };
 }
 

@@ -7,6 +7,7 @@ import { formatList } from '../../base/format.ts';
 import {
   anyOrder,
   describeEmptyMember,
+  describeEmptyMembers,
   listStartedContainers,
   mergeStartOrders,
   type OrderStart,
@@ -55,9 +56,7 @@ export const createPatroniOrder =
     const all = members.filter(({ system }) => system === 'patroni');
     if (all.length < 2 || !all.some(({ isStarted }) => isStarted)) return anyOrder;
 
-    const store = members.filter(({ system }) => system === 'etcd');
-    const areEmpty = await Promise.all(store.map((member) => member.isEmpty()));
-    const isStoreLost = store.length > 0 && areEmpty.every(Boolean);
+    const isStoreLost = await areAllEmpty(members.filter(({ system }) => system === 'etcd'));
     const active = all.filter(({ state, isStarted }) => isStarted || state === 'running');
     const clusters = Map.groupBy(active, ({ startup }) => startup.env.PATRONI_SCOPE);
     const orders = [...clusters.values()].map(async (cluster) => {
@@ -66,6 +65,12 @@ export const createPatroniOrder =
     });
     return mergeStartOrders(await Promise.all(orders));
   };
+
+/** Asks one at a time, because the first usually has data, and a look into a volume takes a container. */
+async function areAllEmpty(members: readonly StoredMember[]): Promise<boolean> {
+  for (const member of members) if (!(await member.isEmpty())) return false;
+  return members.length > 0;
+}
 
 /** A member that is added to a running cluster has no volume yet either, which is no loss. */
 function describeMissingVolumes(cluster: readonly StoredMember[]): StartOrder {
@@ -82,16 +87,15 @@ export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
   const later = nodes.map(({ member }) => member).filter((member) => !first.includes(member));
   const names = formatList(first.map(({ name }) => name));
   const empty = nodes.filter(({ data }) => data === 'missing').map(({ member }) => member);
+  const { effects, losses } = describeEmptyMembers(empty, 'It starts last, and copies the leader.');
   return {
     ...anyOrder,
     stages: [
       { containers: listStartedContainers(first), task: waitForLeader(first) },
       { containers: listStartedContainers(later) },
     ],
-    losses: [
-      `etcd has no data, so Patroni no longer knows its leader. The cluster starts from ${names}.`,
-      ...empty.map((member) => `${describeEmptyMember(member)}. It starts last, and copies the leader.`),
-    ],
+    effects: [`etcd has no data, so Patroni does not know its leader. The cluster starts from ${names}.`, ...effects],
+    losses,
   };
 }
 

@@ -1,6 +1,7 @@
 /** Shows the systems their members as a plan finds them, also those that have no container. */
 import { StackError } from '../../../base/errors.ts';
 import {
+  confirmAbsence,
   describeStoredMember,
   findSystem,
   hasEmptyDirectory,
@@ -17,6 +18,7 @@ import { openEngineInventory } from '../../../platform/providers.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
 import { anyOrder, type StartOrder, type StoredMember } from '../../../systems/contract/actions/start-order.ts';
 import { runStackDiscovery } from '../../../systems/find/stack-discovery.ts';
+import { isImageCall } from '../calls.ts';
 import { createNextReader, predictStartup } from '../next-container.ts';
 import type { PlannedChange, ProjectPlan } from '../types.ts';
 
@@ -45,6 +47,10 @@ export async function orderPlannedStart(project: Project, leader: string | null)
   );
   const canRead = engine.platform.openFiles !== undefined;
   if (services.length < 2 || changes.length === 0 || !(isAnyDown || isAnyStopped) || !canRead) return anyOrder;
+
+  // A volume is read through its service's image. The plan is made again once that has been pulled or built.
+  const lacksImage = services.some(({ containers, image }) => containers.length === 0 && image === null);
+  if (lacksImage && plan.calls.some(isImageCall)) return anyOrder;
 
   let discovery: Promise<readonly MemberAccess[]> | undefined;
   const discover = async () => (await runStackDiscovery(engine.platform, containers, { project: plan.project })).access;
@@ -124,6 +130,8 @@ function describeAbsentMember(
     const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
     return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
   };
+  // Its image may have the settings, while the included stack's are in its volume.
+  const readNext = createNextReader(platform, service, mounts, undefined, { mayUseHelper: !project.isShipped });
   return {
     name: declared.name,
     container: change?.container ?? `${project.name}-${declared.name}-1`,
@@ -134,7 +142,7 @@ function describeAbsentMember(
     startup,
     run: null,
     missingVolume,
-    readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: missingVolume === null }),
+    readSettings: confirmAbsence(readNext, startup, readFiles),
     readFiles,
     isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),
     readLog: async () => [],

@@ -46,7 +46,7 @@ export type StartStage = { readonly containers: readonly string[]; readonly task
 
 export type StartOrder = {
   readonly stages: readonly StartStage[];
-  /** Sentences for the plan. `losses` say which members have lost their data, and need the user's consent. */
+  /** Sentences for the plan. `losses` need the user's consent. */
   readonly effects: readonly string[];
   readonly losses: readonly string[];
   readonly dangers: readonly Danger[];
@@ -102,6 +102,21 @@ export const listStartedContainers = (members: readonly Pick<StoredMember, 'cont
 /** Says that a member has no data, as a clause. */
 export const describeEmptyMember = ({ name, missingVolume }: Pick<StoredMember, 'name' | 'missingVolume'>): string =>
   missingVolume === null ? `${name} has no stored data` : `${name} has no data: the volume ${missingVolume} is missing`;
+
+/**
+ * Says what becomes of each member without data. Only a missing volume needs consent, because a member without one
+ * loses its data by design.
+ */
+export function describeEmptyMembers(
+  members: readonly Pick<StoredMember, 'name' | 'missingVolume'>[],
+  outcome: string,
+): Pick<StartOrder, 'effects' | 'losses'> {
+  const describe = (member: (typeof members)[number]): string => `${describeEmptyMember(member)}. ${outcome}`;
+  return {
+    effects: members.filter(({ missingVolume }) => missingVolume === null).map(describe),
+    losses: members.filter(({ missingVolume }) => missingVolume !== null).map(describe),
+  };
+}
 
 /** Long enough for Sentinel's default down-after time, its TILT mode and a second attempt at a failover. */
 export const startTaskTimeoutMs = 150_000;

@@ -8,7 +8,7 @@ import { findMemberByAddress } from '../../../base/members.ts';
 import { quoteForShell } from '../../../base/shell.ts';
 import {
   anyOrder,
-  describeEmptyMember,
+  describeEmptyMembers,
   listStartedContainers,
   mergeStartOrders,
   type OrderStart,
@@ -157,19 +157,21 @@ function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: Grou
     const problem = `${rival.name} is running as the master without the data of ${source.name}, and would overwrite it`;
     return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
   }
-  if (rival !== undefined || needsNoOrder(source, group)) return anyOrder;
+  if (rival !== undefined) return anyOrder;
 
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const forgetful = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
-  const losses = [
-    ...emptied.map((node) => `${describeEmptyMember(node)}. It starts after ${source.name}, and copies it.`),
-    ...forgetful.map((sentinel) => `${describeEmptyMember(sentinel)}. It learns the master again.`),
-  ];
+  const empty = describeEmptyMembers([...emptied, ...forgetful], `It follows ${source.name}.`);
+  if (needsNoOrder(source, group)) return { ...anyOrder, effects: empty.losses };
+
   const reason = source === lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
-  if (!isRoutine && !group.isIncluded) effects.push(describeRoles(source, group));
-  return { ...anyOrder, stages: listStages(source, group, isRoutine), effects, losses: isRoutine ? [] : losses };
+  const stages = listStages(source, group, isRoutine);
+  if (isRoutine) return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
+
+  if (!group.isIncluded) effects.push(describeRoles(source, group));
+  return { ...anyOrder, stages, effects: [...empty.effects, ...effects], losses: empty.losses };
 }
 
 const mayReturnAsMaster = ({ isStarted, startsAsMaster, history }: NodeFacts): boolean =>

@@ -42,8 +42,15 @@ export async function readNodeFacts({ member, setup, master }: NodeSetup): Promi
     readNodeData(member, setup),
     readIsRoleSaved(member, setup),
   ]);
-  const startsAsMaster = master === null && !setup.isCertain ? null : master === null;
+  const startsAsMaster = findFirstRole({ member, setup, master });
   return { name, container, state, isStarted, run, missingVolume, startsAsMaster, isRoleSaved, history, data };
+}
+
+/** Returns whether it starts as a master; null if that is unknown. */
+function findFirstRole({ member, setup, master }: NodeSetup): boolean | null {
+  if (master !== null || setup.isCertain) return master === null;
+  // An empty node of the included stack waits for the others.
+  return member.startup.origin.isShipped ? false : null;
 }
 
 async function readIsRoleSaved({ startup, readSettings }: StoredMember, { source, isCertain }: DataSetup) {

@@ -102,11 +102,10 @@ export class RoleKeeper {
 
   /** Makes the source the master, once no running Sentinel would turn it into a replica again. */
   lead(sentinels: readonly string[]): StartTask {
-    const { source, successors, isRoutine } = this.#group;
+    const { source, isRoutine } = this.#group;
     return this.#createTask(`${source.name} is the master`, async (view, context) => {
       if (view.hasExited(source.container)) throw createStartError(`${source.name} has exited`, source.name);
-      const silent = view.listSilent([source.container, ...sentinels]);
-      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+      if (view.listSilent([source.container]).length > 0) return `there is no answer from ${source.name}`;
 
       const node = view.find(source.container);
       const status = statusOf(node);
@@ -115,27 +114,32 @@ export class RoleKeeper {
         throw createStartError(`cannot query ${source.name}: ${node?.reading.problem?.message}`, source.name);
       }
       if (status.loading) return `${source.name} is loading its data`;
+      if (this.#acceptSuccessor(view)) return null;
 
-      const successor = view.opinions[0]?.named;
-      if (successor && successors.includes(successor.container) && statusOf(successor)?.role === 'master') {
-        this.#leader = successor.container;
-        return null;
+      const silent = view.listSilent(sentinels);
+      if (status.role !== 'master' && this.#mayPromote(view, node, silent)) {
+        await this.#send(context, node, ['replicaof', 'no', 'one']);
+        context.log(`promoted ${node.name}`);
       }
-
-      if (status.role === 'master') return this.#findObjection(view, node);
-      if (!this.#mayPromote(view, node)) return `${source.name} has not been promoted`;
-
-      await this.#send(context, node, ['replicaof', 'no', 'one']);
-      context.log(`promoted ${node.name}`);
-      return `${source.name} is still a replica`;
+      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+      return status.role === 'master' ? this.#findObjection(view, node) : `${source.name} has not been promoted`;
     });
   }
 
-  /** A start script of ours keeps the Sentinels from promoting its node, and tells them if something else does. */
-  #mayPromote(view: GroupView, node: Node): boolean {
+  /** Returns whether the Sentinels have failed over to a replica that was running. That one is the leader then. */
+  #acceptSuccessor({ opinions }: GroupView): boolean {
+    const named = opinions[0]?.named;
+    if (!named || !this.#group.successors.includes(named.container) || statusOf(named)?.role !== 'master') return false;
+    this.#leader = named.container;
+    return true;
+  }
+
+  /** Our start script keeps the Sentinels from promoting its node, and tells them if something else does. */
+  #mayPromote(view: GroupView, node: Node, silentSentinels: readonly string[]): boolean {
     const { successors, isRoutine, findsOwnRoles } = this.#group;
     if (findsOwnRoles && isRoutine) return false;
-    return !view.needsFailover(node) || (findsOwnRoles && successors.length === 0);
+    if (findsOwnRoles && successors.length === 0) return true;
+    return silentSentinels.length === 0 && !view.needsFailover(node);
   }
 
   /** Says why the Sentinels may still take the role from this master; null if they will not. */
