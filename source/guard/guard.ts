@@ -21,6 +21,7 @@ import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { describeFailedRead } from './failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from './fate.ts';
 import { type ClusterRules, dataRulesBySystem } from './rules.ts';
 
@@ -84,6 +85,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
     );
 
   remarks.push(...(stackChange.dangers ?? []), ...(stackChange.doubts ?? []).map(describeDoubt));
+  remarks.push(...changes.flatMap((change) => assessFailedRead(change, storage[change.container])));
   remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
@@ -110,6 +112,11 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
     remarks.push(...unwatched.filter(isWiped).map(describePossiblyOnlyCopy), ...describeUnknown(unwatched));
   }
   return remarks;
+}
+
+function assessFailedRead({ disruption }: ContainerChange, container: ContainerData | undefined): Remark[] {
+  if (container?.failedRead === undefined || disruption === 'suspend') return [];
+  return [describeFailedRead(container.name, container.failedRead)];
 }
 
 /**

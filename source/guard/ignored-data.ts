@@ -11,6 +11,7 @@ import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { LastRun, ReadDataFiles } from '../systems/contract/data-rules.ts';
 import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { findSystemRules, readDataSetup, type Startup } from './directories.ts';
+import { checkReads, describeFailedRead } from './failed-reads.ts';
 import { readLastRun } from './last-run.ts';
 import { createRestartReader } from './next-start.ts';
 
@@ -36,7 +37,7 @@ export const describeDoubt = (name: string, why: string): StartRisks => ({
   doubts: [{ name: sanitizeLine(name), why: sanitizeLine(why) }],
 });
 
-/** Only a loss that the files confirm is a danger. A failed read, or a loss under uncertain settings, is a warning. */
+/** Only a loss that the files confirm is a danger. Unreadable files and uncertain settings give a warning. */
 export async function checkStart(start: Start): Promise<StartRisks> {
   const { name, startup, readSettings, readData } = start;
   const find = findSystemRules(startup)?.findIgnoredData;
@@ -79,6 +80,12 @@ export async function describeStarts(
   names: readonly string[],
 ): Promise<readonly StackChange[]> {
   const started = (await dependencies.containers()).filter(({ container }) => names.includes(container.name));
-  const answers = await Promise.all(started.map((details) => checkContainerStart(dependencies.platform, details)));
-  return answers.map((answer) => ({ containers: [], ...answer }));
+  const changes = started.map(async (details): Promise<StackChange> => {
+    const reads = checkReads(dependencies.platform);
+    const risks = await checkContainerStart(reads.platform, details);
+    const failure = reads.failure();
+    if (failure === null) return { containers: [], ...risks };
+    return { containers: [], dangers: [describeFailedRead(displayName(details.container), failure)] };
+  });
+  return Promise.all(changes);
 }

@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { fallbackOnStackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
-import { type SystemName, storageKeyOf } from '../base/topology.ts';
+import { type ContainerRole, type SystemName, storageKeyOf } from '../base/topology.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { ContainerData, DataFate, MemberData, StackStorage } from '../model/guard.ts';
 import type { ContainerDetails } from '../platform/container.ts';
@@ -13,13 +13,15 @@ import { assignReplicaNames } from '../platform/replicas.ts';
 import { type ContainerStorage, type Disruption, findStorageArea } from '../platform/storage.ts';
 import type { DataLocation, DataRules, DataSetup, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
+import { attachProcessLists } from '../systems/find/stack-discovery.ts';
 import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
+import { checkReads } from './failed-reads.ts';
 import { describeUnreadSetup, findDataFate } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 
 /**
- * Reads the storage of one stack's `containers`; what cannot be read is reported as unknown. Members without a container
+ * Reads the storage of one stack's `containers`; what cannot be read is reported as unknown or as `failedRead`. Members without a container
  * are included only if fault commands can affect them.
  */
 export async function readStackStorage(
@@ -64,13 +66,15 @@ const unknownData: MemberData = {
 };
 
 async function readContainerData(
-  platform: Platform,
+  unchecked: Platform,
   details: ContainerDetails,
   members: readonly MemberAccess[],
 ): Promise<ContainerData> {
   const { container } = details;
+  const reads = checkReads(unchecked);
+  const { platform } = reads;
   const storage = (await platform.storage?.(details).catch(fallbackOnStackError(null))) ?? null;
-  const role = recogniseContainerRole(details);
+  const role = members.length > 0 ? null : await readRole(platform, details);
 
   const data: Partial<Record<SystemName, MemberData>> = {};
   for (const [system, rules] of dataRulesBySystem) {
@@ -84,14 +88,25 @@ async function readContainerData(
   }
   // A proxy or a Sentinel keeps nothing that it cannot learn again.
   const isOtherProgram = members.length === 0 && (role === null || role === 'backend');
+  const failedRead = reads.failure();
   return {
     name: displayName(container),
     isRunning: container.state === 'running' || container.state === 'paused',
     isRemovedOnStop: storage?.isRemovedOnStop ?? details.isAutoRemoved === true,
     unit: storage?.unit ?? container.id,
     data,
-    stores: isOtherProgram ? await readStores(platform, details, storage) : [],
+    // A folder that cannot be read counts as used, which is on the safe side.
+    stores: isOtherProgram ? await readStores(unchecked, details, storage) : [],
+    ...(failedRead !== null && { failedRead }),
   };
+}
+
+/** Discovery misses a server that only its processes reveal, if it could not list them. */
+async function readRole(platform: Platform, details: ContainerDetails): Promise<ContainerRole> {
+  const role = recogniseContainerRole(details);
+  if (role !== null) return role;
+  const [withProcesses = details] = await attachProcessLists(platform, [details], null);
+  return recogniseContainerRole(withProcesses);
 }
 
 async function readMemberData(

@@ -45,6 +45,8 @@ export type ContainerData = {
   readonly data: Readonly<Partial<Record<SystemName, MemberData>>>;
   /** If no such system runs in it: each directory in which another program seems to keep data. */
   readonly stores?: readonly MemberData[];
+  /** Why the platform did not answer a read, even when asked again. The other fields may then be wrong. */
+  readonly failedRead?: string;
 };
 
 /** By `storageKeyOf`, which is a container's name. */

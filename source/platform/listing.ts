@@ -33,7 +33,7 @@ export async function requireInspected(
 ): Promise<readonly ContainerDetails[]> {
   const all = await retryInspections(platform, listed, selectUninspected(listed, scope));
   const failed = selectUninspected(all, scope);
-  if (failed.length > 0) throw createInspectionError(failed, 'try again when the engine answers');
+  if (failed.length > 0) throw createInspectionError(failed, 'try again when docker inspect can read it');
   return all.filter(isInspected);
 }
 

@@ -300,3 +300,14 @@ export function isNotFoundError(error: unknown): boolean {
   const cause = error instanceof StackError ? (error.cause ?? error) : error;
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;
 }
+
+/**
+ * Whether the platform failed to answer, as opposed to answering that a file or a container is missing, or that access
+ * is denied. Docker also uses status 500 for a path that leads through a file (tested on 20.10).
+ */
+export function isFailedRequest(error: unknown): error is StackError {
+  if (!(error instanceof StackError)) return false;
+  if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
+  const { statusCode = 0, message = '' } = (error.cause ?? {}) as { statusCode?: number; message?: string };
+  return statusCode >= 500 && !message.includes('not a directory');
+}

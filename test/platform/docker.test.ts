@@ -1,5 +1,7 @@
-import type { ServerResponse } from 'node:http';
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import type { ContainerEvent } from '../../source/platform/container.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
 import { isUninspected, listAllContainersOn } from '../../source/platform/listing.ts';
@@ -191,5 +193,61 @@ test('past events between two times are fetched from the engine', async () => {
   expect(events).toMatchObject([{ containerId: 'a', name: 'one', type: 'exited', exitCode: 137 }]);
   expect(events[0]?.at).toBeCloseTo(1_795_492_703_274.747, 1);
   expect([query.get('since'), query.get('until')]).toEqual(['1795492000.500', '1795492800.000']);
+  engine.close();
+});
+
+test('a listing inspects a container again after a failure', async () => {
+  let attempts = 0;
+  function failsOnce(request: unknown, response: ServerResponse): void {
+    attempts += 1;
+    if (attempts === 1) refuses(request, response);
+    else response.end('{"Id":"a","Name":"/a"}');
+  }
+  const engine = await connected({ '/containers/json': listed(['a']), '/containers/a/json': failsOnce });
+  expect(await engine.list()).toMatchObject([{ container: { name: 'a' } }]);
+  engine.close();
+});
+
+test('an image that cannot be inspected is not taken for a missing one', async () => {
+  const engine = await connected({ '/images/app/json': refuses });
+  await expect(engine.inspectImage?.('app')).rejects.toMatchObject({ kind: 'rejected' });
+  expect(await engine.inspectImage?.('missing')).toBeNull();
+  engine.close();
+});
+
+test('a redirect is not followed', async () => {
+  let followed = 0;
+  const target = createServer((_, response) => {
+    followed += 1;
+    response.end('{}');
+  });
+  await once(target.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void target.close());
+  const location = `http://127.0.0.1:${(target.address() as AddressInfo).port}/`;
+  const redirects = (_: unknown, response: ServerResponse) => response.writeHead(301, { location }).end();
+
+  const engine = await connected({ '/containers/a/json': redirects, '/containers/a/exec': redirects });
+  await expect(engine.inspect('a')).rejects.toMatchObject({ cause: { statusCode: 301 } });
+  await expect(engine.exec('a', ['true'])).rejects.toMatchObject({ cause: { statusCode: 301 } });
+  expect(followed).toBe(0);
+  engine.close();
+});
+
+test('no request is sent for an empty id', async () => {
+  const { address, server } = await startFakeHttpEngine(standardEngineRoutes);
+  const engine = await connectEngines({ host: address, env: {} });
+  const urls: unknown[] = [];
+  server.on('request', ({ url }) => urls.push(url));
+  expect(await engine.inspect('')).toBeNull();
+  expect(await engine.inspectImage?.('')).toBeNull();
+  await expect(engine.exec('', ['true'])).rejects.toMatchObject({ code: 'rejected.not-found' });
+  await expect(engine.control.stop('')).rejects.toMatchObject({ kind: 'rejected' });
+  expect(urls).toEqual([]);
+  engine.close();
+});
+
+test('a command whose answer breaks off fails without waiting for its timeout', async () => {
+  const engine = await connected({ '/containers/a/pause': closesMidResponse });
+  await expect(engine.control.pause('a')).rejects.toMatchObject({ kind: 'closed' });
   engine.close();
 });

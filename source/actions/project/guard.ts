@@ -1,6 +1,7 @@
 /** Checks with the guard, before a command removes or replaces containers, whether that would destroy data. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { checkReads, describeFailedRead } from '../../guard/failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval } from '../../guard/removal.ts';
@@ -25,6 +26,8 @@ import type { ProgressReporter } from './progress.ts';
 export type Removal = {
   readonly platform: Platform;
   readonly project: string;
+  /** The user has allowed the removal of containers that cannot be inspected, so only the others are judged. */
+  readonly omitsUninspected?: boolean;
   /** Picks the containers to remove from those of the project. */
   select(containers: readonly ContainerDetails[]): readonly ContainerDetails[];
 };
@@ -51,24 +54,28 @@ export async function describeToGuard({
     const { container, kind, service: name } = change;
     const service = services.find(({ declared }) => declared.name === name);
     const renewal = { ...request, awaitsBuild: builtImages.includes(service?.imageName ?? '') };
+    const reads = checkReads(engine.platform);
     if (service) {
-      const answer = await checkPlannedStart(engine.platform, service, change, renewal);
+      const answer = await checkPlannedStart(reads.platform, service, change, renewal);
       dangers.push(...answer.dangers);
       doubts.push(...answer.doubts);
     }
 
-    if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
     const current = service?.containers.find((details) => details.container.name === container);
     const replacement =
       kind === 'replace' && service && current
-        ? await describeReplacement(engine.platform, service, current, renewal)
+        ? await describeReplacement(reads.platform, service, current, renewal)
         : {};
-    containers.push({ container, disruption: disruptions[kind], ...replacement });
+    if (kind === 'replace' || kind === 'restart' || kind === 'remove')
+      containers.push({ container, disruption: disruptions[kind], ...replacement });
+
+    const failure = reads.failure();
+    if (failure !== null) dangers.push(describeFailedRead(name, failure));
   }
   return { containers, dangers, doubts };
 }
 
-type Question = Pick<Removal, 'platform' | 'project'> & {
+type Question = Omit<Removal, 'select'> & {
   describe(containers: readonly ContainerDetails[]): StackChange;
 };
 
@@ -79,10 +86,10 @@ const toQuestion = (removal: Removal): Question => ({
 
 /** The members are polled for their roles only if one of them would lose its data. */
 async function askGuard(
-  { platform, project, describe }: Question,
+  { platform, project, omitsUninspected, describe }: Question,
   readState: () => Promise<StackState | null>,
 ): Promise<GuardAnswer> {
-  const all = await platform.list(project);
+  const all = await platform.list(omitsUninspected ? [] : project);
   const containers = all.filter(({ container }) => container.project === project);
   const change = describe(containers);
   const changed = containers.filter(({ container }) =>

@@ -1,8 +1,9 @@
-/** Takes a project down with Compose. If its files are broken or gone, the engine removes what the plan has named. */
+/** Takes a project down with Compose. Only if its files are broken or gone does the engine remove what the plan names. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/process/run.ts';
+import { retryOnce } from '../../base/wait.ts';
 import { rememberLastRuns } from '../../guard/last-run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
 import type { ProjectResources, RemovalOptions, ResourceRemover } from '../../platform/compose/engine.ts';
@@ -18,9 +19,22 @@ import {
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { findComposeProject, type ProjectQuery } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type {
+  ContainerDetails,
+  ContainerSummary,
+  ListedContainer,
+  UninspectedContainer,
+} from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
-import { listAllContainersOn } from '../../platform/listing.ts';
+import {
+  createInspectionError,
+  describeFailedInspection,
+  isInspected,
+  isUninspected,
+  listAllContainersOn,
+  selectUninspected,
+} from '../../platform/listing.ts';
+import { isFailedRequest } from '../../platform/platform.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
@@ -45,7 +59,9 @@ type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   /** Only these services are removed, and the networks stay. */
   readonly services?: readonly string[] | undefined;
   readonly volumes?: boolean;
-  /** Without files and containers, even the volumes that seem to be a namesake's are deleted. */
+  /**
+   * Goes on after a failed read. Without files and containers, even the volumes that seem to be a namesake's are deleted.
+   */
   readonly allowDataLoss?: boolean;
 };
 
@@ -57,8 +73,10 @@ type Subject = {
   readonly remover: ResourceRemover;
   readonly name: string;
   readonly containers: readonly ContainerDetails[];
+  /** These are removed too, which only `allowDataLoss` permits. */
+  readonly uninspected: readonly UninspectedContainer[];
   /** The services of another folder's project that has the same name. They stay. */
-  readonly strangers: readonly ContainerDetails[];
+  readonly strangers: readonly ListedContainer[];
   /** These two are null if the files cannot be used. */
   readonly launch: ProjectLaunch | null;
   readonly model: Model | null;
@@ -82,20 +100,25 @@ export type TakeDownPlan = Subject & {
 
 /** @throws StackError */
 export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
-  const all = await engine.platform.list(query.project);
+  const all = await retryOnce(() => listAllContainersOn(engine.platform, query.project));
+  const failed = selectUninspected(all, query.project);
+  if (failed.length > 0 && !query.allowDataLoss)
+    throw createInspectionError(failed, 'nothing was removed; try again, or pass --allow-data-loss');
+
   const subject = await readSubject(engine, query, all);
-  const { containers, strangers, launch, name, ownsLabel } = subject;
+  const { containers, uninspected, strangers, launch, name, ownsLabel } = subject;
   const services = containers.filter(({ origin }) => !origin.isOneOff);
   if (query.services?.length) return planRemoval(subject, services, query.services);
 
   // Leadership does not matter if the data is being deleted.
-  const successors = launch === null || query.volumes ? [] : await findSuccessors(launch.project, services);
+  const successors =
+    launch === null || query.volumes || uninspected.length > 0 ? [] : await findSuccessors(launch.project, services);
   const shellVariables = new Set(launch?.services.flatMap(({ shellValues }) => Object.keys(shellValues)));
   const lostVariables = [...shellVariables].filter((key) => engine.env[key] === undefined);
 
   const effects = [
     ...describeContainers(
-      containers,
+      [...containers, ...uninspected],
       containers.filter((details) => launch?.orphans.includes(details)),
     ),
     ...describeFolders(ownsLabel ? [] : services),
@@ -124,8 +147,32 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
     losses: [...losses, ...(data?.effects ?? [])].map(sanitizeLine),
     effects: effects.map(sanitizeLine),
     // The files decide which volumes go.
-    warnings: data === null ? [] : [...(launch?.project.notices ?? []), ...data.warnings],
+    warnings: [
+      ...describeUninspected(uninspected),
+      ...(data === null ? [] : [...(launch?.project.notices ?? []), ...data.warnings]),
+    ],
   };
+}
+
+const describeUninspected = (containers: readonly UninspectedContainer[]): readonly string[] =>
+  containers
+    .map(({ container, failure }) => `Its data may be lost: ${describeFailedInspection(container.name, failure)}.`)
+    .sort();
+
+const listRemoved = ({ containers, uninspected }: Subject): readonly ListedContainer[] => [
+  ...containers,
+  ...uninspected,
+];
+
+/** Returns null if the files cannot be used. A request that has failed twice says nothing about them. */
+async function readIfUsable<T>(read: () => Promise<T>, { allowDataLoss }: TakeDownQuery): Promise<T | null> {
+  const retry = (error: unknown): Promise<T> => (isFailedRequest(error) ? read() : Promise.reject(error));
+  return read()
+    .catch(retry)
+    .catch((error: unknown) => {
+      if (isFailedRequest(error) && !allowDataLoss) throw error;
+      return fallbackOnStackError(null)(error);
+    });
 }
 
 const volumesAreKept = 'Named volumes are kept.';
@@ -134,43 +181,44 @@ const isOnlyNamed = ({ folder, composeFile }: TakeDownQuery): boolean => !folder
 async function readSubject(
   engine: ProjectEngine,
   query: TakeDownQuery,
-  all: readonly ContainerDetails[],
+  all: readonly ListedContainer[],
 ): Promise<Subject> {
   const { env, mayFetch, platform, cli } = engine;
-  const containers = all.filter(({ container }) => container.project === query.project);
+  const listed = all.filter(({ container }) => container.project === query.project);
+  const containers = listed.filter(isInspected);
   const stack = { engine, name: query.project, containers };
 
   async function read(): Promise<ProjectLaunch | null> {
-    const project = await findComposeProject({ ...query, containers, env, mayFetch });
+    const project = await findComposeProject({ ...query, containers: listed, env, mayFetch });
     return isOnlyNamed(query) && isStandIn(stack, project) ? null : readLaunch(engine, project, containers);
   }
-  const launch = await read().catch(fallbackOnStackError(null));
-  const isStranger = ({ container, origin }: ContainerDetails): boolean =>
+  const launch = await readIfUsable(read, query);
+  const isStranger = ({ container, origin }: ContainerSummary): boolean =>
     launch !== null &&
     !isSamePath(origin.folder, launch.project.folder) &&
     !launch.project.file.services.some(({ name }) => name === container.service);
   const ownsLabel = ownsAllLabelled(stack, launch?.project);
-  const strangers = ownsLabel ? [] : containers.filter(isStranger);
+  const strangers = ownsLabel ? [] : listed.filter(isStranger);
   return {
     ...stack,
     containers: containers.filter((details) => !strangers.includes(details)),
+    uninspected: listed.filter(isUninspected).filter((container) => !strangers.includes(container)),
     strangers,
     remover: await openResourceRemover(platform, cli),
     launch,
-    model: launch && (await readModel(engine, launch)),
+    model: launch && (await readIfUsable(() => readModel(engine, launch), query)),
     ownsLabel,
   };
 }
 
 /** Compose leaves a profile alone that is not enabled, and so keeps the volumes of one that is not in use. */
-async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model | null> {
+async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model> {
   const input = toRemovalInput(launch);
   const profiles = [...launch.profiles];
   for (const { declared } of launch.services.filter(({ containers }) => containers.length > 0)) {
     if (!declared.profiles.some((name) => profiles.includes(name))) profiles.push(...declared.profiles.slice(0, 1));
   }
-  const config = await readResolvedConfig(engine, input, profiles).catch(fallbackOnStackError(null));
-  return config && { input, profiles, config };
+  return { input, profiles, config: await readResolvedConfig(engine, input, profiles) };
 }
 
 /** A label proves little: projects in equally named folders share it, and a volume that became external keeps it. */
@@ -225,30 +273,36 @@ async function planRemoval(
   names: readonly string[],
 ): Promise<TakeDownPlan> {
   const declared = project.launch?.services.map((service) => service.declared) ?? [];
-  const existing = all.map(({ container }) => container.service ?? '');
+  const existing = [...all, ...project.uninspected].map(({ container }) => container.service ?? '');
   const unknown = names.find((name) => !existing.includes(name) && !declared.some((service) => service.name === name));
   if (unknown !== undefined && all.length > 0)
     throw new StackError('usage.unknown-service', `"${project.name}" has no service "${unknown}"`);
 
   const containers = all.filter(({ container }) => names.includes(container.service ?? ''));
+  const uninspected = project.uninspected.filter(({ container }) => names.includes(container.service ?? ''));
+  const removed = [...containers, ...uninspected];
   const staying = all.filter((details) => !containers.includes(details));
   const movableSystems = await listMovableSystems(all.map(recogniseContainerRole));
   const roles = movableSystems.filter((system) => containers.map(recogniseContainerRole).includes(system));
-  const hasPeers = staying.some((details) => roles.some((role) => role === recogniseContainerRole(details)));
+  // Leadership cannot be moved among members that are not all known.
+  const hasPeers =
+    project.uninspected.length === 0 &&
+    staying.some((details) => roles.some((role) => role === recogniseContainerRole(details)));
   const successors = hasPeers ? staying.map(({ container }) => container.service ?? '') : [];
   const dependents = declared.filter(
     ({ name, dependsOn }) =>
       existing.includes(name) && !names.includes(name) && dependsOn.some(({ service }) => names.includes(service)),
   );
 
-  const effects = containers.length === 0 ? [] : [`Stops and removes ${formatNames(containers)}.`];
+  const effects = removed.length === 0 ? [] : [`Stops and removes ${formatNames(removed)}.`];
   if (hasPeers) effects.push('Leadership first moves to the members that stay.');
-  if (containers.length > 0 && dependents.length > 0)
+  if (removed.length > 0 && dependents.length > 0)
     effects.push(`Leaves the dependent ${formatFullList(dependents.map(({ name }) => name))} in place.`);
-  if (containers.length > 0) effects.push(volumesAreKept);
+  if (removed.length > 0) effects.push(volumesAreKept);
   return {
     ...project,
     containers,
+    uninspected,
     model: names.every((name) => project.model?.config.services[name] !== undefined) ? project.model : null,
     args: [...removalArgs, ...names],
     volumes: [],
@@ -256,7 +310,7 @@ async function planRemoval(
     isPartial: true,
     losses: [],
     effects: effects.map(sanitizeLine),
-    warnings: [],
+    warnings: describeUninspected(uninspected),
   };
 }
 
@@ -272,11 +326,12 @@ async function findSuccessors(
   return [...core].filter((service) => members.some(({ container }) => container.service === service));
 }
 
-export function formatCommands({ model, args, containers, volumes }: TakeDownPlan): readonly string[] {
+export function formatCommands(plan: TakeDownPlan): readonly string[] {
+  const { model, args, volumes } = plan;
   const format = (...words: readonly string[]): string => sanitizeLine(['docker', ...words].join(' '));
   if (model !== null) return [formatComposeCommand(model.input.project, model.profiles, args)];
 
-  const names = listNames(containers);
+  const names = listNames(listRemoved(plan));
   const commands = names.length === 0 ? [] : [format('stop', ...names), format('rm', ...names)];
   return volumes.length === 0 ? commands : [...commands, format('volume rm', ...volumes)];
 }
@@ -318,15 +373,17 @@ async function listResources(plan: TakeDownPlan): Promise<ProjectResources> {
   return { containers: await listRemainingIds(plan), networks: labelled.networks, volumes: [...volumes] };
 }
 
-async function listRemainingIds({ engine, containers }: TakeDownPlan): Promise<readonly string[]> {
-  const existing = (await listAllContainersOn(engine.platform)).map(({ container }) => container.id);
-  return containers.map(({ container }) => container.id).filter((id) => existing.includes(id));
+async function listRemainingIds(plan: TakeDownPlan): Promise<readonly string[]> {
+  const existing = (await listAllContainersOn(plan.engine.platform)).map(({ container }) => container.id);
+  return listRemoved(plan)
+    .map(({ container }) => container.id)
+    .filter((id) => existing.includes(id));
 }
 
 async function removeProject(plan: TakeDownPlan, before: ProjectResources, options: TakeDownOptions): Promise<void> {
   const { engine, remover, name, launch, containers, ownsLabel } = plan;
   if (launch !== null && containers.length > 0) {
-    await remember(engine, launch, containers);
+    if (plan.uninspected.length === 0) await remember(engine, launch, containers);
     if (!options.volumes) await savePasswords(plan, launch.project, before.volumes);
     if (plan.successors.length > 0) await moveLeadersToCore(plan, launch.project, options);
   }
@@ -350,18 +407,24 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
 }
 
 async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
-  const { engine, remover, name, launch, containers, successors } = plan;
+  const { engine, remover, name, launch, successors } = plan;
+  const containers = listRemoved(plan);
   await remover.assertComposeProject(name, false);
   if (containers.length === 0) return null;
   options.progress.step('down');
   if (successors.length > 0) await options.mover.move(name, new Set(successors));
   await runCompose(plan, options);
   await remover.remove({ containers: await listRemainingIds(plan), networks: [], volumes: [] }, options);
-  if (launch !== null) await remember(engine, launch, await engine.platform.list(name));
+  const remaining = await listAllContainersOn(engine.platform);
+  const isKnown = plan.uninspected.length === 0 && selectUninspected(remaining, name).length === 0;
+  if (launch !== null && isKnown) await remember(engine, launch, remaining.filter(isInspected));
   return `removed ${formatNames(containers)}`;
 }
 
-/** Compose stops dependents first, and runs the services' stop hooks. Returns whether it has succeeded. */
+/**
+ * Compose stops dependents first, and runs the services' stop hooks. Returns false if it cannot read the files.
+ * @throws StackError if it fails, as it does to keep the data when a hook has failed
+ */
 async function runCompose(
   { engine, name, model, args }: TakeDownPlan,
   { progress, signal }: RemovalOptions,
@@ -383,9 +446,9 @@ async function runCompose(
 
   const compose = createInputRunner(engine, model.input, model.profiles);
   const result = await compose(args, { signal, onLine });
-  if (result.exitCode !== 0)
-    progress.note(`Compose failed (${redact(lastOutputLines(result, 1))}); removing the containers directly`);
-  return result.exitCode === 0;
+  if (result.exitCode === 0) return true;
+  const hint = 'what it has not removed stays; correct the cause, and try again';
+  throw new StackError('rejected.command-failed', `Compose failed: ${redact(lastOutputLines(result, 1))}; ${hint}`);
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   takeDown,
 } from '../../actions/project/take-down.ts';
 import { plural } from '../../base/format.ts';
+import { retryOnce } from '../../base/wait.ts';
 import { lockStack } from '../../journal/stack-lock.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
@@ -62,7 +63,7 @@ type Context = DownOptions & { readonly mover: LeadershipMover; readonly progres
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
   const engine = openProjectEngine(platform, { ...context, mayFetch: true });
-  const name = await selectProjectName(context, await listAllContainersOn(platform));
+  const name = await selectProjectName(context, await retryOnce(() => listAllContainersOn(platform)));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));
   if (volumes && meansIncludedStack(context))
@@ -70,7 +71,12 @@ async function remove(context: Context, platform: Platform): Promise<void> {
 
   const makePlan = () => planTakeDown(engine, { ...context, project: name });
   const plan = await makePlan();
-  const removal = { platform, project: name, select: () => plan.containers };
+  const removal = {
+    platform,
+    project: name,
+    omitsUninspected: context.allowDataLoss === true,
+    select: () => plan.containers,
+  };
 
   // Scripts clean up with the other forms of the command, so those never ask, and do not give way to a drill.
   const isReviewed = (Boolean(context.folder) || services.length > 0) && plan.effects.length > 0;

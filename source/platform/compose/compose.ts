@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError, shellExitCodes } from '../../base/errors.ts';
 import {
   createSubprocessRunner,
   lastOutputLines,
@@ -9,6 +9,7 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../base/process/run.ts';
+import { retryOnce } from '../../base/wait.ts';
 import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
 import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
@@ -189,6 +190,7 @@ async function resolveWithCompose(
   ];
   const result = await run(argv, { cwd: location.folder, env, timeoutMs: 20_000 });
   if (result.exitCode === 0) return parseComposeFile(result.stdout, {});
+  assertComposeAnswered(result, 'the files');
 
   // Compose's error output is not shown because it may quote a secret.
   const message = `Compose cannot read ${location.path}; run \`docker compose config\` in its folder for details`;
@@ -249,6 +251,29 @@ export function parseComposeProgressLine(line: string, project: string): string 
 export function requireZeroExitCode(result: SubprocessResult, what: string): SubprocessResult {
   if (result.exitCode === 0) return result;
   throw new StackError('rejected.command-failed', `${what} failed: ${lastOutputLines(result, 20)}`);
+}
+
+/** The words of Docker and Podman. An invalid name, as with an unset variable, names nothing either. */
+const missingObjectError = /no such |not found|not known|failed to find|reference format|repository name/i;
+
+/**
+ * Returns the output of an `inspect` command, which fails if an object is missing, but still prints the others.
+ * @throws StackError if it fails twice for another reason, because the unread objects would seem to be missing
+ */
+export function inspectExisting(cli: RunSubprocess, args: readonly string[]): Promise<string> {
+  return retryOnce(async () => {
+    const result = await cli(args);
+    const errors = result.stderr.split('\n').filter((line) => /error|\bEOF\b|cannot connect/i.test(line));
+    const hasFailed =
+      result.exitCode === shellExitCodes.timedOut || errors.some((line) => !missingObjectError.test(line));
+    return (hasFailed ? requireZeroExitCode(result, args.slice(0, 2).join(' ')) : result).stdout;
+  });
+}
+
+/** A timeout says nothing about the files, so it must not pass for an invalid one. @throws StackError `timeout` */
+export function assertComposeAnswered({ exitCode }: SubprocessResult, files: string): void {
+  if (exitCode === shellExitCodes.timedOut)
+    throw new StackError('timeout', `Compose did not read ${files} in time; try again`);
 }
 
 const pluginRoots = ['/usr/local/lib', '/usr/local/libexec', '/usr/lib', '/usr/libexec'];

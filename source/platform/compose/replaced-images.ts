@@ -1,5 +1,6 @@
 import type { RunSubprocess } from '../../base/process/run.ts';
 import type { ContainerDetails } from '../container.ts';
+import { inspectExisting } from './compose.ts';
 
 type ImagePlatform = { readonly os?: string; readonly architecture?: string; readonly variant?: string };
 type InspectedContainer = {
@@ -20,7 +21,7 @@ export async function filterReplaced(
 ): Promise<readonly ContainerDetails[]> {
   if (suspects.length === 0) return [];
 
-  const { stdout } = await cli(['container', 'inspect', ...suspects.map(({ container }) => container.id)]);
+  const stdout = await inspectExisting(cli, ['container', 'inspect', ...suspects.map(({ container }) => container.id)]);
   const inspected: readonly InspectedContainer[] = JSON.parse(stdout || '[]');
   const isCurrent = await Promise.all(
     suspects.map(async ({ container: { id, image } }) => {

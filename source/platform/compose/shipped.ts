@@ -36,4 +36,5 @@ export function isShippedFile(path: string): boolean {
 
 /** compose/observe.yaml sets this label. It tells that project apart from an unrelated one with the same name. */
 export const observabilityLabel = 'paws-top.observe';
-export const isObservabilityContainer = ({ labels }: ContainerDetails): boolean => observabilityLabel in labels;
+export const isObservabilityContainer = ({ labels }: Pick<ContainerDetails, 'labels'>): boolean =>
+  observabilityLabel in labels;

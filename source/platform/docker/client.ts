@@ -1,9 +1,10 @@
-import { Agent } from 'node:http';
+import { Agent, type ClientRequest } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
+import { ignoreError } from '../../base/debug.ts';
 import { connectUnixSocket, type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from '../address.ts';
 import type { SshConnection } from '../ssh/connection.ts';
 
@@ -14,7 +15,7 @@ export function createDockerClient(
 ): Docker {
   const unset = { host: undefined, port: undefined, socketPath: undefined };
   const createClient = (options: object, agent: Agent): Docker =>
-    new Docker({ ...unset, ...options, agent: hideFromInspect(agent) } as object);
+    rejectEmptyNames(new Docker({ ...unset, ...options, agent: hideFromInspect(containRequests(agent)) } as object));
 
   const socketPath = /^(?:unix|npipe|ssh):\/\/(.*)$/.exec(address)?.[1];
   if (socketPath !== undefined) {
@@ -57,6 +58,37 @@ function createSocketAgent(findPath: () => Promise<string>, maxFreeSockets: numb
         .then((socket) => done(null, socket), done);
     },
   });
+}
+
+/**
+ * docker-modem follows a redirect to any host, with a request that has no error listener (lib/http.js). Without its
+ * location, a redirect is an unexpected status. `addRequest` is how Node.js hands a request to its agent.
+ */
+function containRequests(agent: Agent): Agent {
+  const { addRequest } = agent as Agent & { addRequest(request: ClientRequest, ...rest: unknown[]): void };
+  return Object.assign(agent, {
+    addRequest(request: ClientRequest, ...rest: unknown[]): void {
+      request.prependListener('response', (response) => {
+        delete response.headers.location;
+        // docker-modem would wait for the end of a response that has broken off.
+        response.on('error', (error) => request.emit('error', error));
+      });
+      // The connection may fail before its reader is attached, or after a timeout has left it without one.
+      request.prependListener('upgrade', (_, socket) => socket.on('error', ignoreError('use an engine connection')));
+      addRequest.call(agent, request, ...rest);
+    },
+  });
+}
+
+/** An empty ID names nothing, but the engine would clean the path, and take `/containers//json` for the list. */
+function rejectEmptyNames(docker: Docker): Docker {
+  const { modem } = docker;
+  const dial = modem.dial.bind(modem);
+  modem.dial = (request, done) => {
+    if (!/^[^?]*\/(\/|\?|$)/.test(request.path)) return dial(request, done);
+    done?.(Object.assign(new Error(`empty name in ${request.path}`), { statusCode: 404 }), null);
+  };
+  return docker;
 }
 
 /**

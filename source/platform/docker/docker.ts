@@ -10,7 +10,7 @@ import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
 import { isUninspected, listInspected } from '../listing.ts';
 import type { Capabilities, ClockSkew, ExecOptions, ImageDetails, LogRange, LogStream, Platform } from '../platform.ts';
-import { isNotFoundError } from '../platform.ts';
+import { isFailedRequest, isNotFoundError } from '../platform.ts';
 import {
   parseListeningPorts,
   parsePeerAddresses,
@@ -123,8 +123,10 @@ class ContainerReader {
   }
 }
 
+/** Podman and old versions of Docker answer with status 500, and an error of the package distribution/reference. */
+const invalidImageName = /reference format|repository name|parsing reference/i;
+
 async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDetails | null> {
-  if (nameOrId === '') return null;
   const call = { operation: 'inspect image', path: `/images/${encodeURI(nameOrId)}/json`, timeoutMs };
   try {
     const { Id = '', Config } = (await getJson(docker, call)) as Pick<ContainerInspectResponse, 'Id' | 'Config'>;
@@ -138,8 +140,9 @@ async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDeta
     };
   } catch (error) {
     // The engine also rejects an invalid name, such as one with an unset variable. Only a pull of it should fail.
-    if (error instanceof StackError && error.kind === 'rejected') return null;
-    throw error;
+    if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
+    if (isFailedRequest(error) && !invalidImageName.test(String(error.cause))) throw error;
+    return null;
   }
 }
 

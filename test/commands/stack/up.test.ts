@@ -343,7 +343,7 @@ test('down runs compose down with the profiles that are in use', async () => {
   expect(fake.changed()[0]).toBe('docker compose --profile small down --remove-orphans');
 });
 
-test('if Compose fails, down removes the planned containers and the networks, but no undeclared volume', async () => {
+test('if Compose fails, down removes nothing by itself', async () => {
   const answers = {
     'docker ps': 'a b',
     'docker network ls': 'n',
@@ -351,9 +351,26 @@ test('if Compose fails, down removes the planned containers and the networks, bu
     'docker compose --profile': 1,
   };
   const fake = fakeDocker([member('db')], [], answers);
-  expect(await downWith(fake, { volumes: true })).toBe(0);
-  expect(fake.changed().slice(1)).toEqual(['docker stop id-db', 'docker rm --force id-db', 'docker network rm n']);
-  expect(stderr).toContain('kept 1 volume');
+  expect(await downWith(fake, { volumes: true })).toBe(1);
+  expect(fake.changed()).toEqual(['docker compose --profile small down --remove-orphans --volumes']);
+  expect(stderr).toContain('it went wrong');
+});
+
+test('a timeout of Compose is not taken for files that it cannot read', async () => {
+  const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
+  const run: RunSubprocess = async (argv, options) =>
+    argv.includes('config') ? { exitCode: 124, stdout: '', stderr: '' } : fake.run(argv, options);
+  expect(await downWith(fake, { run })).toBe(1);
+  expect(fake.changed()).toEqual([]);
+});
+
+test.each(['docker network ls', 'docker network inspect'])('up starts nothing if %s fails', async (command) => {
+  const fake = fakeDocker([], [member('db')], { 'docker network ls': 'n' });
+  const failure = { exitCode: 1, stdout: '', stderr: 'Error response from daemon: out of memory' };
+  const run: RunSubprocess = async (argv, options) =>
+    argv.join(' ').startsWith(command) ? failure : fake.run(argv, options);
+  expect(await upWith(fake, { run })).toBe(1);
+  expect(fake.changed()).toEqual([]);
 });
 
 const included = 'theirs_etcd1 theirs_etcd2 theirs_etcd3 theirs_patroni1 theirs_redis1';

@@ -8,7 +8,7 @@ import type { ProjectEngine } from '../../../platform/compose/project/config.ts'
 import { removeSavedAddresses } from '../../../platform/compose/saved-addresses.ts';
 import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../platform/compose/secrets.ts';
 import { isObservabilityContainer, observabilityLabel } from '../../../platform/compose/shipped.ts';
-import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ContainerDetails, ContainerSummary } from '../../../platform/container.ts';
 import { observabilityProjectName } from '../../../systems/find/dashboards.ts';
 import { servicesInEveryProfile } from '../core-services.ts';
 import { formatNames, summariseRemoval } from '../take-down-text.ts';
@@ -39,7 +39,7 @@ export async function nameIncludedVolumes({ engine, name }: Stack): Promise<Reco
   };
 }
 
-export function describeObservers(all: readonly ContainerDetails[], stack: string): readonly string[] {
+export function describeObservers(all: readonly ContainerSummary[], stack: string): readonly string[] {
   const observers = all.filter(
     (details) => details.container.project === observabilityProjectName(stack) && isObservabilityContainer(details),
   );

@@ -78,8 +78,11 @@ export async function removeServiceContainers(options: {
   for (const { name, service } of containers) {
     signal?.throwIfAborted();
     onRemove(service);
-    const removal = await options.compose?.([...removalArgs, service], { signal, timeoutMs: removeTimeoutMs });
-    if (removal?.exitCode === 0) continue;
+    if (options.compose) {
+      const removal = await options.compose([...removalArgs, service], { signal, timeoutMs: removeTimeoutMs });
+      requireZeroExitCode(removal, `removing ${service} with Compose`);
+      continue;
+    }
     for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {
       const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
       if (!/no such container/i.test(result.stderr)) requireZeroExitCode(result, `${gerund} ${service}`);

@@ -10,7 +10,14 @@ import { quoteForShell } from '../../../base/shell.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
-import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type RunCompose } from '../compose.ts';
+import {
+  assertComposeAnswered,
+  type ComposeProject,
+  createComposeRunner,
+  findCompose,
+  offlineEnv,
+  type RunCompose,
+} from '../compose.ts';
 import { listComposePaths, listNamedEnvFiles, readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
@@ -154,6 +161,7 @@ export async function readResolvedConfig(
   const warnings = parseComposeWarnings(result.stderr).map(redact);
   if (result.exitCode === 0) return addModels({ services: {}, ...JSON.parse(result.stdout), warnings }, compose);
 
+  assertComposeAnswered(result, input.project.path);
   const reason = redact(lastOutputLines(result, 1));
   throw new StackError('precondition.invalid-compose-file', `Compose cannot read ${input.project.path}: ${reason}`);
 }

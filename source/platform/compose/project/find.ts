@@ -23,7 +23,7 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
   if (files === null && query.folder) throw await createNoFileError('up', query.folder, env);
 
   const loaded = await loadComposeProject({ project, env, mayFetch, composeFile: files }).catch((error: unknown) => {
-    if (!(error instanceof StackError) || query.composeFile) throw error;
+    if (!(error instanceof StackError) || error.kind === 'timeout' || query.composeFile) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
   });
   if (loaded.isShipped) rejectEnvFiles(env);

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject } from '../../compose/compose.ts';
+import { inspectExisting } from '../../compose/compose.ts';
 import { findChangedServices } from '../../compose/project/compare.ts';
 import { readLaunch } from '../../compose/project/launch.ts';
 import { filterReplaced, isSameId } from '../../compose/replaced-images.ts';
@@ -55,8 +56,7 @@ async function readImageIds(cli: RunSubprocess, names: readonly string[]): Promi
   const tagged = names.filter((name) => !isDigestOrId(name));
   if (tagged.length === 0) return new Map();
 
-  // The command fails if an image is missing, but still prints the others.
-  const { stdout } = await cli(['image', 'inspect', ...tagged]);
+  const stdout = await inspectExisting(cli, ['image', 'inspect', ...tagged]);
   const images: { Id?: string; RepoTags?: string[] | null }[] = JSON.parse(stdout || '[]');
   const idsByTag = new Map<string, string>();
   for (const { Id = '', RepoTags } of images) {

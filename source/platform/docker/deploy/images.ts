@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
+import { inspectExisting } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';
 import { buildContextHashLabel } from '../../compose/shipped.ts';
 import { projectStateDir, writePrivateFile } from '../../state-dir.ts';
@@ -95,8 +96,7 @@ export async function inspectImageLabels(
   cli: RunSubprocess,
   names: readonly string[],
 ): Promise<Map<string, Record<string, string>>> {
-  // The command fails if an image is missing, but still prints the others.
-  const { stdout } = await cli(['image', 'inspect', ...names]);
+  const stdout = await inspectExisting(cli, ['image', 'inspect', ...names]);
   type Inspected = { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } };
   const images: Inspected[] = JSON.parse(stdout || '[]');
   // Podman prefixes loaded images with `localhost/` and images built through Compose with `docker.io/`.

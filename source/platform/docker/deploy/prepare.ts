@@ -2,7 +2,7 @@
 import { plural } from '../../../base/format.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../base/process/run.ts';
 import { retryOnce } from '../../../base/wait.ts';
-import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
+import { type ComposeProject, inspectExisting, type RunCompose, requireZeroExitCode } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';
 import type { PreparedStart } from '../../compose/engine.ts';
 import { publishesOnThisMachine, runPreflightChecks } from '../../compose/preflight.ts';
@@ -165,9 +165,11 @@ export async function buildStackImages(
   progress.done(`built ${plural(images.length, 'image')}`);
 }
 
+/** Without its own network in the list, a stack would be given another subnet. @throws StackError */
 async function listNetworks({ cli }: EngineWithTools): Promise<EngineNetwork[]> {
-  const listed = await cli(['network', 'ls', '--quiet']);
+  const listed = await retryOnce(async () =>
+    requireZeroExitCode(await cli(['network', 'ls', '--quiet']), 'network ls'),
+  );
   const ids = listed.stdout.split(/\s+/).filter(Boolean);
-  const inspected = await cli(['network', 'inspect', ...ids]);
-  return parseEngineNetworks(inspected.stdout);
+  return ids.length === 0 ? [] : parseEngineNetworks(await inspectExisting(cli, ['network', 'inspect', ...ids]));
 }

@@ -25,7 +25,11 @@ export function createResourceRemover(engine: Platform, cli: RunSubprocess): Res
     },
     remove: (resources, options) => removeResources(cli, resources, options),
     async assertComposeProject(project, withVolumes) {
-      if (swarmNodeOf(engine) !== undefined) await rejectSwarmStack(cli, project, withVolumes);
+      const node = swarmNodeOf(engine);
+      if (node === undefined) return;
+      // Only a manager can list services.
+      const kinds = [...(node.isManager ? ['service'] : []), 'container', ...(withVolumes ? ['volume'] : [])];
+      await rejectSwarmStack(cli, project, kinds);
     },
   };
 }
@@ -81,11 +85,10 @@ async function removeResources(
 }
 
 /** Throws `rejected` for a Swarm stack, because `down` without `--swarm` would find no resources and delete the passwords. */
-async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
-  const kinds = withVolumes ? ['service', 'container', 'volume'] : ['service', 'container'];
+async function rejectSwarmStack(cli: RunSubprocess, name: string, kinds: readonly string[]): Promise<void> {
   for (const kind of kinds) {
-    const { stdout } = await cli(stackResourceListArgs(kind, name), { timeoutMs: listTimeoutMs });
-    if (stdout.trim() !== '') {
+    const ids = await listIds(cli, stackResourceListArgs(kind, name));
+    if (ids.length > 0) {
       throw new StackError('rejected.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
     }
   }

@@ -1,0 +1,73 @@
+/** What the built commands do with a PostgreSQL whose only copy is in an anonymous volume, while the engine fails. */
+
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
+import { database } from '../actions/project/shop.ts';
+import { type FaultRule, startFaultyEngine } from '../helpers/faulty-engine.ts';
+
+let shop: OwnProject;
+let databaseId: string;
+
+beforeAll(async () => {
+  const db = { ...(await database()), volumes: ['/var/lib/postgresql/data'] };
+  shop = createProject({ 'compose.yaml': { services: { db } } });
+  await shop.compose('up -d --wait');
+  databaseId = (await shop.compose('ps --quiet db')).stdout;
+}, 180_000);
+afterAll(() => shop.remove(), 60_000);
+
+const inspectionFails = (): FaultRule => ({ fault: '500', match: new RegExp(`/containers/${databaseId}/json`) });
+
+async function runWithFault(project: OwnProject, line: string, rule: FaultRule) {
+  const engine = await startFaultyEngine();
+  onTestFinished(() => engine.close());
+  const fault = engine.inject(rule);
+  const result = await project.paws(line, { DOCKER_HOST: engine.address });
+  expect(fault.hits()).toBeGreaterThan(0);
+  expect(engine.malformed).toEqual([]);
+  return result;
+}
+
+test('status names the failed inspection, and concludes nothing else about the container', async () => {
+  const { code, stdout } = await runWithFault(shop, 'status --json', inspectionFails());
+  const { stack, verdict, containers } = JSON.parse(stdout);
+  const problems = verdict.reasons.filter(({ level }: { level: string }) => level !== 'ok');
+  expect(problems).toMatchObject([{ code: 'engine.container-not-inspected', member: 'db' }]);
+  expect(containers).toMatchObject([{ id: databaseId, state: 'running' }]);
+  expect([stack, code]).toEqual([shop.name, 3]);
+});
+
+test.each(['down . --yes', 'down . --volumes --yes', 'up . --yes'])('%s changes nothing', async (line) => {
+  const { result, events } = await shop.watch(() => runWithFault(shop, line, inspectionFails()));
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining(`cannot inspect ${shop.name}-db-1`) });
+  expect(events).toEqual({});
+});
+
+test('down changes nothing if a volume cannot be inspected', async () => {
+  const rule = { fault: '500', match: 'GET /volumes/{id}' } as const;
+  const { result, events } = await shop.watch(() => runWithFault(shop, 'down . --yes', rule));
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('inspect volume') });
+  expect(events).toEqual({});
+});
+
+test('down stops when Compose fails', async () => {
+  const rule = { fault: '500', match: 'POST /containers/{id}/stop', times: 1 } as const;
+  const { result, events } = await shop.watch(() => runWithFault(shop, 'down . --volumes --yes', rule));
+  expect(result.code, result.stderr).toBe(1);
+  expect(events).toEqual({});
+});
+
+test("another project's container does not get in the way", async () => {
+  const other = createProject({ 'compose.yaml': { services: { web: server } } });
+  onTestFinished(other.remove, 60_000);
+  await other.compose('up -d');
+  const { code, stderr } = await runWithFault(other, 'down . --yes', inspectionFails());
+  expect(code, stderr).toBe(0);
+  expect(await other.running()).toEqual([]);
+});
+
+test('--allow-data-loss removes a container that cannot be inspected', async () => {
+  const { code, stderr } = await runWithFault(shop, 'down . --volumes --yes --allow-data-loss', inspectionFails());
+  expect(code, stderr).toBe(0);
+  expect(await shop.running()).toEqual([]);
+});

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { StackError } from '../../source/base/errors.ts';
+import { guardChanges } from '../../source/guard/guard.ts';
+import { readStackStorage } from '../../source/guard/storage.ts';
+import type { ContainerChange } from '../../source/model/guard.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
+import type { Platform } from '../../source/platform/platform.ts';
+import { containerWith } from '../platform/containers.ts';
+
+const withStatus = (statusCode: number) => new StackError('rejected', 'rejected', { cause: { statusCode } });
+const timeout = new StackError('timeout', 'no answer');
+
+type Fault = { readonly read: string; readonly error: StackError; readonly times?: number };
+let lastId = 0;
+
+/** Asks about a server whose data is in a named volume. */
+async function listHarms(fault: Fault, disruption: ContainerChange['disruption'] = 'remove') {
+  let remaining = fault.times ?? Number.POSITIVE_INFINITY;
+  async function answer<T>(read: string, value: T): Promise<T> {
+    if (read !== fault.read || remaining === 0) return value;
+    remaining -= 1;
+    throw fault.error;
+  }
+  const platform = {
+    readFile: () => answer('file', ''),
+    processes: () => answer('processes', [{ owner: '0:0', argv: ['postgres'] }]),
+    listeningPorts: async () => [],
+    storage: (details: ContainerDetails) => describeEngineStorage(details, () => answer('volume', false)),
+    control: { command: () => answer('command', { exitCode: 127, output: '' }) },
+  } as unknown as Platform;
+
+  lastId += 1;
+  const details = containerWith({
+    // Only the processes reveal a server that a script starts.
+    argv: fault.read === 'processes' ? ['/start.sh'] : ['postgres'],
+    env: { PGDATA: '/data' },
+    mounts: [{ destination: '/data', type: 'volume', name: 'data' }],
+    container: { id: `id${lastId}`, name: 'db' },
+  });
+  const storage = await readStackStorage(platform, [details], []);
+  const { dangers } = guardChanges([{ containers: [{ container: 'db', disruption }] }], null, storage);
+  return dangers.map(({ harm }) => harm);
+}
+
+test.each(['volume', 'file', 'command', 'processes'])(
+  'a change needs consent if reading the %s fails twice',
+  async (read) => {
+    expect(await listHarms({ read, error: timeout })).toEqual(['data-loss']);
+    expect(await listHarms({ read, error: withStatus(500) })).toEqual(['data-loss']);
+    expect(await listHarms({ read, error: timeout, times: 1 })).toEqual([]);
+  },
+);
+
+test.each([403, 404])('status %i is an answer', async (status) => {
+  expect(await listHarms({ read: 'file', error: withStatus(status) })).toEqual([]);
+});
+
+test('a pause loses no data, whatever could be read', async () => {
+  expect(await listHarms({ read: 'volume', error: timeout }, 'suspend')).toEqual([]);
+});
