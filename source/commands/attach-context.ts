@@ -21,7 +21,7 @@ export async function openAttachContext(
   const discover: AttachContext['discover'] = (all) => runStackDiscovery(platform, all, { project: findProject() });
   // The build puts it beside this module.
   const agentFile = new URL('./relay-agent.cjs', import.meta.url);
-  return { platform, host, env, program, agentFile, allowed: listAllowedHarms(flags), discover };
+  return { platform, host, env, program, agentFile, allowed: listAllowedHarms(flags), findProject, discover };
 }
 
 /** Plans, and asks the user unless `--yes` was given. @throws StackError */

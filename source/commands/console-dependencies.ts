@@ -14,6 +14,8 @@ export async function openConsoleDependencies(options: {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   readonly project: () => string | null;
+  /** Leaves out the containers that cannot be inspected, so that the others' consoles still open. */
+  readonly omitsUninspected?: boolean;
 }): Promise<ConsoleDependencies & { readonly platform: Platform }> {
   const { host, env, program, project } = options;
   const platform = await connectPlatform({ host, env });
@@ -27,7 +29,7 @@ export async function openConsoleDependencies(options: {
     })),
     toolsFor: (id) => createEngineCliRunners(platform.hosts?.of(id) ?? platform, { env }),
     async discover() {
-      const containers = await listForStack(platform, project());
+      const containers = await (options.omitsUninspected ? platform.list([]) : listForStack(platform, project()));
       const { access } = await runStackDiscovery(platform, containers, { project: project() });
       return { access, containers };
     },

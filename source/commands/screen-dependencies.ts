@@ -319,6 +319,8 @@ async function createScreenConsoles(
   const open = once(async () => {
     const { openConsoleDependencies } = await import('./console-dependencies.ts');
     return openConsoleDependencies({
+      // The verdict names them.
+      omitsUninspected: true,
       host: flags.host ?? null,
       env,
       program: options.program,

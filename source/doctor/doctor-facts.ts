@@ -9,11 +9,11 @@ import type { ComposeProject } from '../platform/compose/compose.ts';
 import { formatComposeCommand } from '../platform/compose/project/config.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
+import { describeFailedInspection, isInspected, isUninspected, listAllContainersOn } from '../platform/listing.ts';
 import type { Platform } from '../platform/platform.ts';
 import { loadEngineDiagnostics } from '../platform/providers.ts';
 import { createReadFailureCollector } from '../systems/clients/read-failures.ts';
 import type { DoctorFacts, MachineFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
-import { listForStack } from '../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { emptyMemberFacts, readBrokenReplicaLogs, readMemberAndLogFacts } from './facts-stack.ts';
@@ -86,9 +86,15 @@ async function readPlatformFacts(
   platform: Platform,
   dependencies: DoctorFactsDependencies,
 ): Promise<EngineDependentFacts> {
-  const all = await listForStack(platform, dependencies.project);
-  const { topology, access } = await runStackDiscovery(platform, all, dependencies);
+  const listed = await listAllContainersOn(platform, dependencies.project ?? undefined);
+  const all = listed.filter(isInspected);
+  const uninspected = listed.filter(isUninspected);
+  const { topology, ...stack } = await runStackDiscovery(platform, all, { ...dependencies, uninspected });
   const names = new Set(topology.containers.map(({ name }) => name));
+  const failed = uninspected.filter(({ container }) => names.has(container.name));
+  const access = stack.access.filter(({ member }) =>
+    failed.every(({ container }) => container.name !== member.container),
+  );
   const containers = all.filter(({ container }) => names.has(container.name));
   // The docker and podman CLIs cannot reach such a platform, so it has no engine facts and no Compose file.
   if (platform.clientEnvironment === undefined) {
@@ -105,12 +111,14 @@ async function readPlatformFacts(
     };
   }
 
-  const unread: string[] = [];
-  const stack =
+  const unread = failed.map(({ container, failure }) => describeFailedInspection(container.name, failure));
+  const projectName =
     containers.length === 0
       ? topology.stack || dependencies.project
       : (containers[0]?.container.project ?? dependencies.project);
-  const project = await dependencies.compose(containers, stack).catch((error: unknown) => {
+  // A comparison with the file would miss the container that could not be inspected, and find its ports taken.
+  const loading = failed.length === 0 ? dependencies.compose(containers, projectName) : Promise.resolve(null);
+  const project = await loading.catch((error: unknown) => {
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;
   });

@@ -1,5 +1,5 @@
 /** The guard follows data to where it is, whichever server keeps it. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
@@ -67,6 +67,8 @@ function listVolumes({ mount, files }: Server) {
 function inspect(server: Server): ContainerDetails {
   const volumes = listVolumes(server);
   return toContainerDetails({
+    // The fake engine finds the container's files by its id.
+    Id: volumes.find(({ target }) => target === '/conf')?.source ?? root,
     Name: 'old',
     Args: toArgv(server),
     State: { Status: server.isStopped ? 'exited' : 'running' },
@@ -122,7 +124,11 @@ const platform = {
   openFiles: async () => inspectFiles({ ...withKey, 'appendonly.aof': '' }),
   local: true,
   isFolderEmpty: async (_: string, path: string) => path.endsWith('/new'),
-  readFile: async (_: string, path: string) => (path.endsWith('entrypoint.sh') ? '# --dir stays\nexec "$@"' : null),
+  async readFile(folder: string, path: string) {
+    if (path.endsWith('entrypoint.sh')) return '# --dir stays\nexec "$@"';
+    const mounted = path.replace(/^\/conf\//, `${folder}/`);
+    return mounted !== path && existsSync(mounted) ? readFileSync(mounted, 'utf8') : null;
+  },
   listeningPorts: async () => [],
   storage: (details: ContainerDetails) => describeEngineStorage(details, async () => false),
 } as unknown as Required<Platform>;

@@ -1,10 +1,19 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
+import { warnOnce } from '../../base/warnings.ts';
 import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
+import {
+  createInspectionError,
+  describeFailedInspection,
+  isInspected,
+  listAllContainersOn,
+  selectUninspected,
+} from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
-import { findIntendedProjectOn, listForStack } from '../../systems/find/intended-project.ts';
+import { findIntendedProjectOn } from '../../systems/find/intended-project.ts';
+import { findLargestPossibleStack } from '../../systems/find/uninspected.ts';
 import type { Flags } from '../flags.ts';
 
 export type LogsCommandOptions = {
@@ -21,8 +30,15 @@ export type LogsCommandOptions = {
 /** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const platform = await connect();
-  const all = await listForStack(platform, flags.project ?? null);
-  const { name, containers } = chooseStack(all, flags.project ?? (await findIntendedProjectOn(platform, all)));
+  const all = await listAllContainersOn(platform, flags.project);
+  const intended = flags.project ?? (await findIntendedProjectOn(platform, all)) ?? findLargestPossibleStack(all);
+  const { name, containers } = chooseStack(all.filter(isInspected), intended);
+  // The other containers' logs may explain the failure.
+  const failed = selectUninspected(all, name);
+  const isWanted = failed.some(({ container }) => services.includes(container.service ?? container.name));
+  if (failed.length > 0 && (isWanted || containers.length === 0)) throw createInspectionError(failed, 'try again');
+  for (const { container, failure } of failed) warnOnce(describeFailedInspection(container.name, failure));
+
   const available = assignLogReplicaNames(
     containers.map(({ details: { container } }) => ({
       container: container.name,

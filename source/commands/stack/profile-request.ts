@@ -10,7 +10,7 @@ import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { selectProject } from '../../platform/compose/project/select.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
-import { listEngine } from '../target/engine-stacks.ts';
+import { listForSelection } from '../target/engine-stacks.ts';
 import { includedProfiles } from './arguments.ts';
 
 /** @throws StackError `usage` */
@@ -43,7 +43,7 @@ export async function preferFolderProject(context: CommandDependencies): Promise
   if (flags.project !== undefined || flags.composeFile !== undefined || env.PAWS_PROJECT) return context;
 
   const folder = process.cwd();
-  const { all } = await listEngine(context);
+  const all = await listForSelection(context);
   const found = await selectProject({ project: null, folder, containers: all, env });
   if (found === null) return context;
 

@@ -3,7 +3,8 @@ import { fallbackOnStackError } from '../../base/errors.ts';
 import { parseEngineHostname } from '../../platform/address.ts';
 import { publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import { isInspected, isUninspected, listAllContainersOn } from '../../platform/listing.ts';
 import { findOwnProject, listForStack } from '../../systems/find/intended-project.ts';
 import { attachProcessLists } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -12,7 +13,7 @@ type Options = Pick<CommandDependencies, 'flags' | 'env'>;
 /** `engineHost` is null if the engine publishes its ports on this machine. */
 export type EngineListing = { readonly all: readonly ContainerDetails[]; readonly engineHost: string | null };
 
-/** Lists the containers of all stacks. @throws StackError `no-engine` */
+/** Lists the containers of all stacks. @throws StackError `no-engine`, `precondition` */
 export async function listEngine({ flags, env }: Options): Promise<EngineListing> {
   const platform = await connectPlatform({ host: flags.host ?? null, env });
   try {
@@ -30,11 +31,23 @@ export async function listEngine({ flags, env }: Options): Promise<EngineListing
   }
 }
 
+/** Lists what the choice of a project needs, which includes the containers that cannot be inspected. @throws StackError */
+export async function listForSelection({ flags, env }: Options): Promise<readonly ListedContainer[]> {
+  const platform = await connectPlatform({ host: flags.host ?? null, env });
+  try {
+    const listed = await listAllContainersOn(platform);
+    const inspected = await attachProcessLists(platform, listed.filter(isInspected), flags.project ?? null);
+    return [...inspected, ...listed.filter(isUninspected)];
+  } finally {
+    platform.close();
+  }
+}
+
 /** Returns the project whose saved results are meant. They can be read without an engine. */
 export async function findHistoryProject(options: Options): Promise<string> {
   const named = options.flags.project ?? options.env.PAWS_PROJECT;
   if (named !== undefined) return named;
 
-  const { all } = await listEngine(options).catch(fallbackOnStackError({ all: [] }));
+  const all = await listForSelection(options).catch(fallbackOnStackError([]));
   return (await findOwnProject(all, options.env)) ?? 'paws';
 }

@@ -4,7 +4,7 @@ import { warnOnce } from '../../base/warnings.ts';
 import { findComposeFiles } from '../../platform/compose/compose-files.ts';
 import { findFolderProject, findIntendedProject, findOwnProject } from '../../systems/find/intended-project.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { listEngine } from './engine-stacks.ts';
+import { listForSelection } from './engine-stacks.ts';
 
 /** Another stack may stand in for a folder's project that is down. */
 export async function warnIfOtherProject(
@@ -16,7 +16,7 @@ export async function warnIfOtherProject(
   const files = isNamed ? null : await findComposeFiles(process.cwd(), env).catch(fallbackOnStackError(null));
   if (files === null) return;
 
-  const { all } = await listEngine(options).catch(fallbackOnStackError({ all: [] }));
+  const all = await listForSelection(options).catch(fallbackOnStackError([]));
   // Servers that are given by address have no containers.
   const isEngine = all.some(({ origin }) => !origin.isNamespaced);
   if (!isEngine || (await findOwnProject(all, env)) === project) return;
@@ -32,7 +32,7 @@ export async function requireIntendedProject(options: Pick<CommandDependencies, 
   const { flags, env } = options;
   if (flags.project !== undefined) return;
 
-  const { all } = await listEngine(options);
+  const all = await listForSelection(options);
   const isEngine = all.some(({ origin }) => !origin.isNamespaced);
   if (!isEngine || (await findOwnProject(all, env)) !== null) return;
 
@@ -42,6 +42,6 @@ export async function requireIntendedProject(options: Pick<CommandDependencies, 
 
 /** An invalid project file or a missing engine is no error here, because neither may prevent an undo. */
 export async function findProjectOfFolder(options: Pick<CommandDependencies, 'flags' | 'env'>): Promise<string | null> {
-  const { all } = await listEngine(options).catch(fallbackOnStackError({ all: [] }));
+  const all = await listForSelection(options).catch(fallbackOnStackError([]));
   return findFolderProject(all, options.env).catch(fallbackOnStackError(null));
 }

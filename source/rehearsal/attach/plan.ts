@@ -23,6 +23,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { KnownClient } from '../../systems/contract/relay/attach-support.ts';
 import type { RowReader } from '../../systems/contract/relay/rows.ts';
+import { listForStack } from '../../systems/find/intended-project.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { type ProtocolFacts, plainConnectionHint } from './agent-types.ts';
 import { listAddresses, listRoutes, listServers, openSessions, type Server } from './servers.ts';
@@ -38,6 +39,8 @@ export type AttachContext = {
   /** The bundle of agent/main.ts. */
   readonly agentFile: URL;
   readonly allowed: readonly Harm[];
+  /** The stack's name; null or absent for the one that the user's folder suggests. */
+  findProject?(): string | null;
   discover(all: readonly ContainerDetails[]): Promise<DiscoveredStack>;
 };
 
@@ -72,7 +75,7 @@ export async function planAttachments(
     throw refusal('precondition.attach-unsupported', formatList(names), `${why}; ${withoutAttachingHint}`);
   }
 
-  const all = assignReplicaNames(await platform.list([]));
+  const all = assignReplicaNames(await listForStack(platform, context.findProject?.() ?? null));
   const stack = await context.discover(all);
   const project = stack.topology.stack;
   const targets: AttachTarget[] = [];

@@ -360,7 +360,7 @@ test('a timeout of Compose is not taken for files that it cannot read', async ()
   const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
   const run: RunSubprocess = async (argv, options) =>
     argv.includes('config') ? { exitCode: 124, stdout: '', stderr: '' } : fake.run(argv, options);
-  expect(await downWith(fake, { run })).toBe(1);
+  await expect(downWith(fake, { run })).rejects.toMatchObject({ kind: 'timeout' });
   expect(fake.changed()).toEqual([]);
 });
 

@@ -73,7 +73,7 @@ async function arrange({ files = main, running = [], stopped = [], remembered, e
   const containers = [...running, ...stopped].map(parseStart).map((start, index) => ({
     ...containerWith({
       createdAt: index,
-      container: { project: start.name, service: 'web', startedAt: index < running.length ? 1 : null },
+      container: { project: start.name, service: 'web', state: index < running.length ? 'running' : 'exited' },
     }),
     origin: { folder: start.files.folder },
     labels: {
