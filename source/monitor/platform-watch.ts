@@ -3,9 +3,8 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { pause } from '../base/wait.ts';
 import type { PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerDetails, ContainerEvent, ListedContainer, UninspectedContainer } from '../platform/container.ts';
-import { isInspected, listAllContainersOn } from '../platform/listing.ts';
 import type { Platform } from '../platform/platform.ts';
-import { userCapabilities } from '../platform/platform.ts';
+import { isInspected, userCapabilities } from '../platform/platform.ts';
 import { applyContainerEvent, sigkillToExitEvent } from './engine-times.ts';
 
 /** Keeps the list of the engine's containers up to date by following the engine's event stream. */
@@ -39,6 +38,8 @@ export type PlatformWatcherOptions = {
   /** Called with each event on arrival, before any inspection. All event times are converted to the local clock. */
   readonly onEvent?: (event: ContainerEvent) => void;
 };
+
+const listAll = (platform: Platform): Promise<readonly ListedContainer[]> => platform.listAll?.() ?? platform.list();
 
 const batchMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
@@ -230,7 +231,7 @@ class ReconnectingWatcher implements PlatformWatcher {
 
     try {
       await Promise.race([opened.promise, stream]);
-      const [version, list] = await Promise.all([platform.version(), listAllContainersOn(platform), skew]);
+      const [version, list] = await Promise.all([platform.version(), listAll(platform), skew]);
       this.#markConnected(platform, version, list);
       this.#publish([]);
       void this.resync();
@@ -245,7 +246,7 @@ class ReconnectingWatcher implements PlatformWatcher {
   /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
   async #catchUp(platform: Platform): Promise<void> {
     if (this.view.state === 'connected') this.#publish([]);
-    const listed = await listAllContainersOn(platform);
+    const listed = await listAll(platform);
     for (const { container } of [...listed, ...this.#detailsById.values()]) this.#markForInspection(container.id);
     await this.resync();
   }

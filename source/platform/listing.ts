@@ -1,18 +1,14 @@
 /** Turns a listing in which inspections may have failed into the full details that a caller needs, or an error. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Problem, StackError, toProblem } from '../base/errors.ts';
-import { sanitizeLine } from '../base/format.ts';
+import { StackError, toProblem } from '../base/errors.ts';
 import { plainStackName } from '../base/topology.ts';
 import type { ContainerDetails, ListedContainer, UninspectedContainer } from './container.ts';
-import type { ListScope, Platform } from './platform.ts';
+import { describeFailedInspection, isInspected, isUninspected, type ListScope, type Platform } from './platform.ts';
 
 const retryDelayMs = 200;
 /** A busy engine gets longer than in a listing, because the work stops without this answer. */
 const retryTimeoutMs = 8_000;
-
-export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;
-export const isInspected = (listed: ListedContainer): listed is ContainerDetails => !isUninspected(listed);
 
 /** Lists every container, also those that could not be inspected. Those in `scope` get a second attempt. */
 export async function listAllContainersOn(platform: Platform, scope?: ListScope): Promise<readonly ListedContainer[]> {
@@ -72,12 +68,6 @@ async function retryInspections(
     });
   const retried = await Promise.all(all.map((listed) => (failed.includes(listed) ? retry(listed) : listed)));
   return retried.filter((listed) => listed !== null);
-}
-
-/** The engine's own words say more than ours, if it has answered. */
-export function describeFailedInspection(name: string, { kind, message, cause }: Problem): string {
-  const detail = kind === 'rejected' && cause !== null ? `${message}: ${cause.trim()}` : message;
-  return sanitizeLine(`cannot inspect ${name}: ${detail}`);
 }
 
 export function createInspectionError(failed: readonly UninspectedContainer[], hint: string): StackError {

@@ -1,5 +1,6 @@
 import type { Duplex, Readable } from 'node:stream';
 import { type Problem, StackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
 import type { LibpqRestrictions, SslMode } from '../base/ssl-modes.ts';
 import type { ConnectionRoute } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
@@ -11,6 +12,7 @@ import type {
   ContainerEvent,
   ContainerProcess,
   ListedContainer,
+  UninspectedContainer,
 } from './container.ts';
 import type { Deployer } from './deployment.ts';
 import type { PlatformFaults } from './faults/injector.ts';
@@ -310,4 +312,13 @@ export function isFailedRequest(error: unknown): error is StackError {
   if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
   const { statusCode = 0, message = '' } = (error.cause ?? {}) as { statusCode?: number; message?: string };
   return statusCode >= 500 && !message.includes('not a directory');
+}
+
+export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;
+export const isInspected = (listed: ListedContainer): listed is ContainerDetails => !isUninspected(listed);
+
+/** The engine's own words say more than ours, if it has answered. */
+export function describeFailedInspection(name: string, { kind, message, cause }: Problem): string {
+  const detail = kind === 'rejected' && cause !== null ? `${message}: ${cause.trim()}` : message;
+  return sanitizeLine(`cannot inspect ${name}: ${detail}`);
 }

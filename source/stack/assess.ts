@@ -13,13 +13,12 @@ import type { DependencyAssessments, System, SystemAssessment } from '../systems
 import { systems } from '../systems/systems.ts';
 import { withContext, withRestart } from './causes/explanations.ts';
 import { linkFindings } from './causes/link.ts';
-import { assessContainers, listOneOffRows } from './container-rules.ts';
+import { assessContainers, listOneOffRows, withInspectionProblems, withInspectionReasons } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
 import { withLocatedSettings } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
-import { withInspectionProblems, withInspectionReasons } from './uninspected.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
 
 /** Builds a report with the table rows and all verdicts. The function is pure: it uses `snapshot.at` as the time. */

@@ -26,15 +26,8 @@ import type {
   UninspectedContainer,
 } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
-import {
-  createInspectionError,
-  describeFailedInspection,
-  isInspected,
-  isUninspected,
-  listAllContainersOn,
-  selectUninspected,
-} from '../../platform/listing.ts';
-import { isFailedRequest } from '../../platform/platform.ts';
+import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
+import { describeFailedInspection, isFailedRequest, isInspected, isUninspected } from '../../platform/platform.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';

@@ -3,14 +3,9 @@ import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts
 import { warnOnce } from '../../base/warnings.ts';
 import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
-import {
-  createInspectionError,
-  describeFailedInspection,
-  isInspected,
-  listAllContainersOn,
-  selectUninspected,
-} from '../../platform/listing.ts';
+import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { findIntendedProjectOn } from '../../systems/find/intended-project.ts';
 import { findLargestPossibleStack } from '../../systems/find/uninspected.ts';

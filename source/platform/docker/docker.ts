@@ -8,9 +8,9 @@ import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
 import type { ContainerDetails, ContainerEvent, ContainerSummary, ListedContainer } from '../container.ts';
 import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
-import { isUninspected, listInspected } from '../listing.ts';
+import { listInspected } from '../listing.ts';
 import type { Capabilities, ClockSkew, ExecOptions, ImageDetails, LogRange, LogStream, Platform } from '../platform.ts';
-import { isFailedRequest, isNotFoundError } from '../platform.ts';
+import { isFailedRequest, isNotFoundError, isUninspected } from '../platform.ts';
 import {
   parseListeningPorts,
   parsePeerAddresses,

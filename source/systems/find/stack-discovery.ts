@@ -11,8 +11,9 @@ import type {
   ListedContainer,
   UninspectedContainer,
 } from '../../platform/container.ts';
-import { isInspected, selectUninspected } from '../../platform/listing.ts';
+import { selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { isInspected } from '../../platform/platform.ts';
 import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';

@@ -3,7 +3,7 @@
 import { type Container, compareByName, type Member, plainStackName } from '../../base/topology.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
-import { isInspected, isUninspected } from '../../platform/listing.ts';
+import { isInspected, isUninspected } from '../../platform/platform.ts';
 import { chooseStack } from './choose-stack.ts';
 import { noCredentials } from './discovery-types.ts';
 import { recogniseContainerRole } from './recognise.ts';

@@ -1,7 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import type { ContainerDetails, ListedContainer } from '../../container.ts';
-import { isInspected, isUninspected, listAllContainersOn } from '../../listing.ts';
+import { listAllContainersOn } from '../../listing.ts';
 import type { ContainerPlatform } from '../../platform.ts';
+import { isInspected, isUninspected } from '../../platform.ts';
 import { emptySwarmState, type SwarmManagerClient } from './manager.ts';
 import { buildSwarmSlots, isSwarmTask, type SwarmSlot } from './slots.ts';
 
