@@ -2,7 +2,7 @@ import type { Problem } from './errors.ts';
 
 /**
  * ok: responded recently. stale: a response is overdue, so the last good one is shown with its age.
- * failed: the probe failed. absent: there is nothing to probe (container not running or missing).
+ * failed: the probe failed. absent: there is nothing to probe (container not running, missing or cut off from its network).
  */
 export type ReadingStatus = 'ok' | 'stale' | 'failed' | 'absent';
 

@@ -81,6 +81,8 @@ export type Container = ServiceFacts & {
   readonly memoryLimitBytes: number | null;
   /** Network mode: a network name (`bridge` in Podman), `host`, `none` or `container:ID`; absent if not reported. */
   readonly network?: string;
+  /** Absent if it is on its networks as declared, and in older recordings. */
+  readonly networkLoss?: NetworkLoss;
   /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
   /** The services that its Compose file requires to be running. */
@@ -95,6 +97,21 @@ export type Container = ServiceFacts & {
   /** A command of the user's runs before it is told to stop. */
   readonly hasStopHook?: true;
 };
+
+/** What a running container has lost: a network that its stack reaches it on, its static address, or only its DNS name. */
+export type NetworkLoss = {
+  readonly kind: 'network' | 'address' | 'name';
+  readonly network: string;
+  /** Its static address there, if the files declare one. */
+  readonly declaredAddress?: string;
+  /** The address that it has in place of the static one. */
+  readonly address?: string;
+  readonly fix: string;
+};
+
+/** Whether a container runs, but not where its clients look for it. One that has lost only its name may still be found. */
+export const isCutOff = ({ state, networkLoss }: Pick<Container, 'state' | 'networkLoss'>): boolean =>
+  networkLoss !== undefined && networkLoss.kind !== 'name' && (state === 'running' || state === 'paused');
 
 /** A problem with a container, as reported by its orchestrator. */
 export type ContainerNotice = { readonly level: 'degraded' | 'unknown'; readonly text: string };

@@ -166,7 +166,7 @@ function findPaused({ container: { name }, problem }: JudgedContainer): readonly
 
 /** For a member, the verdict has this very finding, and links the outage to it. */
 function findLostNetwork(details: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
-  const findings = findDisconnected(details);
+  const findings = findDisconnected(details, facts.stackState?.snapshot);
   const system = systemByName(recogniseContainerRole(details) ?? '');
   return system ? findings : findings.map((finding) => explainOutage(finding, facts));
 }

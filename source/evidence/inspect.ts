@@ -35,7 +35,6 @@ import {
 } from './judge/recurring-lines.ts';
 import { listClusterLeaders } from './leaders.ts';
 import { LinkInspection } from './links/links.ts';
-import { findDetachedMembers } from './lost-networks.ts';
 import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
 import { logWindowMs, type ReadLog } from './observe/log-source.ts';
@@ -153,7 +152,6 @@ class StackInspection {
       ),
       ...systemResults.flatMap((result) => result.reasons),
       ...linkReasons,
-      ...findDetachedMembers(input),
       ...proxies.reasons,
       ...logs.flatMap((log) => log.findings),
       ...recurringLineReasons(recurrences, (system) => inspections.get(system)?.log, input.snapshot, at),

@@ -45,9 +45,11 @@ export async function openHeartbeat(
   }
 
   return {
-    setMembers(access) {
+    setMembers(access, cutOff) {
       for (const [system, writer] of writers) {
-        writer.setMembers(access.filter((memberAccess) => isReachableMember(system, memberAccess)));
+        const targets = access.filter((entry) => isReachableMember(system, entry) && !cutOff.includes(entry));
+        const cutOffNames = cutOff.filter(({ member }) => member.system === system).map(({ member }) => member.name);
+        writer.setMembers(targets, cutOffNames);
       }
     },
     read() {

@@ -99,10 +99,15 @@ export class HeartbeatWriter {
     this.#onNotice = notice;
   }
 
-  setMembers(access: readonly MemberAccess[]): void {
+  /** `cutOff` names the other members, which clients cannot reach. They get no write, and losing one is an outage. */
+  setMembers(access: readonly MemberAccess[], cutOff: readonly string[] = []): void {
     if (this.#isClosed) return;
+    const lastMember = this.#lastAck?.member;
+    if (lastMember !== undefined && cutOff.includes(lastMember))
+      this.#beginOutage(this.#current?.requestedAt ?? performance.now(), `${lastMember} is cut off from its network`);
+
     this.#updateTargets(access);
-    if (this.#targets.size > 0) {
+    if (this.#targets.size > 0 || cutOff.length > 0) {
       if (this.#timer === null) this.#tick();
       return;
     }

@@ -2,7 +2,7 @@ import { type ErrorFields, errorCodeOf } from '../base/errors.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { type Reading, readingAgeMs } from '../base/reading.ts';
 import { quoteForShell } from '../base/shell.ts';
-import type { Container } from '../base/topology.ts';
+import { type Container, isCutOff, type NetworkLoss } from '../base/topology.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { MemberRowBase } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -11,7 +11,8 @@ import type { Snapshot } from './snapshot.ts';
  * A member's availability, which decides whether its reported status is trusted.
  * current: responded recently. late: a response is overdue; its last status is still used, but it is not healthy.
  * pending: not polled yet. starting: its container is starting. refusing: its container runs but refuses connections.
- * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused or missing).
+ * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused, missing,
+ * or cut off from its network).
  */
 export type MemberAvailability = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
@@ -58,7 +59,11 @@ export function adviseIfMissing(container: Container | null, snapshot: Snapshot)
 const toArgument = (name: string): string => quoteForShell(sanitizeLine(name));
 
 /** Returns the command that applies this stack's files and keeps its profile; null if the files are unknown. */
-export function findUpCommand({ project, stack, profile }: Snapshot): string | null {
+export function findUpCommand({
+  project,
+  stack,
+  profile,
+}: Pick<Snapshot, 'project' | 'stack' | 'profile'>): string | null {
   if (!project?.isShipped) return project?.upCommand === undefined ? null : sanitizeLine(project.upCommand);
   const command = profile === null ? 'paws-top up' : `paws-top up ${toArgument(profile)}`;
   return `${command} --project ${toArgument(stack)}`;
@@ -159,11 +164,24 @@ export function describeContainerProblem(container: Container | null): string {
     case 'removing':
       return 'is being removed';
     case 'running':
-      return 'cannot be polled';
+      return container.networkLoss === undefined ? 'cannot be polled' : describeNetworkLoss(container.networkLoss);
     default:
       return 'is missing: its container does not exist';
   }
 }
+
+/** Returns text to follow the container's name. */
+export function describeNetworkLoss({ kind, network, address, declaredAddress }: NetworkLoss): string {
+  const descriptions = {
+    network: `is disconnected from the network ${network}`,
+    address: `has the address ${address} instead of ${declaredAddress} on the network ${network}`,
+    name: `has lost its DNS name on the network ${network}`,
+  };
+  return sanitizeLine(descriptions[kind]);
+}
+
+/** The code of a row whose member clients cannot reach, although its container runs. */
+export const cutOffCode = 'unreachable.network-lost';
 
 const awaitedSteps = { started: 'start', healthy: 'become healthy', completed: 'complete' } as const;
 
@@ -196,6 +214,8 @@ export function rowErrorFields(reading: Reading<unknown>, container: Container |
     const state = container.state === 'missing' ? 'is missing' : `${container.state}${exit}${ago}`;
     return { error: `container ${state}`, code: `not-running.${container.state}` };
   }
+  if (status === 'absent' && container?.networkLoss !== undefined && isCutOff(container))
+    return { error: `container ${describeNetworkLoss(container.networkLoss)}`, code: cutOffCode };
   if (problem !== null) return { error: sanitizeLine(problem.message), code: errorCodeOf(problem) };
   if (at === null) return { error: 'not polled yet', code: 'precondition.not-polled' };
   return { error: 'the response is overdue', code: 'timeout.late' };

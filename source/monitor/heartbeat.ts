@@ -5,6 +5,7 @@ import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { clustersIn } from '../stack/clusters.ts';
+import { listCutOffMembers } from '../stack/cut-off-members.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -30,6 +31,8 @@ export function createHeartbeatController(
   let access: readonly MemberAccess[] = [];
   let selectedAccess: readonly MemberAccess[] = [];
   let currentTargets: readonly MemberAccess[] = [];
+  /** Those of the targets that only paws-top can reach. */
+  let cutOffTargets: readonly MemberAccess[] = [];
   let isClosed = false;
   /** The results of the single writes of `sendTestWrites`. They are reported only while there is no writer. */
   const testWrites = new Map<string, NonNullable<Snapshot['testWrites']>[number]>();
@@ -41,7 +44,7 @@ export function createHeartbeatController(
       if (!isClosed) emit(event);
     });
     opened = heartbeat;
-    heartbeat.setMembers(currentTargets);
+    heartbeat.setMembers(currentTargets, cutOffTargets);
     return heartbeat;
   }
 
@@ -53,20 +56,23 @@ export function createHeartbeatController(
       selectedAccess = mayWrite ? selected.access : [];
     },
     /** Targets only the first cluster of each system, because rows missing from another one would count as data loss. */
-    updateTargets(report: Report): void {
+    updateTargets(report: Report, snapshot: Snapshot): void {
       if (options === null || isClosed) return;
 
       const isInReport = ({ system, name }: Member) =>
         report[system]?.members.some((row) => row.name === name) === true;
       const targets = selectedAccess.filter((target) => isInReport(target.member) && tunnelProblemOf(target) === null);
-      const isUnchanged = (target: MemberAccess, index: number) => target === currentTargets[index];
-      if (targets.length === currentTargets.length && targets.every(isUnchanged)) return;
+      const cutOff = targets.filter(({ member }) =>
+        listCutOffMembers(snapshot, member.system).some(({ name }) => name === member.name),
+      );
+      if (isSameList(targets, currentTargets) && isSameList(cutOff, cutOffTargets)) return;
 
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
-      if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([]);
+      if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([], []);
       currentTargets = targets;
+      cutOffTargets = cutOff;
       if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
-      opened?.setMembers(targets);
+      opened?.setMembers(targets, cutOff);
     },
     read: (): Pick<Snapshot, 'heartbeat' | 'testWrites' | 'forbiddenWrites'> => {
       if (opened === null)
@@ -109,6 +115,9 @@ export function createHeartbeatController(
   };
 }
 
+const isSameList = (a: readonly MemberAccess[], b: readonly MemberAccess[]): boolean =>
+  a.length === b.length && a.every((entry, index) => entry === b[index]);
+
 /** A standalone server is reported with the first cluster, but `--cluster` selects it only by its own name. */
 function listWriteTargets(report: Report, system: SystemName, selected?: string | null): readonly string[] {
   const { leader, standaloneMembers, writes }: System = systems[system];
@@ -135,8 +144,8 @@ export function isCoveredByHeartbeat(report: Report, cluster?: string | null): b
 }
 
 export type Heartbeat = {
-  /** Sets the members to write to. With an empty list, the heartbeat pauses. */
-  setMembers(access: readonly MemberAccess[]): void;
+  /** Sets the members to write to. With an empty list, the heartbeat pauses. A write to one that is `cutOff` counts as failed. */
+  setMembers(access: readonly MemberAccess[], cutOff: readonly MemberAccess[]): void;
   /** Returns the current state per system, with times in epoch ms. */
   read(): NonNullable<Snapshot['heartbeat']>;
   close(): Promise<void>;

@@ -3,7 +3,7 @@ import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
-import { type Container, compareByName, type Member } from '../base/topology.ts';
+import { type Container, compareByName, isCutOff, type Member } from '../base/topology.ts';
 import { startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
@@ -13,6 +13,7 @@ import type { StackState } from '../model/view.ts';
 import type { ContainerEvent } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { assessSnapshot } from '../stack/assess.ts';
+import { discountCutOffMembers, listCutOffMembers } from '../stack/cut-off-members.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { StartAndStopTracker } from '../stack/start-and-stop.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
@@ -308,7 +309,7 @@ class StackMonitor {
     this.#lastDiscoveryKey = key;
     this.#startFastPolling(triggerOfContainerEvents(events, this.#discovered?.topology));
     this.#publish(events);
-    if (events.some(({ type }) => type === 'started' || type === 'resumed')) void this.#pollRound();
+    if (events.some(({ type }) => ['started', 'resumed', 'network-connected'].includes(type))) void this.#pollRound();
   }
 
   async #loadStartAndStop(): Promise<void> {
@@ -331,7 +332,9 @@ class StackMonitor {
     this.#members.update(current.access);
 
     const selected = restrictAccessToCluster(discovered, this.#options.cluster);
-    this.#pushes.follow(selected.access);
+    // What a member without its network announces, such as the loss of every peer, is true only for itself.
+    const cutOff = current.topology.containers.filter(isCutOff).map(({ name }) => name);
+    this.#pushes.follow(selected.access.filter(({ member }) => !cutOff.includes(member.container)));
     this.#heartbeat.follow(discovered, selected);
     this.#isStackChosen ||= !isWithoutContainers(discovered.topology);
     if (this.#watch !== null) this.#followFiles(discovered);
@@ -407,7 +410,7 @@ class StackMonitor {
   #publish(events: readonly ContainerEvent[], kind: PollKind = 'full'): void {
     if (this.#watch === null) return; // already stopped
     const at = this.#options.now();
-    const current = selectClusterInSnapshot(this.#options.cluster, this.#takeSnapshot(at));
+    const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(this.#takeSnapshot(at)));
     const report = assessSnapshot(current);
     if (kind === 'partial') {
       // After a change, the skipped probes' older responses could suggest a wrong cause or a false lag.
@@ -451,7 +454,7 @@ class StackMonitor {
     this.#log.add(attributed, at, createRequestTimeLookup(current));
     this.#diffBaseline = changes.known;
 
-    this.#heartbeat.updateTargets(report);
+    this.#heartbeat.updateTargets(report, current);
     this.#scheduler.onReport(report);
     this.#stranded.follow(report, current);
     this.inspector.follow({ snapshot: current, report });
@@ -492,7 +495,8 @@ class StackMonitor {
     let isRoundOver = false;
     if (!isQuick && this.#members.isTunnelSilent()) this.#watch?.pingNow();
 
-    const isDue = ({ system, container }: Member): boolean => {
+    const isDue = ({ system, name, container }: Member): boolean => {
+      if (this.#hasAnsweredWhileCutOff(system, name)) return false;
       if (isQuick && !this.#scheduler.isInvolved(system)) return false;
       // A member that is known only by its address has an empty container name.
       return container === '' || isContainerUp(this.#containers.get(container));
@@ -514,6 +518,13 @@ class StackMonitor {
     this.#publish([], kind);
     isRoundOver = true;
     await polled.then(() => this.#settleIfAllPolled());
+  }
+
+  /** One answer tells a cut-off member's role. More would hide for how long its clients have been without it. */
+  #hasAnsweredWhileCutOff(system: Member['system'], name: string): boolean {
+    const snapshot = this.store.get()?.snapshot;
+    const cutOff = snapshot === undefined ? [] : listCutOffMembers(snapshot, system);
+    return cutOff.some((member) => member.name === name && member.reading.value !== null);
   }
 
   /** Starts reading the containers' resource usage. Returns null while the engine is disconnected. */

@@ -14,6 +14,7 @@ import { systems } from '../systems/systems.ts';
 import { withContext, withRestart } from './causes/explanations.ts';
 import { linkFindings } from './causes/link.ts';
 import { assessContainers, listOneOffRows, withInspectionProblems, withInspectionReasons } from './container-rules.ts';
+import { withNetworkFindings } from './cut-off-members.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
@@ -133,7 +134,8 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
     const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
     const polled = system.assess(clusterSnapshot, dependencies as DependencyAssessments, snapshot);
-    const assessment = polled && withoutAccepted(withEvidence(name, polled, clusterSnapshot), snapshot);
+    const explained = polled && withNetworkFindings(name, polled, snapshot);
+    const assessment = explained && withoutAccepted(withEvidence(name, explained, clusterSnapshot), snapshot);
     assessments.set(name, assessment);
     return assessment;
   };

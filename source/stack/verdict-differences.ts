@@ -88,7 +88,7 @@ export function restateVerdict(report: Report, component: StackComponent): Chang
   return { ...event, subject: reason?.member ?? null, text, isRepeatable: true };
 }
 
-const isLoss = (code: string): boolean => /\.(?:member|leader)-down$/.test(code);
+const isLoss = (code: string): boolean => /\.(?:member-down|leader-down|network-lost)$/.test(code);
 
 /** Whether the engine is unreachable and is the only reason given, so the displayed data is stale. */
 const isStaleReport = ({ verdict, engine }: Report): boolean =>
@@ -115,7 +115,8 @@ function sumTolerance(report: Report, component: StackComponent): number {
 }
 
 /** The codes of reasons that take a member out of service. */
-const redundancyCodes = /\.(member-|no-sync-standby|not-streaming|stream-dropped|link-down|replica-lagging)/;
+const redundancyCodes =
+  /\.(member-|network-lost|no-sync-standby|not-streaming|stream-dropped|link-down|replica-lagging)/;
 
 /** Says what ended when a database became ok. */
 function describeRecovery(previous: Report, next: Report, component: StackComponent): string | null {

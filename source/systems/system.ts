@@ -124,6 +124,8 @@ type Assessable<S extends SystemTypes> = {
   replicationSets?(snapshot: Snapshot): readonly (readonly string[])[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
   assess(snapshot: Snapshot, dependencies: DependencyAssessments, wholeStack: Snapshot): SystemAssessment<S> | null;
+  /** Lists the addresses to which the system now sends the clients of another. Pure. */
+  listReferrals?(snapshot: Snapshot): readonly string[];
   /** Says where a member's settings must be changed, as far as that is known. Pure. */
   locateSettings?(snapshot: Snapshot, member: string | undefined): readonly SettingPlace[];
   /** How many members can fail at once without an outage; null if a provider handles that. Omit it if it does not apply. */

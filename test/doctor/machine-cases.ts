@@ -436,7 +436,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     withContainer('redis3', () => ({ networks: [] })),
     'bad',
     'paws-redis3-1',
-    /no network/,
+    /disconnected from the network paws$/,
   ),
   problemCase(
     'containers.networks',
@@ -444,7 +444,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     withContainer('redis3', () => ({ networks: [{ name: 'paws', address: '172.28.0.2', aliases: ['0123456789ab'] }] })),
     'bad',
     'paws-redis3-1',
-    /"redis3" .* paws$/,
+    /DNS name .* paws$/,
   ),
   problemCase(
     'containers.open-ports',

@@ -190,3 +190,16 @@ test('losing the only acknowledged write is data loss', async () => {
   await advance(500);
   expect(notices.at(-1)).toMatchObject({ kind: 'resumed', member: 'b', lostMs: 1_000 });
 });
+
+test('a member that is cut off gets no write, and its outage lasts until clients can reach it again', async () => {
+  const lastValue = servers.a?.value;
+  writer.setMembers([], ['a', 'b']);
+  await advance(60_000);
+  expect(servers.a?.value).toBe(lastValue);
+  expect(notices).toMatchObject([{ kind: 'stopped', member: 'a' }]);
+
+  writer.setMembers([accessOf('a'), accessOf('b')]);
+  await advance(1_000);
+  expect(notices[1]).toMatchObject({ kind: 'resumed', member: 'a', lostMs: 0 });
+  expect(notices[1]?.kind === 'resumed' && notices[1].outageMs).toBeGreaterThanOrEqual(60_000);
+});

@@ -143,6 +143,12 @@ export const paused =
   (snapshot) =>
     withChanges(snapshot, withContainerFields(member, { state: 'paused' }), silent(member, ageMs));
 
+export const reconnectFix = 'Connect it again, as its files declare:\npaws-top up full';
+
+/** The member was disconnected from its network, and still answers through a tunnel; see `discountCutOffMembers`. */
+export const disconnected = (member: string): Modifier =>
+  withContainerFields(member, { networkLoss: { kind: 'network', network: 'paws', fix: reconnectFix } });
+
 /** The member runs but refuses connections. */
 export const refusing = (member: string): Modifier =>
   readings(member, (reading) => ({

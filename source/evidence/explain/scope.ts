@@ -54,7 +54,7 @@ const maxSources = 6;
 
 /** These findings already name the session, the file or the command that is responsible. */
 const selfExplainingPattern =
-  /^(?:lock-wait|old-transaction|clock-skew|certificate-expired|program-missing|limit-near|slot-unused|maintenance|member-not-polled)$/;
+  /^(?:lock-wait|old-transaction|clock-skew|certificate-expired|program-missing|limit-near|slot-unused|maintenance|member-not-polled|network-lost)$/;
 /** These findings about a container do not mean that its program has failed. */
 const errorlessPattern = /^(?:starting|port-misrouted|backlog-unread|link-.*|client-errors|fenced|pending)$/;
 
@@ -66,7 +66,9 @@ export const isElectionPending = ({ code }: Finding): boolean =>
 export const mayBeExplainedByLog = (finding: Finding): boolean =>
   isElectionPending(finding) || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
 
-export const isRunning = ({ details }: Source): boolean => details === null || details.container.state === 'running';
+/** A member that is cut off from its network counts as stopped: its errors follow from that. */
+export const isRunning = ({ details, member }: Source): boolean =>
+  details === null || (details.container.state === 'running' && member?.reading.status !== 'absent');
 
 /** Returns where to look, in order: at the finding's own member, and at those that should have replaced a leader. */
 export function listScopes(finding: Finding, input: ExplainInput): readonly Scope[] {

@@ -56,8 +56,8 @@ export class ServiceRun {
   #isServed = false;
 
   /** Notes the signs that cost nothing: new lines, and a jump in memory where the sockets cannot be counted. */
-  isDue({ lines = [], memoryBytes, details }: ObservedService, maxAgeMs: number): boolean {
-    if (adviseIfDetached(details) !== this.observed?.networkFix) return true;
+  isDue({ lines = [], memoryBytes, container }: ObservedService, maxAgeMs: number): boolean {
+    if (adviseIfDetached(container) !== this.observed?.networkFix) return true;
     if (lines.at(-1) !== this.#lastLine) {
       const added = lines.slice(-keptLines).filter(({ at }) => at > (this.#lastLine?.at ?? 0));
       this.#hasSignal ||= this.#isFailing || added.some(maySignalChange);
@@ -119,7 +119,7 @@ export class ServiceRun {
       uptimeMs,
       isIdle: waitsForEver(details) || promptCommand.test(details.argv.join(' ')),
       isPublished: container.ports !== undefined || details.hasRandomPort === true,
-      networkFix: adviseIfDetached(details),
+      networkFix: adviseIfDetached(container),
       listeners,
       closedMs: this.#closedAt === null ? null : Math.round(now - this.#closedAt),
       log,

@@ -7,7 +7,7 @@ import { createObstacle } from '../../model/member-reasons.ts';
 import { haveSeparateLoopbacks, isNameOf } from '../../systems/clients/addresses.ts';
 import type { ExaminedMember } from '../../systems/clients/connection.ts';
 import type { AdvertisedAddress } from '../../systems/contract/diagnosis/prerequisites.ts';
-import { findDisconnected } from '../lost-networks.ts';
+import { findNetworkLoss } from '../../systems/find/network-loss.ts';
 
 const hostNamePattern = /^\w[\w.-]*$/;
 /** getent exits with 2 if it finds no such key (getent(1)). Any other failure, such as a missing getent, proves nothing. */
@@ -58,7 +58,7 @@ export async function findAddressObstacle(
       `Set ${setting} to an address at which the other members reach ${name}, and apply the change.`,
     );
 
-  const hasLostName = target.details !== null && findDisconnected(target.details).length > 0;
+  const hasLostName = target.details !== null && findNetworkLoss(target.details) !== null;
   if (isNameOf(host, target.details) && !hasLostName) {
     const isClosed = differingPort !== null && (await isPortClosed(differingPort, target));
     return isClosed ? toObstacle(`with port ${differingPort}, on which it does not listen`) : null;

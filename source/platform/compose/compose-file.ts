@@ -17,6 +17,20 @@ export type ServiceDependency = {
   readonly restarts: boolean;
 };
 
+/** A network that a service joins. */
+export type DeclaredNetwork = {
+  readonly key: string;
+  /** The engine's name for it, if the file sets one; see `networkNameOf`. */
+  readonly name: string | null;
+  /** The service's static addresses, and its names besides its own. */
+  readonly ipv4: string | null;
+  readonly ipv6: string | null;
+  readonly aliases: readonly string[];
+};
+
+/** Compose prefixes the key with the project's name, unless the network is named or external (compose-spec, 06-networks.md). */
+export const networkNameOf = ({ key, name }: DeclaredNetwork, project: string): string => name ?? `${project}_${key}`;
+
 /** A service as defined in the compose file, with variables interpolated. `environment` may contain secrets. */
 export type ComposeService = {
   readonly name: string;
@@ -35,6 +49,8 @@ export type ComposeService = {
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
   /** Other names for the service: its hostname, container name and static IP addresses. */
   readonly aliases: readonly string[];
+  /** Empty if it has a `network_mode`. */
+  readonly networks: readonly DeclaredNetwork[];
   /** For each environment entry of the form `KEY: ${NAME:?…}`, maps KEY to NAME. */
   readonly required: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ServiceDependency[];

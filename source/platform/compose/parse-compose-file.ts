@@ -1,5 +1,5 @@
 import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
-import type { ComposeFile, ComposeService, PublishedPort, ServiceDependency } from './compose-file.ts';
+import type { ComposeFile, ComposeService, DeclaredNetwork, PublishedPort, ServiceDependency } from './compose-file.ts';
 import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
 
 /** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
@@ -17,7 +17,7 @@ export function parseComposeFile(
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
 
   const services = Object.entries(raw.services).map(([name, body]) =>
-    parseService(name, isRecord(body) ? body : {}, variables),
+    parseService(name, isRecord(body) ? body : {}, variables, raw.networks),
   );
 
   return {
@@ -48,7 +48,12 @@ export function mergeComposeTexts(texts: readonly string[]): unknown {
   return merged;
 }
 
-function parseService(name: string, body: Record<string, unknown>, variables: ComposeVariables): ComposeService {
+function parseService(
+  name: string,
+  body: Record<string, unknown>,
+  variables: ComposeVariables,
+  networks: unknown,
+): ComposeService {
   const interpolate = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
   const environment = Object.entries(toEnvironmentMap(body.environment));
   const labels = Object.entries(toStringMap(body.labels));
@@ -66,6 +71,7 @@ function parseService(name: string, body: Record<string, unknown>, variables: Co
     buildTarget: parseBuildTarget(body.build, interpolate),
     volumes: toList(body.volumes).flatMap((volume) => parseVolume(volume, interpolate)),
     aliases: [body.hostname, body.container_name, ...addresses].map(interpolate).filter((alias) => alias !== ''),
+    networks: parseNetworks(body, isRecord(networks) ? networks : {}, interpolate),
     required: findRequiredVariables(environment),
     dependsOn: parseDependencies(body.depends_on),
     scale: Number(interpolate(body.scale ?? (isRecord(body.deploy) ? body.deploy.replicas : null)) || 1),
@@ -137,6 +143,28 @@ function parseVolume(volume: unknown, interpolate: (value: unknown) => string): 
 
 const networksOf = ({ networks }: Record<string, unknown>) =>
   Object.values(isRecord(networks) ? networks : {}).filter(isRecord);
+
+/** A service that lists no networks joins `default` (compose-spec, 06-networks.md). */
+function parseNetworks(
+  body: Record<string, unknown>,
+  definitions: Record<string, unknown>,
+  interpolate: (value: unknown) => string,
+): readonly DeclaredNetwork[] {
+  if (body.network_mode !== undefined) return [];
+
+  return Object.entries(toDependencyMap(body.networks ?? ['default'])).map(([key, entry]) => {
+    const settings = isRecord(entry) ? entry : {};
+    const { name, external } = isRecord(definitions[key]) ? definitions[key] : {};
+    const externalName = isRecord(external) ? (external.name ?? key) : external && key;
+    return {
+      key,
+      name: interpolate(name || externalName || '') || null,
+      ipv4: interpolate(settings.ipv4_address) || null,
+      ipv6: interpolate(settings.ipv6_address) || null,
+      aliases: toList(settings.aliases).map(interpolate),
+    };
+  });
+}
 
 function parseSubnets(network: Record<string, unknown>, variables: ComposeVariables): ComposeFile['subnets'] {
   if (!isRecord(network.ipam)) return [];

@@ -14,6 +14,8 @@ const codesByKind = {
   misidentified: 'duplicate-id',
   /** A member's container does not run. */
   stopped: 'member-down leader-down',
+  /** A member runs where its clients and peers cannot reach it. */
+  disconnected: 'network-lost',
   /** A member runs, but does not serve. */
   silent:
     'member-refusing member-unresponsive member-unreachable member-starting postgres-refused postgres-not-running loading shutting-down not-serving',

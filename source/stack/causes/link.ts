@@ -19,7 +19,7 @@ import { type PlacedFinding, placeFinding } from './place.ts';
 type Explains = (cause: PlacedFinding, effect: PlacedFinding) => boolean;
 
 const overlap = (a: readonly Member[], b: readonly Member[]): boolean => a.some((member) => b.includes(member));
-const isOut = ({ kind }: PlacedFinding): boolean => kind === 'stopped' || kind === 'silent';
+const isOut = ({ kind }: PlacedFinding): boolean => kind === 'stopped' || kind === 'silent' || kind === 'disconnected';
 const isDown = ({ finding }: PlacedFinding): boolean => finding.level === 'down';
 const isSameContainer: Explains = (cause, effect) =>
   cause.container !== undefined && cause.container === effect.container;
@@ -37,6 +37,7 @@ const memberIsHeld: Explains = (cause, effect) => cause.kind === 'held' && isSam
 const memberIsDown: Explains = (cause, effect) =>
   isDown(cause) && cause.kind !== 'clients' && isSameMember(cause, effect);
 const addressIsStale: Explains = (cause, effect) => cause.kind === 'stale' && isSameMember(cause, effect);
+const peerIsDisconnected: Explains = (cause, effect) => cause.kind === 'disconnected' && isSameCluster(cause, effect);
 const peerIsOut: Explains = (cause, effect) => isOut(cause) && isSameCluster(cause, effect);
 const peerIsObstructed: Explains = (cause, effect) => cause.kind === 'obstructed' && isSameCluster(cause, effect);
 const peerIsMisidentified: Explains = (cause, effect) => cause.kind === 'misidentified' && isSameCluster(cause, effect);
@@ -107,7 +108,7 @@ const dependencyHasFailed: Explains = ({ container }, effect) =>
 const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   stopped: [hostIsLost, platformStopsMember, memberIsExhausted, awaitedHasFailed, isAwaited],
   silent: [hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
-  leaderless: [coordinatorIsDown, peerIsOut, peerIsObstructed, peerIsMisidentified],
+  leaderless: [coordinatorIsDown, peerIsDisconnected, peerIsOut, peerIsObstructed, peerIsMisidentified],
   uncoordinated: [coordinatorIsDown],
   detached: [memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
   lagging: [memberIsHeld, memberIsDetached],

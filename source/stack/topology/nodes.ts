@@ -5,7 +5,7 @@ import { findWorstLevel, type Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
-import { isLoginFailure } from '../../model/presence.ts';
+import { cutOffCode, isLoginFailure } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { TopologyNode } from '../../model/topology.ts';
 import type { StackState } from '../../model/view.ts';
@@ -125,7 +125,7 @@ const findAliases = (snapshot: StackState['snapshot'], system: SystemName, row: 
 const failsClients = (row: MemberRowBase, reasons: readonly Finding[]): boolean =>
   reasons.some((reason) => reason.level === 'down' && (reason.member ?? row.name) === row.name);
 
-function describeAbsence({ reading }: MemberRowBase): string | null {
-  if (reading === 'absent') return 'not running';
+function describeAbsence({ reading, code }: MemberRowBase): string | null {
+  if (reading === 'absent') return code === cutOffCode ? 'disconnected' : 'not running';
   return reading === 'failed' ? 'no answer' : null;
 }

@@ -3,7 +3,7 @@ import type { Level } from '../../base/levels.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
-import { isLoginFailure } from '../../model/presence.ts';
+import { cutOffCode, isLoginFailure } from '../../model/presence.ts';
 import type { MemberRowBase, Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { MetricHistory, StackView } from '../../model/view.ts';
@@ -113,7 +113,8 @@ function listProblemTexts(row: MemberRowBase, view: StackView, now: number): rea
   const age = row.ageMs === null ? null : row.ageMs + viewAgeMs(view, now);
   if (row.reading === 'absent') {
     const why = sanitizeText(row.error ?? 'not running').replace(/^(its )?container (is )?/, '');
-    return [span(`✖ ${why}`, 'strong'), span('✖ not running', 'strong'), span('✖ absent', 'strong')];
+    const state = row.code === cutOffCode ? 'disconnected' : 'not running';
+    return [span(`✖ ${why}`, 'strong'), span(`✖ ${state}`, 'strong'), span('✖ absent', 'strong')];
   }
   if (row.reading === 'failed' && isLoginFailure(row.code)) {
     const error = sanitizeText(row.error ?? '');

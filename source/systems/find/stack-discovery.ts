@@ -121,7 +121,9 @@ async function discoverStack(
     ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
     ...(isShipped ? { shipped: true } : {}),
   };
-  return addUninspected(compose?.complete(result) ?? result, uninspected);
+  const { withNetworkLosses } = await import('./network-loss.ts');
+  const marked = withNetworkLosses(compose?.complete(result) ?? result, containers, compose?.file ?? null);
+  return addUninspected(marked, uninspected);
 }
 
 /** Returns the stack's name, or null for the largest, and those of its containers that have no details. */

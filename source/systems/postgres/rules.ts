@@ -267,9 +267,12 @@ function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string
 function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], primary: PostgresNode | null): Finding {
   if (finding.code !== 'postgres.member-down' || primary === null) return finding;
   const { timeline, manager } = primary.reading.value ?? {};
-  const inRecovery = nodes.find(({ name }) => name === finding.member)?.reading.value?.inRecovery;
+  const node = nodes.find(({ name }) => name === finding.member);
+  const inRecovery = node?.reading.value?.inRecovery;
   const mayHaveLed = inRecovery === undefined ? (timeline ?? 1) >= 2 : !inRecovery;
-  return mayHaveLed && !manager?.demotesOldPrimary ? withFix(finding, adviseOnFormerPrimary(manager?.name)) : finding;
+  if (!mayHaveLed || manager?.demotesOldPrimary) return finding;
+  const step = node?.containerInfo?.state === 'running' ? 'connect' : 'start';
+  return withFix(finding, adviseOnFormerPrimary(manager?.name, step));
 }
 
 /** Whether the loss of these standbys would leave too few to confirm commits. */
@@ -337,7 +340,10 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
   if (status.readOnly)
     return { code: 'read-only', level: 'down', text: 'is read-only (default_transaction_read_only)' };
   // A paused standby stays listed as a stream until wal_sender_timeout, but confirms no commits.
-  const frozen = nodes.filter((node) => node.presence === 'gone').map((node) => findStandbyStream(node, nodes));
+  // One that has only another address still does.
+  const frozen = nodes
+    .filter((node) => node.presence === 'gone' && node.containerInfo?.networkLoss?.kind !== 'address')
+    .map((node) => findStandbyStream(node, nodes));
   const streams = status.replication.filter((stream) => !frozen.includes(stream));
   const { needed, confirming, stall, waitedMs } = assessCommits(status, streams);
   if (needed === 0 || status.refused?.standbys !== undefined) return null;
@@ -522,5 +528,5 @@ function describeUse({ name, clients, standbys }: PrimaryUse): string {
   return `${name} has ${count(clients, 'client')} and ${count(standbys, 'standby')}`;
 }
 
-export const adviseOnFormerPrimary = (manager = 'pg_basebackup'): string =>
-  `A former primary would accept writes too, so start it only if its data directory has the file standby.signal. Otherwise keep its data, and add a new standby with ${manager}.`;
+export const adviseOnFormerPrimary = (manager = 'pg_basebackup', step: 'start' | 'connect' = 'start'): string =>
+  `A former primary would accept writes too, so ${step} it only if its data directory has the file standby.signal. Otherwise keep its data, and add a new standby with ${manager}.`;

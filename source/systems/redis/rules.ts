@@ -131,6 +131,8 @@ function failureTolerance(
 ): number {
   if (isActiveActive(masters)) return masters.length - 1;
   if (liveMaster === null || !sentinels?.canElect || masters.length > 1) return 0;
+  // The Sentinels replace only the node that they take for the master.
+  if (nodes.some((node) => node.name === sentinels.master && node !== liveMaster)) return 0;
 
   const failoverCandidates = nodes
     .filter((node) => isInSync(node, liveMaster, nodes))
@@ -141,7 +143,9 @@ function failureTolerance(
 
   // A replica that cannot log in to the next master is of no use for a second failover.
   const wouldLoseReplica = failoverCandidates.some(({ name }) => hasNote(snapshot, 'redis.masterauth', name));
-  return wouldLoseReplica ? 1 : failoverCandidates.length;
+  const inSync = nodes.filter((node) => isInSync(node, liveMaster, nodes));
+  const spareReplicas = Math.max(0, inSync.length - (liveMaster.status?.minReplicas ?? 0));
+  return Math.min(wouldLoseReplica ? 1 : failoverCandidates.length, spareReplicas);
 }
 
 const hasNote = ({ evidence }: Snapshot, code: FindingCode, member: string): boolean =>
@@ -207,9 +211,15 @@ function withStartOrder(finding: Finding, { nodes, masters }: ReplicationState, 
   const isAboutStopped = ['redis.member-down', 'redis.leader-down', 'redis.all-down'].includes(finding.code);
   const stopped = nodes.filter(({ presence }) => presence === 'gone');
   if (!isAboutStopped || masters.length > 0 || stopped.length < 2 || finding.risk !== undefined) return finding;
-  if (finding.member !== undefined && !stopped.some(({ name }) => name === finding.member)) return finding;
+  // One that is only cut off from its network needs no start.
+  const startable = stopped.filter(({ containerInfo }) => containerInfo?.state !== 'running');
+  if (finding.member !== undefined && !startable.some(({ name }) => name === finding.member)) return finding;
   return withFix(finding, adviseRedisStart({ upCommand: findUpCommand(snapshot) }));
 }
+
+/** A node that is paused or cut off from its network still has its data in memory. */
+const hasEnded = ({ presence, containerInfo }: RedisNode): boolean =>
+  presence === 'gone' && containerInfo?.state !== 'paused' && containerInfo?.state !== 'running';
 
 /** A stopped container has no address, so a master that its replicas know by address looks like any other node. */
 function warnOfUnrecognisedMaster(
@@ -222,7 +232,7 @@ function warnOfUnrecognisedMaster(
   if (finding.code !== 'redis.member-down' || nodes.some((node) => isMissingMaster(node, state))) return finding;
 
   const node = nodes.find(({ name }) => name === finding.member);
-  const mayBeMaster = node?.reading.value === null && node.containerInfo?.state !== 'paused';
+  const mayBeMaster = node?.reading.value === null && hasEnded(node);
   const replicas = nodes.filter(({ presence }) => presence !== 'gone');
   const haveLostMaster = replicas.length > 0 && replicas.every(({ status }) => status?.link === 'down');
   if (!mayBeMaster || !haveLostMaster) return finding;
@@ -340,7 +350,7 @@ function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): 
 /** Reports Sentinels that send clients elsewhere than to the node that is master. */
 function disagreementReasons(
   master: string,
-  nodes: readonly { readonly name: string }[],
+  nodes: readonly RedisNode[],
   { master: reported, masterName, sdownCount, quorum }: SentinelConsensus,
 ): readonly Finding[] {
   if (reported === null || reported === master) return [];
@@ -355,7 +365,11 @@ function disagreementReasons(
   });
   if (!leadsNowhere) {
     const text = `${master} reports being master, but the Sentinels report ${reported} as master`;
-    return [createReason('redis.leader-disagreement', 'degraded', master, text, fix)];
+    // Clients get no further there. The Sentinels also flag a master that keeps reporting the role of a replica.
+    const isDeadEnd = nodes.some(
+      (node) => node.name === reported && (isKnownDown(node) || (node.status?.role === 'slave' && sdownCount > 0)),
+    );
+    return [createReason('redis.leader-disagreement', isDeadEnd ? 'down' : 'degraded', master, text, fix)];
   }
 
   const text = `the Sentinels send clients to ${reported}, which is no member and does not answer them, instead of the master ${master}`;
@@ -405,9 +419,8 @@ function masterDownReason(
   nodes: readonly RedisNode[],
   snapshot: Snapshot,
 ) {
-  const hasEnded = node.presence === 'gone' && node.containerInfo?.state !== 'paused';
   const replicas = nodes.filter((other) => other !== node && other.presence !== 'gone');
-  const advice = hasEnded && replicas.length > 0 ? advisePromotion(sentinels, replicas, snapshot) : {};
+  const advice = hasEnded(node) && replicas.length > 0 ? advisePromotion(sentinels, replicas, snapshot) : {};
   const down = (detail: string) =>
     ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}`, ...advice }) as const;
 

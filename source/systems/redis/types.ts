@@ -42,6 +42,8 @@ export type RedisProbeResult = {
    * could not be written, fewer than `min-replicas-to-write` replicas are in sync, or the node's Redis Cluster is down.
    */
   readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
+  /** A master's min-replicas-to-write; absent if it is 0, unknown or not met. */
+  readonly minReplicas?: number;
   /** Present if too few replicas are in sync. */
   readonly replicasInSync?: { readonly good: number; readonly wanted: number };
 };

@@ -224,7 +224,11 @@ if (runsLongScenarios()) {
     expect((await project.paws('up .')).code).toBe(0);
     for (const service of ['db', 'web'])
       await execa('docker', ['network', 'disconnect', `${project.name}_default`, `${project.name}-${service}-1`]);
-    expect(listProblems(await project.status())).toEqual(['db postgres.network-lost', 'web containers.not-serving']);
+    expect(listProblems(await project.status())).toEqual([
+      'db postgres.network-lost',
+      'undefined postgres.all-down',
+      'web containers.not-serving',
+    ]);
   });
 
   test("a row's link follows its connections, before the next inspection", async () => {

@@ -5,16 +5,16 @@ import type { InspectionContext } from './inspection.ts';
 
 type Context = Pick<InspectionContext, 'platform' | 'access' | 'containers' | 'snapshot'>;
 
-/** Lists the monitored members of a system that are running or have no container. */
+/** Lists the monitored members of a system that are running or have no container, but not those that are cut off. */
 export function listRunningMembers(
   system: SystemName,
   { platform, access, containers, snapshot }: Context,
 ): readonly ExaminedMember[] {
   const members: ExaminedMember[] = [];
-  for (const { name, container } of snapshot[system] ?? []) {
+  for (const { name, container, reading } of snapshot[system] ?? []) {
     const memberAccess = access.find(({ member }) => member.system === system && member.name === name);
     const details = containers.find((candidate) => candidate.container.name === container) ?? null;
-    const isRunning = container === '' || details?.container.state === 'running';
+    const isRunning = container === '' || (details?.container.state === 'running' && reading.status !== 'absent');
     if (memberAccess !== undefined && isRunning) members.push({ platform, access: memberAccess, details });
   }
   return members;

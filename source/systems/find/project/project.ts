@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, ProjectFacts } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import type { DiscoveredStack } from '../../../model/access.ts';
+import type { ComposeFile } from '../../../platform/compose/compose-file.ts';
 import { formatUpCommand, listNotices } from '../../../platform/compose/project/advice.ts';
 import { haveFilesChanged } from '../../../platform/compose/project/file-times.ts';
 import { readLastStart } from '../../../platform/compose/project/last-start.ts';
@@ -32,6 +33,8 @@ export type DiscoveredProject = {
   readonly expectedServices: ExpectedServices | null;
   /** Null while Compose is still reading the files. */
   readonly serviceNames: readonly string[] | null;
+  /** Null until the files have been read. */
+  readonly file: ComposeFile | null;
   /** Adds what the files say to the discovered stack. */
   readonly complete: (stack: DiscoveredStack) => DiscoveredStack;
 };
@@ -56,6 +59,7 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   return {
     expectedServices: project?.expectedServices ?? null,
     serviceNames: project?.serviceNames ?? null,
+    file: project?.file ?? null,
     complete: (stack) => ({
       ...(project?.complete(stack) ?? stack),
       ...(isDone ? { isOutdated } : { rediscoverAfterMs: quickLoadMs }),
@@ -102,7 +106,7 @@ function applyDefinition(
   if (project === null) {
     const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
     const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
-    return { expectedServices: null, serviceNames: [], complete };
+    return { expectedServices: null, serviceNames: [], file: null, complete };
   }
 
   const { platform, containers, projectFile, watch } = query;
@@ -121,6 +125,7 @@ function applyDefinition(
   return {
     expectedServices,
     serviceNames: project.file.services.map(({ name }) => name),
+    file: project.file,
     complete: ({ topology, ...stack }) => ({
       ...stack,
       topology: {

@@ -209,13 +209,14 @@ const writeCheckCommands: readonly RedisCommand[] = [
 export function diagnoseRejectedWrites(
   text: string,
   replies: readonly unknown[],
-): Pick<RedisProbeResult, 'full' | 'replicasInSync'> {
+): Pick<RedisProbeResult, 'full' | 'replicasInSync' | 'minReplicas'> {
   const [ping, config, cluster] = replies;
   if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
   if (/^cluster_state:fail/m.test(String(cluster))) return { full: 'cluster' };
   const wanted = Array.isArray(config) ? numberOrZero(config[1]) : 0;
   const good = numberOrNull(parseInfoReply(text).get('min_slaves_good_slaves'));
-  return good !== null && good < wanted ? { full: 'replicas', replicasInSync: { good, wanted } } : {};
+  if (good === null || wanted === 0) return {};
+  return good < wanted ? { full: 'replicas', replicasInSync: { good, wanted } } : { minReplicas: wanted };
 }
 
 /** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */

@@ -186,6 +186,11 @@ function quorumReasons(
   current: readonly MasterView[],
   { hasLostQuorum, voters, size, requiredVotes }: VoteCount,
 ): readonly Finding[] {
+  // Clients ask a Sentinel for the master's address before they connect (redis.io, "Sentinel client spec").
+  if (nodes.every(isKnownDown)) {
+    const text = 'no Sentinel is available, so new clients cannot find the master, and there is no failover';
+    return [createReason('sentinel.no-quorum', 'down', null, text)];
+  }
   if (hasLostQuorum) {
     const votes = `${voters.length} of ${size} available, ${requiredVotes} required`;
     return [degraded('sentinel.no-quorum', `Sentinels cannot fail over: ${votes}`)];
@@ -369,6 +374,12 @@ function buildRow({ node, master, reportedMaster }: MasterView, now: number): Se
     tilt: node.reading.value?.tilt ?? null,
     latencyMs: node.reading.tookMs,
   };
+}
+
+/** Lists the addresses that the responding Sentinels give to clients. */
+export function listReportedMasters(snapshot: Snapshot): readonly string[] {
+  const nodes = addMemberAvailability(snapshot.sentinel ?? [], snapshot);
+  return nodes.flatMap(({ status }) => status?.masters ?? []).map(({ address }) => address);
 }
 
 export type SentinelTimeouts = { readonly downAfterMs: number; readonly failoverTimeoutMs: number };

@@ -5,7 +5,7 @@ import { sentinelDiscovery } from '../discovery.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
 import type { SentinelFacts } from './examine.ts';
-import { assessSentinel, type SentinelConsensus } from './rules.ts';
+import { assessSentinel, listReportedMasters, type SentinelConsensus } from './rules.ts';
 import type { SentinelProbeResult, SentinelReport } from './types.ts';
 
 type Sentinel = {
@@ -33,6 +33,7 @@ export const sentinel: System<Sentinel> = {
     // The assessment is null without Sentinels. `shared` is passed on to Redis, whose verdict depends on it.
     return assessment && { ...assessment, shared: assessment.consensus };
   },
+  listReferrals: listReportedMasters,
   canLose: ({ quorum }) => quorum.canLose,
   changes: diffSentinelReports,
   interpretFact: interpretSentinelFact,

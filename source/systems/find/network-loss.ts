@@ -1,0 +1,176 @@
+/** Finds the running containers that are no longer on their network as they were declared. Pure. */
+
+import { sanitizeLine } from '../../base/format.ts';
+import { quoteForShell } from '../../base/shell.ts';
+import { type Container, type Member, type NetworkLoss, withoutHostSuffix } from '../../base/topology.ts';
+import type { DiscoveredStack } from '../../model/access.ts';
+import { findUpCommand } from '../../model/presence.ts';
+import { type ComposeFile, type DeclaredNetwork, networkNameOf } from '../../platform/compose/compose-file.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+
+/** Network modes in which a container deliberately has no network of its own (docker-run(1), podman-run(1)). */
+const noOwnNetworkMode = /^(host|none|private|container:.*|ns:.*|pasta.*|slirp4netns.*)$/;
+/** The engines' default networks have no DNS aliases. */
+const defaultNetworkName = /^(bridge|podman)$/;
+
+/** A network that a container should be on, under the engine's name. */
+type ExpectedNetwork = Omit<DeclaredNetwork, 'key' | 'name'> & { readonly name: string };
+
+/** What is known about a container's stack. */
+type Surroundings = {
+  readonly declared: readonly ExpectedNetwork[];
+  /** The stack's other containers, and those of them that run the same system. */
+  readonly others: readonly ContainerDetails[];
+  readonly peers: readonly ContainerDetails[];
+  /** Null if the stack's files are unknown. */
+  readonly upCommand: string | null;
+};
+
+const unknownSurroundings: Surroundings = { declared: [], others: [], peers: [], upCommand: null };
+
+/** Marks the stack's containers that have lost a network, their address or their name. */
+export function withNetworkLosses(
+  stack: DiscoveredStack,
+  all: readonly ContainerDetails[],
+  file: ComposeFile | null,
+): DiscoveredStack {
+  const { topology } = stack;
+  const roles = new Map(topology.containers.map(({ id, role }) => [id, role]));
+  const inStack = all.filter(({ container }) => roles.has(container.id));
+  const canApplyFiles = file !== null && topology.project?.fileProblem === undefined;
+  const upCommand = canApplyFiles ? findUpCommand(topology) : null;
+
+  const losses = new Map<string, NetworkLoss>();
+  for (const details of inStack) {
+    const owner = findNetworkOwner(details, inStack);
+    const role = roles.get(details.container.id) ?? null;
+    const others = inStack.filter((other) => other !== owner);
+    const peers = others.filter(({ container }) => role !== null && roles.get(container.id) === role);
+    const declared = listDeclaredNetworks(owner, file, topology.stack);
+    const loss = findNetworkLoss(owner, { declared, others, peers, upCommand });
+    if (loss !== null) losses.set(details.container.name, loss);
+  }
+  if (losses.size === 0) return stack;
+
+  const markContainer = (container: Container): Container => {
+    const networkLoss = losses.get(container.name);
+    return networkLoss === undefined ? container : { ...container, networkLoss };
+  };
+  /** Its peers still know a member by its declared address. */
+  const addAddress = (member: Member): Member => {
+    const address = losses.get(member.container)?.declaredAddress;
+    if (address === undefined || member.aliases.includes(address)) return member;
+    return { ...member, aliases: [...member.aliases, address] };
+  };
+
+  return {
+    ...stack,
+    topology: {
+      ...topology,
+      containers: topology.containers.map(markContainer),
+      members: topology.members.map(addAddress),
+    },
+    access: stack.access.map((entry) => ({ ...entry, member: addAddress(entry.member) })),
+  };
+}
+
+/** A container with `network_mode: container:X` has the networks of X, and loses them with it. */
+function findNetworkOwner(details: ContainerDetails, all: readonly ContainerDetails[]): ContainerDetails {
+  const reference = /^container:(.+)$/.exec(details.container.network ?? '')?.[1];
+  if (reference === undefined) return details;
+  return all.find(({ container }) => container.id === reference || container.name === reference) ?? details;
+}
+
+function listDeclaredNetworks(
+  { container }: ContainerDetails,
+  file: ComposeFile | null,
+  project: string,
+): readonly ExpectedNetwork[] {
+  const service = file?.services.find(({ name }) => name === container.service);
+  return (service?.networks ?? []).map((network) => ({ ...network, name: networkNameOf(network, project) }));
+}
+
+/** Returns what a running or paused container has lost; null if nothing shows a loss. */
+export function findNetworkLoss(details: ContainerDetails, stack = unknownSurroundings): NetworkLoss | null {
+  const { network: mode, service } = details.container;
+  // Only an engine reports a network mode. An orchestrator manages its containers' networks itself.
+  if (mode === undefined || noOwnNetworkMode.test(mode) || details.origin.isReplaceable) return null;
+  if (details.pid === null) return null;
+
+  const expected = listExpectedNetworks(mode, stack.declared);
+  const missing = expected.filter(({ name }) => !isAttached(details, name));
+  const [needed] = missing.filter(({ name }) => isCutOffWithout(name, details, stack));
+  if (needed !== undefined) return describeLoss('network', needed, adviseToConnect(details, missing, stack.upCommand));
+
+  const hasName =
+    service === null ||
+    details.origin.replicaNumber === undefined ||
+    details.networks.some(({ name, aliases }) => defaultNetworkName.test(name) || aliases.includes(service));
+  for (const network of expected) {
+    const address = details.networks.find(({ name }) => name === network.name)?.address ?? null;
+    if (address === null || network.ipv4 === null || address === network.ipv4) continue;
+    // The files may have been edited since the start. A container that keeps its name may also be reached by it.
+    if (hasName && !isAddressInUse(network.ipv4, [details, ...stack.others])) continue;
+    return { ...describeLoss('address', network, adviseToConnect(details, [network], stack.upCommand)), address };
+  }
+
+  const attached = expected.find(({ name }) => isAttached(details, name));
+  if (hasName || attached === undefined) return null;
+  return describeLoss('name', attached, adviseToConnect(details, [attached], null));
+}
+
+/** The network mode names the first network that the container was created with. The files add to it only if they agree. */
+function listExpectedNetworks(mode: string, declared: readonly ExpectedNetwork[]): readonly ExpectedNetwork[] {
+  // Podman reports `bridge` for all of its networks.
+  if (declared.length > 0 && (mode === 'bridge' || declared.some(({ name }) => name === mode))) return declared;
+  return [{ name: mode === 'default' ? 'bridge' : mode, ipv4: null, ipv6: null, aliases: [] }];
+}
+
+const isAttached = ({ networks }: ContainerDetails, network: string): boolean =>
+  networks.some(({ name }) => name === network);
+
+/** Another network replaces the missing one only if it leads to the container's peers, or else to some of its stack. */
+function isCutOffWithout(network: string, details: ContainerDetails, { others, peers }: Surroundings): boolean {
+  if (details.networks.length === 0) return true;
+
+  const isNeighbour = (other: ContainerDetails): boolean =>
+    details.networks.some(({ name }) => isAttached(other, name));
+  const peersLeftBehind = peers.filter((peer) => isAttached(peer, network));
+  if (peersLeftBehind.length > 0) return !peersLeftBehind.some(isNeighbour);
+  return others.some((other) => isAttached(other, network)) && !others.some(isNeighbour);
+}
+
+/** Whether a container was started with this address in an argument or a variable. */
+const isAddressInUse = (address: string, containers: readonly ContainerDetails[]): boolean =>
+  containers.some(({ argv, env }) =>
+    [...argv, ...Object.values(env)].some((text) => text.split(/[^\d.]+/).includes(address)),
+  );
+
+function describeLoss(kind: NetworkLoss['kind'], { name, ipv4 }: ExpectedNetwork, fix: string): NetworkLoss {
+  return { kind, network: name, ...(ipv4 !== null && { declaredAddress: ipv4 }), fix };
+}
+
+/** A plain `docker network connect` restores neither the service's name nor a static address (moby/moby#24322). */
+function adviseToConnect(
+  details: ContainerDetails,
+  networks: readonly ExpectedNetwork[],
+  upCommand: string | null,
+): string {
+  if (upCommand !== null) return `Connect it again, as its files declare:\n${upCommand}`;
+
+  const { service, name } = details.container;
+  const container = withoutHostSuffix(name);
+  const commands: string[][] = [];
+  for (const network of networks) {
+    if (isAttached(details, network.name)) commands.push(['disconnect', network.name, container]);
+
+    const aliases = service === null || defaultNetworkName.test(network.name) ? [] : [service, ...network.aliases];
+    const flags = aliases.flatMap((alias) => ['--alias', alias]);
+    if (network.ipv4 !== null) flags.push('--ip', network.ipv4);
+    if (network.ipv6 !== null) flags.push('--ip6', network.ipv6);
+    commands.push(['connect', ...flags, network.name, container]);
+  }
+
+  const lines = commands.map((words) => `docker network ${words.map(quoteForShell).join(' ')}`);
+  return `Connect it again:\n${sanitizeLine(lines.join(' && '))}`;
+}
