@@ -7,7 +7,7 @@ import { connectPlatform } from '../platform/connect.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
-import { filterConnectionsByCluster } from './cluster-connections.ts';
+import { filterConnectionsByCluster, listClientConnections } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';
 
 export type ActionDependenciesOptions = {
@@ -44,8 +44,8 @@ export async function openActionDependencies(
     engine,
     cli: engine.cli,
     async access() {
-      const { access } = await runStackDiscovery(platform, await platform.list(project), { project });
-      return filterConnectionsByCluster(cluster, access, monitor.latest());
+      const stack = await runStackDiscovery(platform, await platform.list(project), { project });
+      return filterConnectionsByCluster(cluster, listClientConnections(stack), monitor.latest());
     },
     containers,
     selectComposeFile: options.selectComposeFile,

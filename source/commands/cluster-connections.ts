@@ -1,5 +1,15 @@
-import type { MemberAccess } from '../model/access.ts';
+import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
+
+/** Leaves a member that has lost its network without a route, so that it is neither written to nor taken for a leader. */
+export function listClientConnections({ topology, access }: DiscoveredStack): readonly MemberAccess[] {
+  const lost = topology.containers.filter(({ networkLoss }) => networkLoss?.kind === 'network').map(({ name }) => name);
+  return access.map((entry) =>
+    lost.includes(entry.member.container)
+      ? { ...entry, endpoint: null, postgres: entry.postgres && { ...entry.postgres, endpoint: null } }
+      : entry,
+  );
+}
 
 /** If one of several clusters is selected, keeps only the connections to its monitored members. */
 export const filterConnectionsByCluster = (

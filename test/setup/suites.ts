@@ -155,6 +155,7 @@ export const filesOutsideGate = [
   'stack/blocked-writes.e2e.test.ts',
   'stack/cascade.e2e.test.ts',
   'stack/down-up.e2e.test.ts',
+  'stack/lost-network.integration.test.ts',
   'stack/profile-change.e2e.test.ts',
   'stack/proxies.e2e.test.ts',
   'stack/record-drill.e2e.test.ts',

@@ -17,7 +17,7 @@ import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { listForStack } from '../../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import { filterConnectionsByCluster } from '../cluster-connections.ts';
+import { filterConnectionsByCluster, listClientConnections } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../drill/app-flags.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
@@ -108,10 +108,10 @@ async function openTarget(
   const platform = await connectPlatform({ host, env });
 
   async function discoverMembers() {
-    const { access } = await runStackDiscovery(platform, await listForStack(platform, label ? null : project), {
+    const stack = await runStackDiscovery(platform, await listForStack(platform, label ? null : project), {
       project: label ? null : project,
     });
-    return filterConnectionsByCluster(flags.cluster ?? null, access, monitor.latest());
+    return filterConnectionsByCluster(flags.cluster ?? null, listClientConnections(stack), monitor.latest());
   }
 
   /** Opens the paths through which test writes are sent. `run` is the run's id; each address gets its own suffix. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ContainerRole } from '../../../source/base/topology.ts';
+import { listClientConnections } from '../../../source/commands/cluster-connections.ts';
 import type { DiscoveredStack } from '../../../source/model/access.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
@@ -101,4 +102,15 @@ test('otherwise the fix has every value that is known', () => {
   expect(commandOf(discover([inspect('db', {})], 'paws-top up .', null))).toBe(
     'docker network connect --alias db shop_back shop-db-1',
   );
+});
+
+test('actions and measurements get no route to a member without its network', () => {
+  const endpoint = { via: 'exec', host: '127.0.0.1', port: 1 } as const;
+  const listEndpoints = ({ topology }: DiscoveredStack) => {
+    const login = { credentials: { username: null, password: null }, postgres: null, tls: false };
+    const access = topology.members.map((member) => ({ member, endpoint, ...login }));
+    return listClientConnections({ topology, access }).map((entry) => entry.endpoint);
+  };
+  expect(listEndpoints(discover([inspect('db', declared)]))).toEqual([endpoint]);
+  expect(listEndpoints(discover([inspect('db', {})]))).toEqual([null]);
 });
