@@ -92,7 +92,7 @@ function listDeclaredNetworks(
 
 /** Returns what a running or paused container has lost; null if nothing shows a loss. */
 export function findNetworkLoss(details: ContainerDetails, stack = unknownSurroundings): NetworkLoss | null {
-  const { network: mode, service } = details.container;
+  const mode = details.container.network;
   // Only an engine reports a network mode. An orchestrator manages its containers' networks itself.
   if (mode === undefined || noOwnNetworkMode.test(mode) || details.origin.isReplaceable) return null;
   if (details.pid === null) return null;
@@ -102,20 +102,16 @@ export function findNetworkLoss(details: ContainerDetails, stack = unknownSurrou
   const [needed] = missing.filter(({ name }) => isCutOffWithout(name, details, stack));
   if (needed !== undefined) return describeLoss('network', needed, adviseToConnect(details, missing, stack.upCommand));
 
-  const hasName =
-    service === null ||
-    details.origin.replicaNumber === undefined ||
-    details.networks.some(({ name, aliases }) => defaultNetworkName.test(name) || aliases.includes(service));
   for (const network of expected) {
     const address = details.networks.find(({ name }) => name === network.name)?.address ?? null;
     if (address === null || network.ipv4 === null || address === network.ipv4) continue;
     // The files may have been edited since the start. A container that keeps its name may also be reached by it.
-    if (hasName && !isAddressInUse(network.ipv4, [details, ...stack.others])) continue;
+    if (hasNameOn(network.name, details) && !isAddressInUse(network.ipv4, [details, ...stack.others])) continue;
     return { ...describeLoss('address', network, adviseToConnect(details, [network], stack.upCommand)), address };
   }
 
   const attached = expected.find(({ name }) => isAttached(details, name));
-  if (hasName || attached === undefined) return null;
+  if (attached === undefined || details.networks.some(({ name }) => hasNameOn(name, details))) return null;
   return describeLoss('name', attached, adviseToConnect(details, [attached], null));
 }
 
@@ -128,6 +124,12 @@ function listExpectedNetworks(mode: string, declared: readonly ExpectedNetwork[]
 
 const isAttached = ({ networks }: ContainerDetails, network: string): boolean =>
   networks.some(({ name }) => name === network);
+
+/** Only the containers that Compose has created, which have a replica number, get their service's name as an alias. */
+function hasNameOn(network: string, { container: { service }, origin, networks }: ContainerDetails): boolean {
+  if (service === null || origin.replicaNumber === undefined || defaultNetworkName.test(network)) return true;
+  return networks.some(({ name, aliases }) => name === network && aliases.includes(service));
+}
 
 /** Another network replaces the missing one only if it leads to the container's peers, or else to some of its stack. */
 function isCutOffWithout(network: string, details: ContainerDetails, { others, peers }: Surroundings): boolean {

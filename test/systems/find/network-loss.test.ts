@@ -65,6 +65,7 @@ test.each([
   ['keeps the network of its peers', inspect('db', { shop_back: '10.5.0.10' }), undefined],
   ['is stopped', inspect('db', {}, { pid: 0 }), undefined],
   ['has neither its address nor its name', inspect('db', elsewhere, { hasName: false }), 'address'],
+  ['lacks both, but joins bridge', inspect('db', { ...elsewhere, bridge: '10.7.0.2' }, { hasName: false }), 'address'],
   ['lacks an address that it advertises', inspect('db', elsewhere, { env: ['URL=//10.5.0.10:5432'] }), 'address'],
   ['lacks an address that only the edited files have', inspect('db', elsewhere, { env: ['A=10.5.0.100'] }), undefined],
   ['has lost only its name', inspect('db', declared, { hasName: false }), 'name'],
