@@ -65,7 +65,9 @@ test('a server is down for as long as its client cannot reach it, although the t
 
   await network('disconnect', 'bridge', container);
   const repairedAt = Date.now();
-  await network('connect', '--alias', 'cache', '--ip', address, ownNetwork, container);
+  const fix = monitor.store.get()?.report.verdict.reasons.find(({ code }) => code === 'redis.network-lost')?.fix;
+  const [, command] = fix?.split('\npaws-top ') ?? [];
+  expect(await project.paws(`${command} --yes`)).toMatchObject({ code: 0 });
   await expect.poll(canClientWrite, patience).toBe(true);
   await expect.poll(() => listWriteEvents()?.[1], patience).toMatchObject({ code: 'redis.writable', lostMs: 0 });
   expect(listWriteEvents()?.[1]?.at).toBeGreaterThanOrEqual(repairedAt);
