@@ -36,6 +36,8 @@ export type Finding = {
   readonly risk?: string;
   /** The failed requests have stopped, so only a new request can end it. No wait is held up by it. */
   readonly isLastKnown?: true;
+  /** Its evidence shows that waiting will not end it, although other findings with its code may pass. */
+  readonly isLasting?: true;
   /** It is a note only because the project file accepts its code. */
   readonly isAccepted?: true;
 };

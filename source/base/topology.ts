@@ -140,6 +140,10 @@ export type Member = {
   /** Where the member stores its cluster's state; set only if none of the configured addresses is a monitored member's. */
   readonly store?: StateStore;
   readonly localSettings?: LocalSettings;
+  /** The names or addresses of the servers that its configuration declares to be one cluster. */
+  readonly declaredSet?: readonly string[];
+  /** The members that it has been seen to replicate from since paws-top started. */
+  readonly seenSources?: readonly string[];
 };
 
 /** The settings that a member is started with, which override those that its system changes by command. No values. */

@@ -411,6 +411,7 @@ class StackMonitor {
     if (this.#watch === null) return; // already stopped
     const at = this.#options.now();
     const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(this.#takeSnapshot(at)));
+    this.#members.seenLinks.record(current);
     const report = assessSnapshot(current);
     if (kind === 'partial') {
       // After a change, the skipped probes' older responses could suggest a wrong cause or a false lag.

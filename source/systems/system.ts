@@ -15,7 +15,7 @@ import type { ExaminedMember, OpenProbe, RunningMember } from './clients/connect
 import type { ReadFailureCollector } from './clients/read-failures.ts';
 import type { SystemOperations } from './contract/actions/operations.ts';
 import type { SystemUndo } from './contract/actions/types.ts';
-import type { Cluster } from './contract/clusters.ts';
+import type { Cluster, ReplicationLink } from './contract/clusters.ts';
 import type { DataRules } from './contract/data-rules.ts';
 import type { CauseSearch } from './contract/diagnosis/cause-search.ts';
 import type { DoctorCheck } from './contract/diagnosis/check.ts';
@@ -120,8 +120,10 @@ type Pollable<S extends SystemTypes> = {
 type Assessable<S extends SystemTypes> = {
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot, clustersOf: (dependency: Name) => readonly Cluster[]): readonly Cluster[];
-  /** For servers that may stand alone: groups the names of those that are seen to hold the same data. Pure. */
+  /** For servers that may stand alone: groups the names of those that are meant to hold the same data. Pure. */
   replicationSets?(snapshot: Snapshot): readonly (readonly string[])[];
+  /** Pairs each member that replicates at this moment with its source. The monitor remembers that as `seenSources`. Pure. */
+  listLiveLinks?(snapshot: Snapshot): readonly ReplicationLink[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
   assess(snapshot: Snapshot, dependencies: DependencyAssessments, wholeStack: Snapshot): SystemAssessment<S> | null;
   /** Lists the addresses to which the system now sends the clients of another. Pure. */

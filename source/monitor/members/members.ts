@@ -1,3 +1,4 @@
+import { SeenLinks } from './seen-links.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
@@ -53,6 +54,7 @@ export class MemberPollers {
   readonly #entries = new Map<string, Entry>();
   /** The IDs of the replicas whose primary answers for them. */
   #reportedReplicas: ReadonlySet<string> = new Set();
+  readonly seenLinks = new SeenLinks();
 
   constructor(options: MemberPollerOptions) {
     this.#options = options;
@@ -78,6 +80,7 @@ export class MemberPollers {
       if (discoveredIds.has(id)) continue;
       closePollers(entry);
       this.#entries.delete(id);
+      this.seenLinks.forget(entry.access.member);
     }
   }
 
@@ -141,12 +144,15 @@ export class MemberPollers {
         return [key, toReading(poller.history, agedUntil, intervalMs, isPresent)];
       });
 
+      const seenSources = this.seenLinks.sourcesOf(member);
       return {
         name: member.name,
         container: member.container,
         aliases: member.aliases,
         ...(member.cluster === undefined ? {} : { cluster: member.cluster }),
         ...(member.localSettings && { localSettings: member.localSettings }),
+        ...(member.declaredSet && { declaredSet: member.declaredSet }),
+        ...(seenSources && { seenSources }),
         ...(member.keptBy === undefined ? {} : { keptBy: member.keptBy }),
         ...(member.store === undefined ? {} : { store: member.store }),
         via: entry?.access.endpoint?.via ?? null,

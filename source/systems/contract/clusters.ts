@@ -1,5 +1,6 @@
 import type { HeartbeatState } from '../../base/heartbeat.ts';
-import type { SystemName } from '../../base/topology.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import type { Member, SystemName } from '../../base/topology.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 
 /** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
@@ -18,6 +19,21 @@ export function mergeOverlappingGroups(groups: readonly (readonly string[])[]): 
   }
 
   return mergedGroups.toSorted((a, b) => (firstSortedName(a) < firstSortedName(b) ? -1 : 1));
+}
+
+export type ReplicationLink = { readonly member: string; readonly source: string };
+
+type SetMember = Pick<Member, 'name' | 'aliases' | 'declaredSet' | 'seenSources'>;
+
+/** Groups the members that belong together whatever they report now, because they are declared or were seen to. */
+export function listKnownSets(members: readonly SetMember[]): readonly (readonly string[])[] {
+  const declared = members.map(({ declaredSet = [] }) => declaredSet);
+  const seen = members.map(({ name, seenSources = [] }) => [name, ...seenSources]);
+  return [...declared, ...seen]
+    .filter((addresses) => addresses.length > 1)
+    .map((addresses) => addresses.map((address) => findMemberByAddress(members, address)?.name))
+    .map((names) => [...new Set(names)].filter((name) => name !== undefined))
+    .filter((names) => names.length > 1);
 }
 
 export const firstSortedName = (names: readonly string[]): string => names.toSorted()[0] ?? '';

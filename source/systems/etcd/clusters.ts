@@ -1,8 +1,8 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../contract/clusters.ts';
+import { type Cluster, firstSortedName, listKnownSets, mergeOverlappingGroups, type ReplicationLink } from '../contract/clusters.ts';
 import { findMemberForEtcdPeer } from './rules.ts';
 
-/** Groups members into clusters by their member lists. A member that no list mentions goes into the first cluster. */
+/** Groups members into clusters by their member lists and their configuration. A member that no list mentions goes into the first cluster. */
 export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.etcd ?? [];
   const memberLists: string[][] = [];
@@ -16,7 +16,7 @@ export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
     memberLists.push([node.name, ...peerNames]);
   }
 
-  const sets = mergeOverlappingGroups(memberLists);
+  const sets = mergeOverlappingGroups([...memberLists, ...listKnownSets(nodes)]);
   if (sets.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];
 
   const namesInSets = sets.flat();
@@ -24,4 +24,21 @@ export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
     const etcd = nodes.filter(({ name }) => names.includes(name) || (index === 0 && !namesInSets.includes(name)));
     return { name: firstSortedName(names), snapshot: { ...snapshot, etcd } };
   });
+}
+
+/** Members with default addresses can have the same id, so a follower counts only if its leader lists it too. */
+export function listEtcdLinks({ etcd }: Snapshot): readonly ReplicationLink[] {
+  const answering = (etcd ?? []).filter(({ reading }) => reading.status === 'ok');
+  const links: ReplicationLink[] = [];
+  for (const { name, reading } of answering) {
+    const status = reading.value;
+    if (status === null || status.leaderId === status.memberId) continue;
+
+    const leader = answering.find(
+      ({ reading: { value } }) =>
+        value?.memberId === status.leaderId && value.roster?.some(({ memberId }) => memberId === status.memberId),
+    );
+    if (leader !== undefined) links.push({ member: name, source: leader.name });
+  }
+  return links;
 }

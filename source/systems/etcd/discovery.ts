@@ -32,6 +32,12 @@ export const etcdDiscovery: DiscoveryRules = {
     const advertised = (etcdSetting(config, 'advertise-client-urls') ?? '').split(',');
     return [etcdSetting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
+  // The setting lists `NAME=URL` for each founding member, and a member that joins later lists them all.
+  declaredSet(config) {
+    const entries = (etcdSetting(config, 'initial-cluster') ?? '').split(',');
+    const hosts = entries.map((entry) => URL.parse(entry.replace(/^[^=]*=/, '').trim())?.host);
+    return entries.length < 2 ? [] : hosts.filter((host) => host !== undefined);
+  },
   port: 2379,
   start: { schemes: ['etcd', 'etcds'], load: async () => (await import('./start.ts')).findEtcdCluster },
   /** If etcd requires a client certificate, paws-top presents the member's own server certificate. */

@@ -2,7 +2,7 @@ import type { ChangeEvent, Fact } from '../../base/events.ts';
 import { createChangeEvent, eventFactFields, formatTransition, pairRowsByName } from '../contract/changes.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import type { FactInterpretation, System } from '../system.ts';
-import { splitEtcdClusters } from './clusters.ts';
+import { listEtcdLinks, splitEtcdClusters } from './clusters.ts';
 import { etcdDiscovery } from './discovery.ts';
 import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
@@ -82,6 +82,7 @@ export const etcd: System<Etcd> = {
   purpose: { kind: 'store' },
   discovery: etcdDiscovery,
   clusters: splitEtcdClusters,
+  listLiveLinks: listEtcdLinks,
   assess: (snapshot) => {
     const assessment = assessEtcd(snapshot);
     return assessment && { ...assessment, shared: assessment.quorum };

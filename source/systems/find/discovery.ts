@@ -258,6 +258,7 @@ async function resolveAccess(
     hostNames: [...new Set([...aliases.map(hostOfAddress), 'localhost', '127.0.0.1'])],
   });
 
+  const declaredSet = discovery.declaredSet?.(config, { name, argv: details.argv }) ?? [];
   const access = await buildAccess(
     platform,
     { details, shared },
@@ -268,6 +269,7 @@ async function resolveAccess(
         container: details.container.name,
         aliases,
         ...findLocalSettings(discovery, config),
+        ...(declaredSet.length > 0 && { declaredSet }),
       },
       settings,
       config,

@@ -4,7 +4,9 @@ import {
   type Cluster,
   dropOtherClustersHeartbeat,
   firstSortedName,
+  listKnownSets,
   mergeOverlappingGroups,
+  type ReplicationLink,
 } from '../contract/clusters.ts';
 import { joinHostPort } from '../find/ports.ts';
 
@@ -17,7 +19,7 @@ export function findUpstreamMember<M extends PostgresMember>(standby: PostgresMe
   return upstream == null ? null : findMemberByAddress(others, joinHostPort(upstream.host, upstream.port));
 }
 
-/** Groups the servers that are copies of each other. One that has never answered counts if another streams from it. */
+/** Groups the servers that are, or should be, copies of each other. One that has never answered counts if another streams from it. */
 export function findPostgresReplicationSets(snapshot: Snapshot): readonly (readonly string[])[] {
   const members = snapshot.postgres ?? [];
   const answered = members.filter(({ reading }) => reading.value !== null);
@@ -25,7 +27,17 @@ export function findPostgresReplicationSets(snapshot: Snapshot): readonly (reado
   const copies = groupCopies(answered);
   const streams = answered.map((member) => pairNames(member, findUpstreamMember(member, members)));
   const formerStreams = answered.map((member) => pairNames(member, findFormerUpstream(member, answered)));
-  return mergeOverlappingGroups([...copies, ...streams, ...formerStreams]);
+  return mergeOverlappingGroups([...copies, ...streams, ...formerStreams, ...listKnownSets(members)]);
+}
+
+export function listPostgresLinks({ postgres }: Snapshot): readonly ReplicationLink[] {
+  const streaming = (postgres ?? []).filter(({ reading }) => reading.status === 'ok' && reading.value?.isStreaming);
+  const links: ReplicationLink[] = [];
+  for (const standby of streaming) {
+    const source = findUpstreamMember(standby, postgres ?? []);
+    if (source !== null) links.push({ member: standby.name, source: source.name });
+  }
+  return links;
 }
 
 /** Makes a cluster of each replication set. A server that is in none belongs to the first. */

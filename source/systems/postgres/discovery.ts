@@ -41,6 +41,7 @@ export const postgresDiscovery: DiscoveryRules = {
   readConfigFile: readPrimaryHost,
   namedHosts: findNamedHosts,
   names: () => [],
+  declaredSet: findDeclaredSet,
   localSettings: ({ args }) => ({ source: null, names: listSettingOptions(args) }),
   port: 5_432,
   listenConfig: ({ args, env }) => ({
@@ -177,4 +178,23 @@ function findNamedHosts({ argv, env }: ContainerDetails, config: MemberConfig | 
     .toLowerCase()
     .split(/[^\w.-]+/)
     .filter(Boolean);
+}
+
+/** A base backup alone may seed an independent server. These make it a standby (manual, "pg_basebackup"). */
+const standbySetup = /pg_basebackup\b[^;&|]*\s(?:-[a-zA-Z]*R|--write-recovery-conf)|standby\.signal|primary_conninfo/;
+
+/** Finds the primary of a server that its command, or the variables of Bitnami's images, set up as a standby. */
+function findDeclaredSet(
+  { env }: MemberConfig,
+  { name, argv }: { readonly name: string; readonly argv: readonly string[] },
+): readonly string[] {
+  const command = argv.join(' ').replace(/\$\{?(\w+)\}?/g, (variable, key: string) => env[key] ?? variable);
+  const sources = standbySetup.test(command) ? (command.match(/(?:pg_basebackup|primary_conninfo)[^;&|]*/g) ?? []) : [];
+  const inCommand = sources.map((source) => [...source.matchAll(hostOption)][0]?.[1]);
+
+  const mode = env.POSTGRESQL_REPLICATION_MODE ?? env.POSTGRES_REPLICATION_MODE;
+  const primary = mode === 'slave' ? (env.POSTGRESQL_MASTER_HOST ?? env.POSTGRES_MASTER_HOST) : undefined;
+  const primaries = [...inCommand, primary].filter((host) => host !== undefined);
+  const partners = env.REPMGR_PARTNER_NODES?.split(/[\s,;]+/).filter(Boolean) ?? [];
+  return primaries.length === 0 ? partners : [name, ...primaries, ...partners];
 }

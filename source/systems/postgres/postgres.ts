@@ -4,7 +4,7 @@ import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metri
 import type { System } from '../system.ts';
 import { interpretPrimaryFact, primaryChanges, streamingChanges } from './changes.ts';
 import { findSessionToEnd } from './client-problems.ts';
-import { findPostgresReplicationSets, splitPostgresClusters } from './clusters.ts';
+import { findPostgresReplicationSets, listPostgresLinks, splitPostgresClusters } from './clusters.ts';
 import { postgresDiscovery } from './discovery.ts';
 import type { PostgresFacts } from './doctor/facts.ts';
 import { postgresPane } from './pane.ts';
@@ -70,6 +70,7 @@ export function createPostgresSystem(
     mayBeUnrelated: true,
     clusters: splitPostgresClusters,
     replicationSets: findPostgresReplicationSets,
+    listLiveLinks: listPostgresLinks,
     locateSettings: locatePostgresSettings,
     assess: (snapshot, _, stack) => assessPostgres(snapshot, stack),
     canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),

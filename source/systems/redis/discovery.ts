@@ -52,6 +52,7 @@ export const redisDiscovery: DiscoveryRules = {
     return [host === null || port === null ? host : joinHostPort(host, port)];
   },
   localSettings: ({ args }) => ({ source: null, names: listSettingOptions(args) }),
+  declaredSet: findDeclaredSet,
   instancePort,
   port: 6379,
   start: { schemes: ['redis', 'rediss'], load: async () => (await import('./start.ts')).findRedisCluster },
@@ -77,6 +78,45 @@ export const redisDiscovery: DiscoveryRules = {
     return [{ system: 'redis', addresses: [toHostPort(master)], credentials: { username, password } }];
   },
 };
+
+const replicaOfSetting = /(?:^|[\s"']|\\n)(?:--)?(?:replicaof|slaveof)["']?\s+["']?([\w.:-]+)["']?\s+["']?(\d+)/gi;
+const monitorSetting = /sentinel\s+monitor\s+\S+\s+([\w.:-]+)\s+(\d+)/gi;
+
+const listAddresses = (text: string, setting: RegExp): readonly string[] =>
+  [...text.matchAll(setting)].map(([, host = '', port]) => joinHostPort(host, Number(port)));
+
+/**
+ * Finds the master that a server is told to replicate from, also in a script that writes its configuration. Bitnami's
+ * images use their host variable only in replica mode (libredis.sh). REDIS_PEERS lists the included stack's nodes.
+ */
+function findDeclaredSet(
+  { args, env, file }: MemberConfig,
+  { name, argv }: { readonly name: string; readonly argv: readonly string[] },
+): readonly string[] {
+  // A file at a default path may belong to the image's other services, unless a process title hides the arguments.
+  const mayUseFile = args.length > 0 && !args[0]?.startsWith('-');
+  const inFile = mayUseFile ? (stringAtPath(file, 'replicaof') ?? stringAtPath(file, 'slaveof')) : null;
+  const settings = [...argv, ...args, ...optionsInVariables(env), `replicaof ${inFile ?? ''}`].join(' ');
+  const masters = new Set(listAddresses(settings, replicaOfSetting));
+
+  const mode = env.REDIS_REPLICATION_MODE ?? env.VALKEY_REPLICATION_MODE;
+  const host = env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
+  if (host && (mode === 'slave' || mode === 'replica')) masters.add(host);
+
+  const peers = env.REDIS_PEERS?.split(/[\s,]+/).filter(Boolean) ?? [];
+  return masters.size === 0 ? peers : [name, ...masters, ...peers];
+}
+
+/** Finds the master that a Sentinel is told to monitor. Empty for several, which are separate clusters. */
+function findDeclaredMaster({ env, file }: MemberConfig, { argv }: { readonly argv: readonly string[] }): readonly string[] {
+  const lines = Object.entries(file ?? {}).map(([key, value]) => `${key} ${String(value)}`);
+  // A Sentinel rewrites its file after each failover, so what it was started with comes first.
+  const inCommand = listAddresses(argv.join(' '), monitorSetting);
+  const inVariables = [env.REDIS_MASTER_HOST || env.VALKEY_PRIMARY_HOST].filter((host) => host !== undefined);
+  const inFile = listAddresses(lines.join('\n'), monitorSetting);
+  const masters = [inCommand, inVariables, inFile].find(({ length }) => length > 0) ?? [];
+  return masters.length === 1 ? masters : [];
+}
 
 /** A password may look like an option, so the word after one that takes a password is skipped. */
 const listSettingOptions = (args: readonly string[]): readonly string[] =>
@@ -194,6 +234,7 @@ export const sentinelDiscovery: DiscoveryRules = {
       defaultPaths: sentinelConfigPaths,
     }),
   names: ({ env }) => [env.REDIS_SENTINEL_ANNOUNCE_IP ?? null],
+  declaredSet: findDeclaredMaster,
   instancePort,
   port: 26379,
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),

@@ -8,7 +8,7 @@ import { splitRedisByMaster } from './clusters.ts';
 import { redisDiscovery } from './discovery.ts';
 import type { RedisFacts } from './doctor/examine.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
-import { findRedisReplicationSets, hasOnlyIndependentServers } from './replication-sets.ts';
+import { findRedisReplicationSets, hasOnlyIndependentServers, listRedisLinks } from './replication-sets.ts';
 import { assessRedis } from './rules.ts';
 import { findSentinelWait } from './sentinel/rules.ts';
 import type { RedisProbeResult, RedisReport, RedisRow } from './types.ts';
@@ -59,6 +59,7 @@ export const redis: System<Redis> = {
   dependsOn: ['sentinel'],
   clusters: splitRedisByMaster,
   replicationSets: findRedisReplicationSets,
+  listLiveLinks: listRedisLinks,
   locateSettings: (snapshot, member) =>
     locateCommandLineSettings(snapshot.redis ?? [], member, {
       hint: 'With CONFIG SET, a change lasts only until the next start.',

@@ -1,13 +1,14 @@
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { mergeOverlappingGroups } from '../contract/clusters.ts';
+import { listKnownSets, mergeOverlappingGroups, type ReplicationLink } from '../contract/clusters.ts';
 import type { RedisProbeResult, RedisReport } from './types.ts';
 
 /**
  * Groups the names of Redis nodes that hold the same data. Nodes belong together if one replicates from the other, if
  * the Sentinels monitor them under one name (such as a former master that came back), or if they share a replication
- * ID, whatever their current address. Standalone servers are in no group.
+ * ID, whatever their current address. So do nodes that are declared as one, or that were seen to replicate, whatever
+ * they report now. Standalone servers are in no group.
  */
 export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentinel'>) {
   const nodes = redis ?? [];
@@ -17,6 +18,11 @@ export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 're
   const bySentinel = (sentinel ?? [])
     .flatMap(({ reading }) => reading.value?.masters ?? [])
     .map(({ address, replicas }) => toMemberNames([address, ...replicas.map((replica) => replica.address)]));
+
+  // A Sentinel that has been reset has forgotten the master that it was told to monitor.
+  const bySentinelConfig = (sentinel ?? [])
+    .filter(({ reading }) => reading.value?.masters.length === 1)
+    .map(({ declaredSet = [], reading }) => toMemberNames([...declaredSet, reading.value?.masters[0]?.address ?? '']));
 
   const byLink: string[][] = [];
   const byHistory: string[][] = [];
@@ -40,7 +46,18 @@ export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 're
 
   // Require two members: a running backup also appears as a replica of an otherwise standalone server.
   const byReplication = [...byLink, ...byHistory].filter((names) => names.length > 1);
-  return mergeOverlappingGroups([...bySentinel, ...byCluster, ...byReplication]);
+  return mergeOverlappingGroups([...bySentinel, ...bySentinelConfig, ...byCluster, ...byReplication, ...listKnownSets(nodes)]);
+}
+
+export function listRedisLinks({ redis }: Snapshot): readonly ReplicationLink[] {
+  const links: ReplicationLink[] = [];
+  for (const { name, reading } of redis ?? []) {
+    // The address in an older reading may belong to another container by now.
+    if (reading.status !== 'ok' || reading.value?.link !== 'up') continue;
+    const source = findMemberByAddress(redis ?? [], reading.value.masterAddress);
+    if (source !== null) links.push({ member: name, source: source.name });
+  }
+  return links;
 }
 
 /** Whether there are several servers, and no sign of replication, Sentinels or shards. A stopped server gives no sign. */

@@ -37,6 +37,7 @@ import {
 } from './rows.ts';
 import { describeStuckFailover, type SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
+import { createSplitBrainReason } from './split-brain.ts';
 import type { RedisReport } from './types.ts';
 
 /** Replication lag above this many bytes is reported. */
@@ -165,7 +166,7 @@ function collectReasons(
   const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isOutOfService);
   const showsTolerance = liveMaster !== null && (sentinels !== null || isMultiMaster) && !isSystemUnknown;
 
-  const reasons = [...masterReasons(state, sentinels)];
+  const reasons = [...masterReasons(state, sentinels, snapshot)];
   if (isSystemUnknown && nodes.length > 1 && !nodes.every(isStartingOrPending)) {
     const text = 'no Redis node is responding, so the state of Redis is unknown';
     reasons.push(createReason('redis.state-unknown', 'unknown', null, text));
@@ -283,10 +284,10 @@ function mayStillLead(node: RedisNode, nodes: readonly RedisNode[]): boolean {
   return nodes.some(isFollowed);
 }
 
-function masterReasons(state: ReplicationState, sentinels: SentinelConsensus | null): readonly Finding[] {
+function masterReasons(state: ReplicationState, sentinels: SentinelConsensus | null, snapshot: Snapshot): readonly Finding[] {
   const { nodes, masters, master, expected } = state;
   if (isActiveActive(masters)) return activeActiveLinkReasons(state);
-  if (masters.length > 1) return multipleMasterReasons(state, sentinels);
+  if (masters.length > 1) return multipleMasterReasons(state, sentinels, snapshot);
   if (master === null) return noMasterReasons(nodes, expected);
   return sentinels === null ? [] : disagreementReasons(master.name, nodes, sentinels);
 }
@@ -303,8 +304,9 @@ function activeActiveLinkReasons({ nodes, masters }: ReplicationState): readonly
 }
 
 function multipleMasterReasons(
-  { masters, master, expected }: ReplicationState,
+  { nodes, masters, master, expected }: ReplicationState,
   sentinels: SentinelConsensus | null,
+  snapshot: Snapshot,
 ): readonly Finding[] {
   const accepting = masters.filter(({ status }) => status?.full === undefined);
   if (accepting.length < 2) {
@@ -313,12 +315,7 @@ function multipleMasterReasons(
     return stale.map(({ name }) => createReason('redis.multiple-primaries', 'degraded', name, `${name} ${text}`));
   }
 
-  const names = accepting.map((node) => node.name);
-  const quantifier = names.length > 2 ? 'all' : 'both';
-  const losers = names.length > 2 ? 'all but one' : 'one';
-  const text = `split brain: ${formatList(names)} ${quantifier} accept writes; writes to ${losers} will be lost`;
-  const hint = sentinels?.master != null ? `; the Sentinels report ${sentinels.master} as master` : '';
-  return [createReason('redis.split-brain', 'down', names.find((name) => name !== expected) ?? null, text + hint)];
+  return [createSplitBrainReason({ masters: accepting, nodes, expected, named: sentinels?.master ?? null }, snapshot)];
 }
 
 function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): readonly Finding[] {

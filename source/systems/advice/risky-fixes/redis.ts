@@ -1,3 +1,4 @@
+import { formatList } from '../../../base/format.ts';
 import { defineRiskyFix } from './risky-fix.ts';
 
 /** `upCommand` is null where paws-top cannot plan a start. */
@@ -19,6 +20,34 @@ type Failover = Restart & {
   /** Every replica that answers has replica-priority 0. */
   readonly areAllExcluded: boolean;
 };
+
+/** `address` is `HOST PORT`. */
+type Server = { readonly name: string; readonly address: string };
+
+type Join = {
+  /** The master that stays one. */
+  readonly target: Server | undefined;
+  /** The master whose data it takes first; undefined if the target has the later writes. */
+  readonly source: Server | undefined;
+  readonly isNewestKnown: boolean;
+  readonly others: readonly string[];
+};
+
+function listJoinSteps({ target, source, others }: Join): string {
+  const follow = `on ${formatList(others)}: REPLICAOF ${target?.address}`;
+  if (source === undefined) return follow;
+  const copy = `on ${target?.name}: REPLICAOF ${source.address}`;
+  return `${copy}\non ${target?.name}, once its INFO shows master_link_status:up: REPLICAOF NO ONE\n${follow}`;
+}
+
+function explainJoin({ target, source, isNewestKnown }: Join): string {
+  const kept = source ?? target;
+  const merge = isNewestKnown
+    ? ''
+    : ` Compare them, and copy the newer keys to ${kept?.name} with MIGRATE … COPY REPLACE.`;
+  const save = "Stop the clients' writes, and save each master's data with redis-cli --rdb FILE.";
+  return `${save}${merge} Then give all nodes the data of ${kept?.name} as follows, with CONFIG REWRITE where a node has a configuration file.`;
+}
 
 type Reset = { readonly masterName: string; readonly isMasterUp: boolean };
 
@@ -61,6 +90,15 @@ export const redisRiskyFixes = {
       facts.areAllExcluded
         ? `${adviseRedisStart(facts)} Every replica has priority 0. To let one take over instead, run CONFIG SET replica-priority 100 on it.`
         : compareReplicas(facts),
+  }),
+
+  /** For a split brain that no Sentinel will end. */
+  joinMasters: defineRiskyFix<Join>({
+    precondition: ({ target }) => target !== undefined,
+    advice: explainJoin,
+    cost: 'a key that only another master has is left in its saved file alone',
+    command: listJoinSteps,
+    otherwise: () => 'Keep the data of every master. INFO keyspace shows how many keys each has.',
   }),
 
   /** A Sentinel learns of the replicas only from the master, so after a reset without one it could promote none. */

@@ -143,6 +143,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
 
   const isReplica = role === 'slave';
   const hasMaster = isReplica || isActiveReplica;
+  const forkOffset = numberOrZero(info.get('second_repl_offset'));
   const replicaOffset = isReplica ? info.get('slave_repl_offset') : undefined;
 
   return {
@@ -156,6 +157,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
     replicationIds: ['master_replid', 'master_replid2']
       .map((name) => info.get(name)?.match(/^(?!0+$).+/)?.[0])
       .filter((id) => id != null),
+    ...(forkOffset > 0 && { forkOffset }),
     offset: numberOrZero(replicaOffset ?? info.get('master_repl_offset')),
     replicas: parseReplicas(info),
     opsPerSecond: numberOrZero(info.get('instantaneous_ops_per_sec')),
