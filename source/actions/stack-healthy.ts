@@ -1,13 +1,21 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../base/errors.ts';
 import { serverProblemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
-import type { ActionRunContext } from '../systems/contract/actions/types.ts';
+import { mayHaveLastingCause } from '../stack/causes/lasting.ts';
+import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
+import { type Diagnosis, describeCause, lastingSummary, toDiagnosis } from './project/diagnosis.ts';
+import { OutputError } from './project/progress.ts';
 
 /** Long enough to start the containers, elect a leader, resume replication and outlast Sentinel's 30 s TILT mode. */
 const healthyTimeoutMs = 180_000;
+const checkIntervalMs = 2_000;
 
-/** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
+/**
+ * Waits for an ok verdict on a snapshot taken after `since` (epoch ms).
+ * @throws StackError with the causes and their fixes, on timeout or as soon as waiting cannot help
+ */
 export async function waitForStackHealthy(
   { dependencies, signal }: Pick<ActionRunContext, 'dependencies' | 'signal'>,
   since: number,
@@ -17,11 +25,40 @@ export async function waitForStackHealthy(
     snapshot.at >= since &&
     serverProblemsOf(report.verdict).length === 0 &&
     !recoveryChecks.some((check) => check(report));
+  const ended = new AbortController();
+  const options = { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal: AbortSignal.any([signal, ended.signal]) };
   try {
-    await dependencies.waitUntil(isHealthy, { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal });
+    await Promise.race([dependencies.waitUntil(isHealthy, options), failOnLastingCause(dependencies, ended.signal)]);
   } catch (error) {
-    const reason = dependencies.stackState()?.report.verdict.reasons[0]?.text;
-    if (!(error instanceof StackError) || error.kind !== 'timeout' || reason === undefined) throw error;
-    throw new StackError(error.code, `${error.message}: ${reason}`, { cause: error });
+    if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
+    const causes = diagnose(dependencies)?.causes ?? [];
+    if (causes[0] === undefined) throw error;
+    throw new OutputError(error.code, `${error.message}: ${causes[0].text}`, causes.flatMap(describeCause).slice(1));
+  } finally {
+    ended.abort();
+  }
+}
+
+function diagnose(dependencies: ActionDependencies): Diagnosis | null {
+  const state = dependencies.stackState();
+  return state === null ? null : toDiagnosis(serverProblemsOf(state.report.verdict), state);
+}
+
+/** Watches until the signal is aborted. @throws StackError once there is a cause that waiting will not end */
+async function failOnLastingCause(dependencies: ActionDependencies, signal: AbortSignal): Promise<never> {
+  // An inspection's findings stay in the verdict until the next one, so the first is followed by others.
+  let hasInspected = false;
+  for (;;) {
+    await sleep(checkIntervalMs, undefined, { signal });
+    const state = dependencies.stackState();
+    if (state === null) continue;
+    if (!hasInspected && !mayHaveLastingCause(serverProblemsOf(state.report.verdict), state.snapshot)) continue;
+
+    // The snapshot may be older than the start of a container.
+    await dependencies.refresh();
+    await dependencies.inspect?.();
+    hasInspected = true;
+    const causes = diagnose(dependencies)?.lastingCauses ?? [];
+    if (causes.length > 0) throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
   }
 }

@@ -2,24 +2,48 @@
 
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
-import type { Report } from '../../model/report.ts';
+import type { StackState } from '../../model/view.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
+import { listLastingCauses } from '../../stack/causes/lasting.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { OutputError } from './progress.ts';
 import type { AcceptanceCheck } from './readiness.ts';
 
 const maxCauses = 3;
 
-async function inspectProject(project: string, openDependencies: ActionDependenciesOpener): Promise<Report | null> {
+async function inspectProject(project: string, openDependencies: ActionDependenciesOpener): Promise<StackState | null> {
   const { dependencies, close } = await openDependencies(project);
   try {
     await dependencies.refresh();
     await dependencies.inspect?.();
-    return dependencies.stackState()?.report ?? null;
+    return dependencies.stackState();
   } finally {
     await close();
   }
 }
+
+/** The root causes that `status` shows, and those of them that waiting will not end. */
+export type Diagnosis = Readonly<Record<'causes' | 'lastingCauses', readonly Finding[]>>;
+
+export const toDiagnosis = (problems: readonly Finding[], { snapshot }: StackState): Diagnosis => ({
+  causes: groupByCause(problems).flatMap(({ roots }) => roots),
+  lastingCauses: listLastingCauses(problems, snapshot),
+});
+
+/** Returns null if the stack cannot be read. */
+export async function diagnoseProject(project: string, openDependencies: ActionDependenciesOpener): Promise<Diagnosis | null> {
+  const state = await inspectProject(project, openDependencies).catch(fallbackOnStackError(null));
+  return state === null ? null : toDiagnosis(problemsOf(state.report.verdict), state);
+}
+
+/** Returns the lines of a cause, its evidence and its fix. */
+export const describeCause = (cause: Finding): readonly string[] => [
+  `cause: ${cause.text}`,
+  ...(cause.evidence ?? []).map((line) => `found: ${line}`),
+  ...`fix: ${fixOf(cause)}`.split('\n'),
+];
+
+export const lastingSummary = 'the stack is not healthy, and waiting will not change that';
 
 export const createAcceptanceCheck =
   (project: string, openDependencies: ActionDependenciesOpener): AcceptanceCheck =>
@@ -38,9 +62,8 @@ export async function addDiagnosis(
   // If the engine cannot start a container, it is Compose that fails.
   if (!(error instanceof OutputError)) return error;
 
-  const report = await inspectProject(project, openDependencies).catch(fallbackOnStackError(null));
-  const causes = groupByCause(report === null ? [] : problemsOf(report.verdict))
-    .flatMap(({ roots }) => roots)
+  const diagnosis = await diagnoseProject(project, openDependencies);
+  const causes = (diagnosis?.causes ?? [])
     .filter(({ evidence, fix }) => evidence !== undefined || fix !== undefined)
     .slice(0, maxCauses);
   if (causes.length === 0) return error;
@@ -48,11 +71,7 @@ export async function addDiagnosis(
   const { code, summary, output } = error;
   const isSaid = ({ text, member = '' }: Finding): boolean =>
     causes.length === 1 && summary.includes(member) && summary.endsWith(text.slice(member.length));
-  const lines = causes.flatMap((cause) => [
-    ...(isSaid(cause) ? [] : [`cause: ${cause.text}`]),
-    ...(cause.evidence ?? []).map((line) => `found: ${line}`),
-    ...`fix: ${fixOf(cause)}`.split('\n'),
-  ]);
+  const lines = causes.flatMap((cause) => describeCause(cause).slice(isSaid(cause) ? 1 : 0));
   const isComplete = code === 'rejected.service-failed' && causes.every(({ evidence }) => evidence !== undefined);
   return new OutputError(code, summary, isComplete ? lines : [...output, ...lines]);
 }

@@ -104,26 +104,44 @@ const dependencyHasFailed: Explains = ({ container }, effect) =>
   container !== undefined &&
   (container.health === 'unhealthy' || container.state === 'restarting' || Boolean(container.exitCode));
 
+/** In maintenance mode, Patroni leaves the finding's `members` stopped, and elects no leader. */
+const isLeftByMaintenance: Explains = (cause, effect) => {
+  const { code, members = [] } = cause.finding;
+  if (code !== 'patroni.maintenance') return false;
+  const stopped = cause.cluster.filter(({ name }) => members.includes(name));
+  if (stopped.some(({ container }) => container === effect.container?.name)) return true;
+  if (!isSameCluster(cause, effect)) return false;
+  const needsLeader = effect.kind === 'leaderless' || effect.kind === 'detached';
+  return effect.kind === 'short' ? stopped.length > 0 : needsLeader && isDown(cause);
+};
+
 /** What can explain each kind of finding, the most direct first. */
 const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   stopped: [hostIsLost, platformStopsMember, memberIsExhausted, awaitedHasFailed, isAwaited],
-  silent: [hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
-  leaderless: [coordinatorIsDown, peerIsDisconnected, peerIsOut, peerIsObstructed, peerIsMisidentified],
+  silent: [isLeftByMaintenance, hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
+  leaderless: [
+    coordinatorIsDown,
+    isLeftByMaintenance,
+    peerIsDisconnected,
+    peerIsOut,
+    peerIsObstructed,
+    peerIsMisidentified,
+  ],
   uncoordinated: [coordinatorIsDown],
-  detached: [memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
+  detached: [isLeftByMaintenance, memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
   lagging: [memberIsHeld, memberIsDetached],
-  short: [peerIsOut, peerIsDetached],
+  short: [isLeftByMaintenance, peerIsOut, peerIsDetached],
   reacting: [databaseLostLeader],
   unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
-  clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing, serviceIsClosed],
+  clients: [isLeftByMaintenance, memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing, serviceIsClosed],
   failing: [dependencyIsDown, dependencyHinders, linkIsCut, answersAreOld, upstreamIsOut],
   closed: [hasOwnDiagnosis],
-  absent: [clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
-  repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
+  absent: [isLeftByMaintenance, clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
+  repeated: [isLeftByMaintenance, memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
 };
 
-/** A client's exit is still an effect of its failing link, which says more than the quote. */
-const rulesDespiteQuote: readonly Explains[] = [clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut];
+/** A client's exit is still an effect of its failing link, which says more than the quote. So does maintenance mode. */
+const rulesDespiteQuote: readonly Explains[] = [isLeftByMaintenance, clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut];
 
 /** Adds to each finding what an inspection has quoted for it, and its cause. A finding with a quote explains itself. */
 export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {

@@ -303,7 +303,7 @@ async function resolveAccess(
 
 function findLocalSettings(discovery: System['discovery'], config: MemberConfig): Pick<Member, 'localSettings'> {
   const localSettings = discovery.localSettings?.(config);
-  return localSettings?.names.length ? { localSettings } : {};
+  return localSettings?.names.length || localSettings?.source?.startsWith('/') ? { localSettings } : {};
 }
 
 type AccessParts = {

@@ -44,6 +44,7 @@ import {
   unavailablePostgresProblem,
   type Writability,
 } from './leader.ts';
+import { createMaintenanceReason } from './maintenance.ts';
 import { buildPatroniRow, findPostgresProblems, isStreamDropped, isStreaming, isSyncRole, sendLagOf } from './rows.ts';
 import type { PatroniProbeResult, PatroniReport, PatroniRow, PatroniSettings } from './types.ts';
 
@@ -157,7 +158,7 @@ function assessFailover(cluster: ClusterState, snapshot: Snapshot): FailoverOutl
 
   const canFailOver = servingLeader !== null && dcs.loss === null && !paused;
   const replaceable = canFailOver ? failureTolerance(nodes, servingLeader, members, rules, hasObstacle) : 0;
-  const needsCandidate = dcs.loss === null && (leader === null || leader.presence === 'gone');
+  const needsCandidate = dcs.loss === null && !paused && (leader === null || leader.presence === 'gone');
 
   return {
     replaceable,
@@ -179,10 +180,7 @@ function clusterReasons(cluster: ClusterState, outlook: FailoverOutlook, snapsho
     if (syncMode !== 'off' && syncMode !== null)
       reasons.push(...missingSyncStandbyReasons(nodes, servingLeader, members));
   }
-  if (cluster.paused)
-    reasons.push(
-      createReason('patroni.maintenance', 'degraded', null, 'maintenance mode is on: no automatic failover'),
-    );
+  if (cluster.paused) reasons.push(createMaintenanceReason(nodes, snapshot));
   return reasons;
 }
 

@@ -2,7 +2,7 @@ import { retryOnce } from '../../../base/wait.ts';
 import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import { addDiagnosis, createAcceptanceCheck } from '../diagnosis.ts';
+import { addDiagnosis, createAcceptanceCheck, diagnoseProject } from '../diagnosis.ts';
 import type { ActionDependenciesOpener } from '../leadership-mover.ts';
 import { assertNoneFailed, waitForContainers } from '../readiness.ts';
 import type { UpContext } from './context.ts';
@@ -11,12 +11,14 @@ import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices
 type Context = UpContext &
   Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & { readonly openDependencies: ActionDependenciesOpener };
 
-/** Waits for the verdict, and then for the services' ports. Returns false on timeout. @throws StackError with the diagnosis */
+/** Waits for the verdict, and then for the services' ports. Returns false after printing why not. @throws StackError with the diagnosis */
 export async function waitForStack(context: Context): Promise<boolean> {
   const { setup, project, services, progress, signal } = context;
   const { platform, cli } = setup;
+  // Without `ready`, the wait is for healthy containers and not for the verdict.
+  const diagnose = context.ready && (() => diagnoseProject(project.name, context.openDependencies));
   // Its members may exit until their peers are up, and its health checks cover their ports.
-  if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, cli });
+  if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, cli, diagnose });
 
   const isAwaited = ({ container }: ContainerDetails): boolean =>
     services.some(({ name }) => name === container.service);
@@ -27,7 +29,7 @@ export async function waitForStack(context: Context): Promise<boolean> {
   const assertMayRecover = (containers: readonly ContainerDetails[]): Promise<void> =>
     assertNoneFailed(platform, containers.filter(isAwaited).filter(hasEnded));
   try {
-    if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover }))) return false;
+    if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover, diagnose }))) return false;
 
     const containers = filterProjectContainers(await retryOnce(() => platform.list(project.name)), project.name).filter(
       isAwaited,

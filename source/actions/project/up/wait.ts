@@ -4,6 +4,7 @@ import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { compareByName } from '../../../base/topology.ts';
+import { problemsOf } from '../../../model/finding.ts';
 import { assertValidProjectFiles } from '../../../model/snapshot.ts';
 import type { Monitor } from '../../../monitor/types.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -13,12 +14,15 @@ import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
+import { orderByCause } from '../../../stack/causes/groups.ts';
+import { mayHaveLastingCause } from '../../../stack/causes/lasting.ts';
+import { type Diagnosis, describeCause, lastingSummary } from '../diagnosis.ts';
 import { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from '../progress.ts';
 
-/** A readiness check that goes beyond container health. `lines` lists what is still missing. */
+/** A readiness check that goes beyond container health. `lines` lists what is still missing, and `isSuspect` asks for a diagnosis. */
 export type ReadinessCheck = (
   project: string,
-) => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
+) => Promise<{ readonly done: boolean; readonly lines: readonly string[]; readonly isSuspect?: boolean }>;
 
 /** Checks whether the verdict is ok: leaders are elected, replicas stream, Sentinels agree and a test write succeeds. */
 export async function checkStackReadiness(monitor: Monitor): ReturnType<ReadinessCheck> {
@@ -31,8 +35,12 @@ export async function checkStackReadiness(monitor: Monitor): ReturnType<Readines
   // A test write confirms a verdict that is ok. Once one has been sent, the snapshot has `testWrites`, and it is
   // repeated whatever the verdict: a failed one keeps the verdict from being ok until another succeeds.
   if (view.report.verdict.level === 'ok' || view.snapshot.testWrites !== undefined) await monitor.sendTestWrites();
-  const { report } = monitor.store.get() ?? view;
-  return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
+  const { report, snapshot } = monitor.store.get() ?? view;
+  return {
+    done: report.verdict.level === 'ok',
+    lines: orderByCause(report.verdict.reasons).map(({ text }) => text),
+    isSuspect: mayHaveLastingCause(problemsOf(report.verdict), snapshot),
+  };
 }
 
 export type HealthWaitOptions = {
@@ -45,16 +53,25 @@ export type HealthWaitOptions = {
   readonly ready?: ReadinessCheck | undefined;
   /** Throws if waiting for these containers cannot help. */
   readonly assertMayRecover?: (containers: readonly ContainerDetails[]) => Promise<void>;
+  /** Reads the stack afresh, as `status` does. */
+  readonly diagnose?: (() => Promise<Diagnosis | null>) | undefined;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
 };
 
-/** Waits until the stack is ready, showing each service's state. On timeout, prints the reasons and returns false. */
+/** A diagnosis reads logs, so it must not take the processor from a slow start. It never decides by the time. */
+const diagnosisIntervalMs = { suspect: 3_000, otherwise: 20_000 };
+
+/**
+ * Waits until the stack is ready, showing each service's state. On timeout, or once waiting cannot help, prints the
+ * causes and returns false.
+ */
 export async function waitForHealthyServices(options: HealthWaitOptions): Promise<boolean> {
   const { platform, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
   const startedAt = performance.now();
   const hasTimedOut = () => performance.now() - startedAt > timeoutMs;
+  let diagnosedAt: number | null = null;
   progress.step('health');
 
   for (;;) {
@@ -75,7 +92,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       buildServiceRows(service, containers, isAwaitedJob({ services }, service.name)),
     );
     const healthyCount = rows.filter(({ tone }) => tone === 'good').length;
-    const { done, lines } =
+    const { done, lines, isSuspect = false } =
       ready === undefined ? { done: healthyCount === rows.length, lines: [] } : await ready(project.name);
     progress.rows(rows);
     const summary = `${healthyCount} of ${rows.length} healthy`;
@@ -85,7 +102,12 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       return true;
     }
     await options.assertMayRecover?.(containers);
-    if (hasTimedOut()) {
+    const isLast = hasTimedOut();
+    const isDue = isLast || isDiagnosisDue(isSuspect, startedAt, diagnosedAt);
+    const diagnosis = isDue ? await options.diagnose?.() : null;
+    if (isDue) diagnosedAt = performance.now();
+    if (printCauses(options, diagnosis ?? null, isLast ? timeoutMs : null)) return false;
+    if (isLast) {
       progress.close('failed');
       const reasons = lines.map((line) => `  ${line}\n`).join('');
       options.stderr.write(`the stack is not healthy after ${formatStepDuration(timeoutMs)}\n${reasons}`);
@@ -94,6 +116,23 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     }
     await sleep(intervalMs, undefined, { signal });
   }
+}
+
+function isDiagnosisDue(isSuspect: boolean, startedAt: number, diagnosedAt: number | null): boolean {
+  const elapsedMs = performance.now() - (diagnosedAt ?? startedAt);
+  if (!isSuspect) return elapsedMs > diagnosisIntervalMs.otherwise;
+  return diagnosedAt === null || elapsedMs > diagnosisIntervalMs.suspect;
+}
+
+/** Prints the causes that end the wait, and returns whether there are any. `timedOutAfterMs` is null before the timeout. */
+function printCauses({ progress, stderr }: HealthWaitOptions, diagnosis: Diagnosis | null, timedOutAfterMs: number | null): boolean {
+  const causes = (timedOutAfterMs === null ? diagnosis?.lastingCauses : diagnosis?.causes) ?? [];
+  if (causes.length === 0) return false;
+
+  progress.close('failed');
+  const summary = timedOutAfterMs === null ? lastingSummary : `the stack is not healthy after ${formatStepDuration(timedOutAfterMs)}`;
+  stderr.write(`${[summary, ...causes.flatMap(describeCause)].join('\n  ')}\n`);
+  return true;
 }
 
 /** Returns the containers of a project's services, with replica names filled in. */

@@ -1,0 +1,52 @@
+/** Tells the problems that only a person can end from those that pass by themselves, such as a start or an election. */
+
+import type { ContainerState } from '../../base/topology.ts';
+import { conditionOf, type Finding } from '../../model/finding.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { hasEvidence } from './explanations.ts';
+import { groupByCause } from './groups.ts';
+import { kindOf } from './kinds.ts';
+import { findContainer } from './place.ts';
+
+/** States that an operator has chosen, and conflicts in stored data or configuration, which no member resolves. */
+const lastingCodes: readonly string[] = `
+  patroni.maintenance patroni.data-missing patroni.duplicate-name patroni.etcd-v2-off
+  etcd.not-a-member etcd.clusters etcd.duplicate-id etcd.no-space etcd.corrupt
+  postgres.split-brain postgres.replay-paused sentinel.duplicate-id
+  haproxy.all-servers-disabled haproxy.server-drained haproxy.server-in-maintenance
+  pgbouncer.paused pgbouncer.database-paused pgbouncer.database-disabled`
+  .trim()
+  .split(/\s+/);
+
+/** A container that its restart policy will start again is `restarting`, and one that Compose has yet to start is `created`. */
+const abandonedStates: readonly ContainerState[] = ['exited', 'paused', 'dead', 'missing'];
+
+function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
+  if (kindOf(finding) !== 'stopped' && finding.code !== 'containers.not-running') return false;
+  const member = finding.member ?? finding.members?.[0];
+  const container = member === undefined ? undefined : findContainer({ ...finding, member }, snapshot);
+  if (container === undefined) return false;
+
+  // It exits with an error whose only repair replaces data, so every restart ends the same way.
+  if (container.state === 'restarting') return finding.code.endsWith('.member-down') && hasEvidence(finding) && finding.risk !== undefined;
+  const isOrchestrated = container.hasController === true || snapshot.engine.orchestrator !== undefined;
+  return !isOrchestrated && abandonedStates.includes(container.state);
+}
+
+/** Returns the root causes of those problems that waiting will not end. */
+export function listLastingCauses(problems: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
+  // The answer of a member that is still starting may change what its cluster's state means.
+  const unsettled = problems.filter(({ code }) => ['member-starting', 'member-not-polled'].includes(conditionOf(code)));
+  const isSettled = ({ system }: Finding): boolean => !unsettled.some((other) => other.system === system);
+  const isLasting = (finding: Finding): boolean =>
+    isLeftDown(finding, snapshot) ||
+    ((finding.isLasting === true || lastingCodes.includes(finding.code)) && isSettled(finding));
+
+  return groupByCause(problems)
+    .filter(({ roots, consequences }) => [...roots, ...consequences].some(isLasting))
+    .flatMap(({ roots }) => roots);
+}
+
+/** Whether an inspection is likely to find a lasting cause. Only the log tells why a container keeps restarting. */
+export const mayHaveLastingCause = (problems: readonly Finding[], snapshot: Snapshot): boolean =>
+  snapshot.containers.some(({ state }) => state === 'restarting') || listLastingCauses(problems, snapshot).length > 0;

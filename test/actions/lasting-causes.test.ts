@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest';
+import { toDiagnosis } from '../../source/actions/project/diagnosis.ts';
+import { waitForHealthyServices } from '../../source/actions/project/up/wait.ts';
+import { waitForStackHealthy } from '../../source/actions/stack-healthy.ts';
+import { createProgressReporter } from '../../source/commands/stack/progress.ts';
+import { problemsOf } from '../../source/model/finding.ts';
+import type { StackState } from '../../source/model/view.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import type { ActionDependencies } from '../../source/systems/contract/actions/types.ts';
+import * as h from '../helpers/snapshots.ts';
+
+function stateOf(...changes: readonly h.Modifier[]): StackState {
+  const snapshot = h.withChanges(h.healthySnapshot(), ...changes);
+  return { snapshot, report: assessSnapshot(snapshot) };
+}
+
+const diagnose = (state: StackState) => toDiagnosis(problemsOf(state.report.verdict), state);
+
+const patronis = ['patroni1', 'patroni2', 'patroni3'];
+const maintenance = patronis.map((name) => h.withMemberStatus('patroni', name, () => ({ paused: true })));
+const stopPostgres = (name: string): readonly h.Modifier[] => [
+  h.withMemberStatus('patroni', name, () => ({ state: 'stopped', replicationState: null })),
+  h.postgresRefusing(name),
+  h.withContainerFields(name, { health: 'unhealthy' }),
+];
+const afterPowerCut = [...maintenance, h.noLeader, ...patronis.flatMap(stopPostgres)];
+const unlisted = h.withMemberStatus('etcd', 'etcd3', () => ({ memberId: 'f00' }));
+
+test.each<[string, readonly h.Modifier[], readonly string[]]>([
+  ['maintenance mode', maintenance, ['patroni.maintenance']],
+  ['a stopped member', [h.stopped('redis2')], ['redis.member-down']],
+  ['a paused member', [h.paused('etcd1')], ['etcd.member-down']],
+  ['a stopped application', [h.stopped('backend')], ['containers.not-running']],
+  ['a member that etcd does not list', [unlisted], ['etcd.not-a-member']],
+  ['members that start', patronis.map((name) => h.starting(name)), []],
+  ['an election', [h.noLeader], []],
+  ['a silent member', [h.silent('redis2')], []],
+  ['a member that restarts', [h.stopped('etcd1', 1), h.withContainerFields('etcd1', { state: 'restarting' })], []],
+  ['a member with a controller', [h.stopped('etcd1'), h.withContainerFields('etcd1', { hasController: true })], []],
+  ['two masters that the Sentinels know', [h.twoMasters()], []],
+])('the lasting causes of %s', (_, changes, codes) => {
+  expect(diagnose(stateOf(...changes)).lastingCauses.map(({ code }) => code)).toEqual(codes);
+});
+
+test.each([
+  ['every member', afterPowerCut, 'down'],
+  ['the leader', [...maintenance, ...stopPostgres('patroni2')], 'down'],
+  ['a replica', [...maintenance, ...stopPostgres('patroni3')], 'degraded'],
+])('maintenance mode is the one cause while PostgreSQL is stopped on %s', (_, changes, level) => {
+  const fix = expect.stringMatching(/\ndocker exec paws-patroni1-1 patronictl resume --wait paws$/);
+  expect(diagnose(stateOf(...changes)).causes).toMatchObject([{ code: 'patroni.maintenance', level, fix }]);
+});
+
+/** Runs the wait of `up`, in which the stack is ready at the third check. */
+async function waitAsUp(state: StackState, timeoutMs: number) {
+  let printed = '';
+  let checks = 0;
+  const output = { write: (text: string) => (printed += text) };
+  const isHealthy = await waitForHealthyServices({
+    platform: { list: async () => [] },
+    cli: () => Promise.reject(new Error('no log is to be read')),
+    project: { name: 'paws' },
+    services: [],
+    progress: createProgressReporter({ output, env: {}, color: false }),
+    stderr: output,
+    ready: async () => ({ done: ++checks === 3, lines: [], isSuspect: true }),
+    diagnose: async () => diagnose(state),
+    intervalMs: 1,
+    timeoutMs,
+  });
+  return { isHealthy, checks, printed };
+}
+
+test('up stops at a lasting cause, and prints its fix', async () => {
+  const printed = expect.stringContaining('patronictl resume');
+  expect(await waitAsUp(stateOf(...afterPowerCut), Infinity)).toEqual({ isHealthy: false, checks: 1, printed });
+});
+
+test('up waits for a slow start, and prints its cause and fix on timeout', async () => {
+  const starting = stateOf(h.starting('patroni2'));
+  expect(await waitAsUp(starting, Infinity)).toMatchObject({ isHealthy: true });
+  const printed = expect.stringMatching(/cause: patroni2 .*\n {2}fix: /);
+  expect(await waitAsUp(starting, -1)).toMatchObject({ isHealthy: false, printed });
+});
+
+test("the screen's start stops at a lasting cause", async () => {
+  const state = stateOf(...afterPowerCut);
+  const dependencies = { stackState: () => state, refresh: async () => {}, waitUntil: () => new Promise(() => {}) };
+  const context = { dependencies: dependencies as unknown as ActionDependencies, signal: new AbortController().signal };
+  await expect(waitForStackHealthy(context, 0)).rejects.toMatchObject({
+    code: 'precondition.lasting-cause',
+    message: expect.stringContaining('patronictl resume'),
+  });
+});
