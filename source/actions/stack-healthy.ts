@@ -26,7 +26,11 @@ export async function waitForStackHealthy(
     serverProblemsOf(report.verdict).length === 0 &&
     !recoveryChecks.some((check) => check(report));
   const ended = new AbortController();
-  const options = { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal: AbortSignal.any([signal, ended.signal]) };
+  const options = {
+    timeoutMs: healthyTimeoutMs,
+    what: 'the stack is healthy',
+    signal: AbortSignal.any([signal, ended.signal]),
+  };
   try {
     await Promise.race([dependencies.waitUntil(isHealthy, options), failOnLastingCause(dependencies, ended.signal)]);
   } catch (error) {
@@ -59,6 +63,7 @@ async function failOnLastingCause(dependencies: ActionDependencies, signal: Abor
     await dependencies.inspect?.();
     hasInspected = true;
     const causes = diagnose(dependencies)?.lastingCauses ?? [];
-    if (causes.length > 0) throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
+    if (causes.length > 0)
+      throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
   }
 }

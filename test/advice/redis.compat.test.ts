@@ -112,3 +112,23 @@ testRiskyFix('redis.monitorAgain', 'the Sentinel names the real master again', a
   expect(await send('sentinel1', 'sentinel get-master-addr-by-name shop')).toBe(`${address}\n6379`);
   expect(await send('master', 'get order')).toBe('42');
 });
+
+testRiskyFix('redis.joinMasters', 'the Sentinel keeps its master, which gets the later writes', async (waitForFix) => {
+  const { send, monitor, waitForPeers } = await startShop('sentinel1');
+  // The master has lost its data during a failover, and the Sentinel has lost its memory of that.
+  await send('replica', 'replicaof no one', 'set next 43');
+  await send('master', 'flushall');
+  await monitor(1);
+
+  const { text, commands } = await waitForFix(...status);
+  expect(text).toContain('the data of replica');
+  for (const command of commands) {
+    const [, name = '', condition, step = ''] = /^on (\w+)(?:, once its INFO shows (\S+))?: (.*)/.exec(command) ?? [];
+    if (condition !== undefined) await expect.poll(() => send(name, 'info replication')).toContain(condition);
+    await send(name, step);
+  }
+
+  await waitForPeers(1);
+  await waitForRepair('--project', project);
+  expect(await send('master', 'mget order next')).toBe('42\n43');
+});

@@ -152,6 +152,7 @@ export const filesOutsideGate = [
   'platform/private-tunnels.integration.test.ts',
   'platform/replicas/scaled.integration.test.ts',
   'sessions/sessions.integration.test.ts',
+  'stack/maintenance.e2e.test.ts',
   'stack/blocked-writes.e2e.test.ts',
   'stack/cascade.e2e.test.ts',
   'stack/down-up.e2e.test.ts',

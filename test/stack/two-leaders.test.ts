@@ -37,7 +37,11 @@ const script = (text: string): string[] => ['sh', '-c', text];
 
 test.each<[DiscoveryRules, Partial<MemberConfig> & { argv?: string[] }, string[]]>([
   [redisDiscovery, { argv: ['redis-server', '--replicaof', 'a', '6380'] }, ['b', 'a:6380']],
-  [redisDiscovery, { argv: script('printf "port 6379\\nslaveof a 6379" > r.conf; redis-server r.conf') }, ['b', 'a:6379']],
+  [
+    redisDiscovery,
+    { argv: script('printf "port 6379\\nslaveof a 6379" > r.conf; redis-server r.conf') },
+    ['b', 'a:6379'],
+  ],
   [redisDiscovery, { args: ['/r.conf'], file: { replicaof: 'a 6379' } }, ['b', 'a:6379']],
   [redisDiscovery, { file: { replicaof: 'a 6379' } }, []],
   [redisDiscovery, { argv: ['redis-server', '--replicaof', 'no', 'one'] }, []],
@@ -71,7 +75,9 @@ describe('Redis nodes whose Sentinels know only an old master', () => {
   );
   const declared = h.withChanges(apart, withFields('redis', 'redis2', { declaredSet: ['redis2', 'redis1:6379'] }));
   const findSplitBrain = (...changes: readonly h.Modifier[]) =>
-    assessSnapshot(h.withChanges(declared, ...changes)).verdict.reasons.find(({ code }) => code === 'redis.split-brain');
+    assessSnapshot(h.withChanges(declared, ...changes)).verdict.reasons.find(
+      ({ code }) => code === 'redis.split-brain',
+    );
 
   test('are independent if nothing says otherwise', () => {
     expect(listCodes(apart)).not.toContain('redis.split-brain');

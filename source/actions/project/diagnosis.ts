@@ -31,7 +31,10 @@ export const toDiagnosis = (problems: readonly Finding[], { snapshot }: StackSta
 });
 
 /** Returns null if the stack cannot be read. */
-export async function diagnoseProject(project: string, openDependencies: ActionDependenciesOpener): Promise<Diagnosis | null> {
+export async function diagnoseProject(
+  project: string,
+  openDependencies: ActionDependenciesOpener,
+): Promise<Diagnosis | null> {
   const state = await inspectProject(project, openDependencies).catch(fallbackOnStackError(null));
   return state === null ? null : toDiagnosis(problemsOf(state.report.verdict), state);
 }

@@ -1,4 +1,3 @@
-import { SeenLinks } from './seen-links.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
@@ -12,6 +11,7 @@ import { systems } from '../../systems/systems.ts';
 import type { SkippedTime } from '../idle-polling.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts';
+import { SeenLinks } from './seen-links.ts';
 
 export type OpenMemberProbe = typeof openProbe;
 

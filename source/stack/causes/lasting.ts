@@ -28,7 +28,8 @@ function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
   if (container === undefined) return false;
 
   // It exits with an error whose only repair replaces data, so every restart ends the same way.
-  if (container.state === 'restarting') return finding.code.endsWith('.member-down') && hasEvidence(finding) && finding.risk !== undefined;
+  if (container.state === 'restarting')
+    return finding.code.endsWith('.member-down') && hasEvidence(finding) && finding.risk !== undefined;
   const isOrchestrated = container.hasController === true || snapshot.engine.orchestrator !== undefined;
   return !isOrchestrated && abandonedStates.includes(container.state);
 }

@@ -133,15 +133,38 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   short: [isLeftByMaintenance, peerIsOut, peerIsDetached],
   reacting: [databaseLostLeader],
   unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
-  clients: [isLeftByMaintenance, memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing, serviceIsClosed],
+  clients: [
+    isLeftByMaintenance,
+    memberIsExhausted,
+    memberIsDown,
+    proxyIsDown,
+    serverIsDown,
+    proxyIsOut,
+    clientIsFailing,
+    serviceIsClosed,
+  ],
   failing: [dependencyIsDown, dependencyHinders, linkIsCut, answersAreOld, upstreamIsOut],
   closed: [hasOwnDiagnosis],
   absent: [isLeftByMaintenance, clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
-  repeated: [isLeftByMaintenance, memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
+  repeated: [
+    isLeftByMaintenance,
+    memberIsOut,
+    memberIsDetached,
+    leaderIsLost,
+    coordinatorIsDown,
+    clientIsFailing,
+    clientHasSameError,
+  ],
 };
 
 /** A client's exit is still an effect of its failing link, which says more than the quote. So does maintenance mode. */
-const rulesDespiteQuote: readonly Explains[] = [isLeftByMaintenance, clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut];
+const rulesDespiteQuote: readonly Explains[] = [
+  isLeftByMaintenance,
+  clientIsFailing,
+  hasOwnDiagnosis,
+  serviceIsClosed,
+  upstreamIsOut,
+];
 
 /** Adds to each finding what an inspection has quoted for it, and its cause. A finding with a quote explains itself. */
 export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {

@@ -1,5 +1,11 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { type Cluster, firstSortedName, listKnownSets, mergeOverlappingGroups, type ReplicationLink } from '../contract/clusters.ts';
+import {
+  type Cluster,
+  firstSortedName,
+  listKnownSets,
+  mergeOverlappingGroups,
+  type ReplicationLink,
+} from '../contract/clusters.ts';
 import { findMemberForEtcdPeer } from './rules.ts';
 
 /** Groups members into clusters by their member lists and their configuration. A member that no list mentions goes into the first cluster. */

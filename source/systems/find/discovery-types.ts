@@ -56,7 +56,10 @@ export type DiscoveryRules = {
   cluster?(config: MemberConfig): { readonly name: string | null; readonly store?: ConfiguredStore };
   localSettings?(config: MemberConfig): LocalSettings;
   /** Lists the servers that the configuration declares to be one cluster. `name` is among them if the member belongs to it. */
-  declaredSet?(config: MemberConfig, member: { readonly name: string; readonly argv: readonly string[] }): readonly string[];
+  declaredSet?(
+    config: MemberConfig,
+    member: { readonly name: string; readonly argv: readonly string[] },
+  ): readonly string[];
   /** For a server that may run several times in one container: the port that its arguments or process title name. */
   instancePort?(args: readonly string[]): number | null;
   readonly port: number;

@@ -258,7 +258,6 @@ async function resolveAccess(
     hostNames: [...new Set([...aliases.map(hostOfAddress), 'localhost', '127.0.0.1'])],
   });
 
-  const declaredSet = discovery.declaredSet?.(config, { name, argv: details.argv }) ?? [];
   const access = await buildAccess(
     platform,
     { details, shared },
@@ -269,7 +268,7 @@ async function resolveAccess(
         container: details.container.name,
         aliases,
         ...findLocalSettings(discovery, config),
-        ...(declaredSet.length > 0 && { declaredSet }),
+        ...toDeclaredSetField(discovery.declaredSet?.(config, { name, argv: details.argv })),
       },
       settings,
       config,
@@ -300,6 +299,9 @@ async function resolveAccess(
     isUnreadRemote: isUnread && !local && !details.origin.isShipped,
   };
 }
+
+const toDeclaredSetField = (declaredSet: readonly string[] = []): Pick<Member, 'declaredSet'> =>
+  declaredSet.length === 0 ? {} : { declaredSet };
 
 function findLocalSettings(discovery: System['discovery'], config: MemberConfig): Pick<Member, 'localSettings'> {
   const localSettings = discovery.localSettings?.(config);

@@ -10,7 +10,9 @@ import { type PatroniNode, reportsPrimary } from './leader.ts';
 /** Patroni reports `unknown` for a server that it believes to run, but cannot query (patroni/api.py). */
 function isLeftStopped({ presence, status, database }: PatroniNode): boolean {
   if (presence !== 'current' || status === null || database.presence === 'current') return false;
-  return /stopped|crashed|failed/.test(status.state) || (status.state === 'unknown' && database.presence === 'refusing');
+  return (
+    /stopped|crashed|failed/.test(status.state) || (status.state === 'unknown' && database.presence === 'refusing')
+  );
 }
 
 /** `members` of the finding are those whose PostgreSQL stays stopped. It is down if the mode keeps writes from resuming. */

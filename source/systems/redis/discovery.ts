@@ -108,7 +108,10 @@ function findDeclaredSet(
 }
 
 /** Finds the master that a Sentinel is told to monitor. Empty for several, which are separate clusters. */
-function findDeclaredMaster({ env, file }: MemberConfig, { argv }: { readonly argv: readonly string[] }): readonly string[] {
+function findDeclaredMaster(
+  { env, file }: MemberConfig,
+  { argv }: { readonly argv: readonly string[] },
+): readonly string[] {
   const lines = Object.entries(file ?? {}).map(([key, value]) => `${key} ${String(value)}`);
   // A Sentinel rewrites its file after each failover, so what it was started with comes first.
   const inCommand = listAddresses(argv.join(' '), monitorSetting);

@@ -46,7 +46,13 @@ export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 're
 
   // Require two members: a running backup also appears as a replica of an otherwise standalone server.
   const byReplication = [...byLink, ...byHistory].filter((names) => names.length > 1);
-  return mergeOverlappingGroups([...bySentinel, ...bySentinelConfig, ...byCluster, ...byReplication, ...listKnownSets(nodes)]);
+  return mergeOverlappingGroups([
+    ...bySentinel,
+    ...bySentinelConfig,
+    ...byCluster,
+    ...byReplication,
+    ...listKnownSets(nodes),
+  ]);
 }
 
 export function listRedisLinks({ redis }: Snapshot): readonly ReplicationLink[] {

@@ -284,7 +284,11 @@ function mayStillLead(node: RedisNode, nodes: readonly RedisNode[]): boolean {
   return nodes.some(isFollowed);
 }
 
-function masterReasons(state: ReplicationState, sentinels: SentinelConsensus | null, snapshot: Snapshot): readonly Finding[] {
+function masterReasons(
+  state: ReplicationState,
+  sentinels: SentinelConsensus | null,
+  snapshot: Snapshot,
+): readonly Finding[] {
   const { nodes, masters, master, expected } = state;
   if (isActiveActive(masters)) return activeActiveLinkReasons(state);
   if (masters.length > 1) return multipleMasterReasons(state, sentinels, snapshot);

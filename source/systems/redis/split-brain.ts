@@ -60,7 +60,9 @@ function maySentinelsEndIt({ masters, nodes }: SplitBrain, { sentinel }: Snapsho
 
 function describeMaster({ name, status }: RedisNode, nodes: readonly RedisNode[]): string {
   if (status === null || status.infoRefusal !== undefined) return `${name} does not report its keys`;
-  const replicas = nodes.filter((node) => findMemberByAddress(nodes, node.status?.masterAddress ?? null)?.name === name);
+  const replicas = nodes.filter(
+    (node) => findMemberByAddress(nodes, node.status?.masterAddress ?? null)?.name === name,
+  );
   return `${name} has ${plural(status.keys, 'key')} and ${plural(replicas.length, 'replica')}`;
 }
 

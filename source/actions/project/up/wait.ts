@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { compareByName } from '../../../base/topology.ts';
-import { problemsOf } from '../../../model/finding.ts';
+import { type Finding, problemsOf } from '../../../model/finding.ts';
 import { assertValidProjectFiles } from '../../../model/snapshot.ts';
 import type { Monitor } from '../../../monitor/types.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -71,7 +71,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
   const { platform, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
   const startedAt = performance.now();
   const hasTimedOut = () => performance.now() - startedAt > timeoutMs;
-  let diagnosedAt: number | null = null;
+  const findLastingCauses = scheduleDiagnoses(options);
   progress.step('health');
 
   for (;;) {
@@ -92,8 +92,11 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       buildServiceRows(service, containers, isAwaitedJob({ services }, service.name)),
     );
     const healthyCount = rows.filter(({ tone }) => tone === 'good').length;
-    const { done, lines, isSuspect = false } =
-      ready === undefined ? { done: healthyCount === rows.length, lines: [] } : await ready(project.name);
+    const {
+      done,
+      lines,
+      isSuspect = false,
+    } = ready === undefined ? { done: healthyCount === rows.length, lines: [] } : await ready(project.name);
     progress.rows(rows);
     const summary = `${healthyCount} of ${rows.length} healthy`;
     progress.detail(lines[0] === undefined ? summary : `${summary}; ${lines[0]}`);
@@ -102,37 +105,54 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       return true;
     }
     await options.assertMayRecover?.(containers);
-    const isLast = hasTimedOut();
-    const isDue = isLast || isDiagnosisDue(isSuspect, startedAt, diagnosedAt);
-    const diagnosis = isDue ? await options.diagnose?.() : null;
-    if (isDue) diagnosedAt = performance.now();
-    if (printCauses(options, diagnosis ?? null, isLast ? timeoutMs : null)) return false;
-    if (isLast) {
-      progress.close('failed');
-      const reasons = lines.map((line) => `  ${line}\n`).join('');
-      options.stderr.write(`the stack is not healthy after ${formatStepDuration(timeoutMs)}\n${reasons}`);
-      await printUnhealthyLogs(options, rows, containers);
+    if (hasTimedOut()) {
+      await printTimeout({ ...options, timeoutMs }, lines, rows, containers);
+      return false;
+    }
+    const lastingCauses = await findLastingCauses(isSuspect);
+    if (lastingCauses.length > 0) {
+      printFailure(options, lastingSummary, lastingCauses.flatMap(describeCause));
       return false;
     }
     await sleep(intervalMs, undefined, { signal });
   }
 }
 
-function isDiagnosisDue(isSuspect: boolean, startedAt: number, diagnosedAt: number | null): boolean {
-  const elapsedMs = performance.now() - (diagnosedAt ?? startedAt);
-  if (!isSuspect) return elapsedMs > diagnosisIntervalMs.otherwise;
-  return diagnosedAt === null || elapsedMs > diagnosisIntervalMs.suspect;
+/** Returns a function that diagnoses the stack if that is due, and otherwise finds nothing. */
+function scheduleDiagnoses({ diagnose }: HealthWaitOptions): (isSuspect?: boolean) => Promise<readonly Finding[]> {
+  const startedAt = performance.now();
+  let diagnosedAt: number | null = null;
+  return async (isSuspect) => {
+    const elapsedMs = performance.now() - (diagnosedAt ?? startedAt);
+    const isDue = isSuspect
+      ? diagnosedAt === null || elapsedMs > diagnosisIntervalMs.suspect
+      : elapsedMs > diagnosisIntervalMs.otherwise;
+    if (!isDue) return [];
+
+    const diagnosis = await diagnose?.();
+    diagnosedAt = performance.now();
+    return diagnosis?.lastingCauses ?? [];
+  };
 }
 
-/** Prints the causes that end the wait, and returns whether there are any. `timedOutAfterMs` is null before the timeout. */
-function printCauses({ progress, stderr }: HealthWaitOptions, diagnosis: Diagnosis | null, timedOutAfterMs: number | null): boolean {
-  const causes = (timedOutAfterMs === null ? diagnosis?.lastingCauses : diagnosis?.causes) ?? [];
-  if (causes.length === 0) return false;
+/** The reasons and the logs are printed only if there is no diagnosis. */
+async function printTimeout(
+  options: HealthWaitOptions & { readonly timeoutMs: number },
+  reasons: readonly string[],
+  rows: readonly ProgressRow[],
+  containers: readonly ContainerDetails[],
+): Promise<void> {
+  const summary = `the stack is not healthy after ${formatStepDuration(options.timeoutMs)}`;
+  const causes = (await options.diagnose?.())?.causes ?? [];
+  if (causes.length > 0) return printFailure(options, summary, causes.flatMap(describeCause));
 
+  printFailure(options, summary, reasons);
+  await printUnhealthyLogs(options, rows, containers);
+}
+
+function printFailure({ progress, stderr }: HealthWaitOptions, summary: string, lines: readonly string[]): void {
   progress.close('failed');
-  const summary = timedOutAfterMs === null ? lastingSummary : `the stack is not healthy after ${formatStepDuration(timedOutAfterMs)}`;
-  stderr.write(`${[summary, ...causes.flatMap(describeCause)].join('\n  ')}\n`);
-  return true;
+  stderr.write(`${[summary, ...lines].join('\n  ')}\n`);
 }
 
 /** Returns the containers of a project's services, with replica names filled in. */
