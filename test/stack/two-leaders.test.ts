@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Member } from '../../source/base/topology.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { SeenLinks } from '../../source/monitor/members/seen-links.ts';
+import { SeenLinks } from '../../source/monitor/members/members.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { etcdDiscovery } from '../../source/systems/etcd/discovery.ts';
 import type { DiscoveryRules, MemberConfig } from '../../source/systems/find/discovery-types.ts';

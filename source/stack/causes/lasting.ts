@@ -30,8 +30,7 @@ function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
   // It exits with an error whose only repair replaces data, so every restart ends the same way.
   if (container.state === 'restarting')
     return finding.code.endsWith('.member-down') && hasEvidence(finding) && finding.risk !== undefined;
-  const isOrchestrated = container.hasController === true || snapshot.engine.orchestrator !== undefined;
-  return !isOrchestrated && abandonedStates.includes(container.state);
+  return container.hasController !== true && abandonedStates.includes(container.state);
 }
 
 /** Returns the root causes of those problems that waiting will not end. */
