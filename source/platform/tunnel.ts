@@ -20,6 +20,8 @@ type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> }
 const spareMs = 1_200;
 
 const tunnels = new WeakMap<Platform, Map<string, Promise<Tunnel>>>();
+/** The open tunnels of all platforms. A listener keeps its platform in memory, with all that is cached for it. */
+const closersByContainer = new Map<string, Set<() => void>>();
 
 /** Holds a success for the whole image, and any other result only for one run of one container. */
 const forwarderChecks = new WeakMap<Platform, Map<string, Promise<boolean>>>();
@@ -63,14 +65,25 @@ export async function ensureExecTunnel(
   const existing = openTunnels.get(key);
   if (existing !== undefined) return (await existing).port;
 
+  const closers = closersByContainer.get(containerId) ?? new Set();
+  closersByContainer.set(containerId, closers);
+  const closeTunnel = (): void => void tunnel.then(close, () => {});
+  closers.add(closeTunnel);
+
   const forget = () => {
     if (openTunnels.get(key) === tunnel) openTunnels.delete(key);
+    if (closers.delete(closeTunnel) && closers.size === 0) closersByContainer.delete(containerId);
   };
 
   const tunnel = listen(dial, forget);
   openTunnels.set(key, tunnel);
-  tunnel.catch(forget);
+  tunnel.then(({ server }) => server.once('close', forget), forget);
   return (await tunnel).port;
+}
+
+/** Call this when a container has been removed. Nothing dials it again, so its tunnels would not notice. */
+export function closeTunnelsTo(containerId: string): void {
+  for (const closeTunnel of closersByContainer.get(containerId) ?? []) closeTunnel();
 }
 
 export function closeTunnels(platform: Platform): void {

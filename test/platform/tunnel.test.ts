@@ -5,9 +5,10 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
+import { withEngineFaults } from '../../source/platform/docker/connect.ts';
 import { connectMultiHostEngine } from '../../source/platform/hosts/multi-host-engine.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';
-import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
+import { closeTunnels, closeTunnelsTo, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
 function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
@@ -112,6 +113,26 @@ test('the local port is reused until the engine is closed, and then refuses conn
       }
     })(),
   ).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+});
+
+async function isListening(port: number): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1');
+  const [outcome] = await Promise.allSettled([once(socket, 'connect')]);
+  socket.destroy();
+  return outcome.status === 'fulfilled';
+}
+
+test('the tunnels of a removed container are closed, and the others with their platform', async () => {
+  const engine = { exec: async () => new PassThrough(), close() {} } as unknown as ContainerPlatform;
+  const platform = withEngineFaults(engine, {});
+  const removed = await ensureExecTunnel(platform, 'removed', 6379);
+  const kept = await ensureExecTunnel(platform, 'kept', 6379);
+
+  closeTunnelsTo('removed');
+  await expect.poll(() => isListening(removed)).toBe(false);
+  expect(await isListening(kept)).toBe(true);
+  platform.close();
+  await expect.poll(() => isListening(kept)).toBe(false);
 });
 
 test('without bash, the command falls back to socat or netcat', () => {

@@ -43,6 +43,12 @@ function findReportedReplicas(snapshot: Snapshot): ReadonlySet<string> {
   return ids;
 }
 
+type Histories = ReadonlyMap<string, Poller<unknown>['history']>;
+
+/** A new entry takes over only these. With the whole entry, its closures would keep every earlier connection in memory. */
+const listHistories = (entry: Entry | undefined): Histories =>
+  new Map([...(entry?.pollers ?? [])].map(([kind, { history }]) => [kind, history]));
+
 function closePollers({ pollers }: Entry): void {
   for (const poller of pollers.values()) poller.close();
 }
@@ -72,7 +78,7 @@ export class MemberPollers {
         const previousId = idOf(previous.access.member);
         if (previousId !== id) this.#entries.delete(previousId);
       }
-      this.#entries.set(id, this.#open(access, previous));
+      this.#entries.set(id, this.#open(access, listHistories(previous)));
     }
 
     for (const [id, entry] of this.#entries) {
@@ -213,13 +219,13 @@ export class MemberPollers {
     return [...this.#entries.values()].flatMap(({ pollers }) => [...pollers.values()]);
   }
 
-  #open(access: MemberAccess, previous: Entry | undefined): Entry {
+  #open(access: MemberAccess, histories: Histories): Entry {
     const { openProbe, timeoutMs, now, tunnelProblemOf } = this.#options;
 
     const pollerFor = (kind: ProbeKind) => {
       const openDirect = () => openProbe(kind, access, timeoutMs);
       const connect = access.endpoint?.via === 'ssh' ? () => openDirect().then(withDelayedFailure) : openDirect;
-      return createPoller<unknown>(connect, now, previous?.pollers.get(kind)?.history, () => tunnelProblemOf(access));
+      return createPoller<unknown>(connect, now, histories.get(kind), () => tunnelProblemOf(access));
     };
 
     const pollers = new Map(listProbeKeys(access.member.system).map(({ probe }) => [probe, pollerFor(probe)]));

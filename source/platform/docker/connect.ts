@@ -11,6 +11,7 @@ import {
 import type { PlatformFaults } from '../faults/injector.ts';
 import { containerEngineOffer } from '../faults/kinds.ts';
 import type { ContainerPlatform, Platform } from '../platform.ts';
+import { closeTunnels } from '../tunnel.ts';
 import { createDockerClient, dockerCliEnvironment } from './client.ts';
 import { createDockerEngine, type DockerEngine, formatEngineVersion } from './docker.ts';
 import { detectEngineMachine, type EngineInfoResponse } from './machine.ts';
@@ -52,7 +53,15 @@ export function withEngineFaults<Engine extends Platform>(engine: Engine, env: O
     offer: () => containerEngineOffer,
     open: async () => (await import('./faults/injector.ts')).createEngineFaultInjector(engine, env),
   };
-  return { ...engine, faults };
+  const withFaults: Engine = {
+    ...engine,
+    faults,
+    close() {
+      closeTunnels(withFaults); // those that callers have opened through this object
+      engine.close();
+    },
+  };
+  return withFaults;
 }
 
 async function connectAll(

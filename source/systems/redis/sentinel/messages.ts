@@ -111,8 +111,11 @@ const duplicateWindowMs = 10_000;
 export function createSentinelDeduplicator(): (sentinel: string, message: string, at: number) => boolean {
   const recent = new Map<string, { readonly at: number; readonly by: Set<string> }>();
   return (sentinel, message, at) => {
+    // Messages name epochs and run IDs, so each failover and each restart brings new ones.
+    for (const [old, entry] of recent) if (at - entry.at >= duplicateWindowMs) recent.delete(old);
+
     const before = recent.get(message);
-    if (before !== undefined && at - before.at < duplicateWindowMs && !before.by.has(sentinel)) {
+    if (before !== undefined && !before.by.has(sentinel)) {
       before.by.add(sentinel);
       return false;
     }
