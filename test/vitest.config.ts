@@ -10,6 +10,9 @@ const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', na
 // Every file has a process of its own, which would compile Vitest and the client libraries again.
 process.env.NODE_COMPILE_CACHE ??= join(tmpdir(), 'node-compile-cache');
 
+// paws-top outlives its own errors, but a test must not. The workers, and every paws-top that they start, inherit this.
+process.env.PAWS_TOP_STRICT = '1';
+
 /** The phases of a run, in order. */
 const phases = { unit: 0, serial: 1, endToEnd: 2, parallel: 3 };
 type Phase = Exclude<keyof typeof phases, 'unit'>;

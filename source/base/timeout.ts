@@ -2,7 +2,7 @@ import { ignoreError } from './debug.ts';
 import { StackError } from './errors.ts';
 import { formatSeconds } from './format.ts';
 import { timeoutMultiplier } from './timeout-multiplier.ts';
-import { startCountdown } from './wait.ts';
+import { startCountdown, withTimeout } from './wait.ts';
 
 /**
  * Waits for `work`. Rejects with a `timeout` error after `timeoutMs` (longer on an overloaded machine), or a `closed` error
@@ -34,6 +34,17 @@ export function withMemberTimeout<T>(
     );
     if (signal?.aborted) return onAbort();
     signal?.addEventListener('abort', onAbort);
+  });
+}
+
+/** Every request has a far shorter timeout of its own, so work that takes this long is assumed never to end. */
+const hungAfterMs = 60_000;
+
+/** Gives up on recurring work that hangs, so that its last result does not stand for good, and it can run again. */
+export function failIfHung<T>(work: Promise<T>, subject: string): Promise<T> {
+  const waitMs = hungAfterMs * timeoutMultiplier();
+  return withTimeout(work, waitMs, () => {
+    throw new StackError('timeout.hung', `${subject} did not end within ${formatSeconds(waitMs)}`);
   });
 }
 

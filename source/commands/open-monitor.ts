@@ -11,6 +11,7 @@ import type { Platform } from '../platform/platform.ts';
 import { isPlainStack } from '../stack/linked-containers.ts';
 import type { ProjectWatch } from '../systems/find/project/watch.ts';
 import type { Flags } from './flags.ts';
+import { outliveInternalErrors } from './outlive-errors.ts';
 
 export type OpenMonitorOptions = {
   /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
@@ -141,7 +142,7 @@ export function openMonitor({
       await shareVerdict({ monitor, flags, env, selectStack }).catch(ignoreError('listen for status --line'));
     });
   }
-  return monitor;
+  return isContinuous ? outliveInternalErrors(monitor) : monitor;
 }
 
 function createDiscovery(

@@ -1,6 +1,9 @@
-import { toProblem } from '../base/errors.ts';
+import { logIgnoredError } from '../base/debug.ts';
+import { StackError, toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
+import { isBug, reportInternalError } from '../base/internal-errors.ts';
+import { failIfHung } from '../base/timeout.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { Evidence } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
@@ -51,7 +54,7 @@ export function createInspector(
   let isChangePending = false;
   let isStopped = false;
 
-  async function run(attemptsLeft = isContinuous ? 1 : maxOneShotAttempts): Promise<void> {
+  async function run(abandoned: AbortSignal, attemptsLeft = isContinuous ? 1 : maxOneShotAttempts): Promise<void> {
     const { platform, details = [], view, discovered } = getState();
     const state = polled;
     const key = polledKey;
@@ -65,9 +68,11 @@ export function createInspector(
     const { access = [], logins = [] } = discovered ?? {};
     const probesClients = clientProbes && discovered?.probesClients !== false;
     const errors = clientWatch.collect(inspections);
+    errors.catch(() => {}); // reported where it is awaited below
     const input = { ...state, platform, containers, allContainers: details, access, logins, probesClients, errors };
     const inspected = await inspectStack({ ...input, readLog: clientWatch.readLog, isReadOnly: readOnly }, inspections);
     await errors;
+    if (abandoned.aborted) return;
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const newEvidence = overdue.length === 0 ? inspected : { ...inspected, overdue };
 
@@ -77,7 +82,7 @@ export function createInspector(
     previousReasons = newEvidence.reasons;
 
     const hasStackChanged = key !== polledKey;
-    if (hasStackChanged && attemptsLeft > 1 && !isStopped) return run(attemptsLeft - 1);
+    if (hasStackChanged && attemptsLeft > 1 && !isStopped) return run(abandoned, attemptsLeft - 1);
     if (!hasStackChanged || !isContinuous || isConfirmed) evidence = newEvidence;
   }
 
@@ -96,16 +101,16 @@ export function createInspector(
   }
 
   function inspect(): Promise<void> {
-    running ??= run()
+    running ??= abandonIfHung(run)
       .catch((error: unknown) => {
-        evidence = describeFailedInspection(error, now());
+        evidence = reportFailedInspection(error, now());
       })
       .then(() => {
         running = null;
         if (isStopped) return;
-        clientWatch.setEvidence(evidence);
         if (isContinuous)
           nextInspection.schedule(isChangePending ? intervalMs.changed : chooseIntervalMs(evidence, polled));
+        clientWatch.setEvidence(evidence);
         onEvidence();
       });
     return running;
@@ -139,6 +144,12 @@ export function createInspector(
   };
 }
 
+/** The signal tells an inspection that ends after all that its result is no longer wanted. */
+function abandonIfHung(inspect: (abandoned: AbortSignal) => Promise<void>): Promise<void> {
+  const abandoned = new AbortController();
+  return failIfHung(inspect(abandoned.signal), 'the inspection').finally(() => abandoned.abort());
+}
+
 const wereAllSeen = (findings: readonly Finding[], earlier: readonly Finding[]): boolean =>
   findings.every(({ code, member }) => earlier.some((other) => other.code === code && other.member === member));
 
@@ -164,7 +175,10 @@ function chooseIntervalMs(evidence: Evidence | null, polled: StackState | null):
   return hasProblem || isReconnecting ? intervalMs.unhealthy : intervalMs.healthy;
 }
 
-function describeFailedInspection(error: unknown, at: number): Evidence {
+function reportFailedInspection(error: unknown, at: number): Evidence {
+  if (error instanceof StackError && !isBug(error)) logIgnoredError('inspect the stack', error);
+  else reportInternalError('inspect the stack', error);
+
   const text = sanitizeLine(`cannot inspect the stack: ${toProblem(error).message}`);
   const reasons = [createReason('engine.inspection-failed', 'unknown', null, text)];
   return { at, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons };

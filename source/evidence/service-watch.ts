@@ -14,6 +14,8 @@ type Options = Pick<Parameters<CreateInspector>[0], 'getState' | 'isContinuous'>
   readonly readSnapshot: () => Snapshot | null;
   /** `hasFailureChanged` means that a service has begun or ceased to fail. */
   readonly onChange: (hasFailureChanged: boolean) => void;
+  /** Asks for an inspection, which reports the error. */
+  readonly onError: () => void;
 };
 
 const changingIntervalMs = 500;
@@ -35,6 +37,7 @@ export class ServiceWatch {
     if (!this.#options.isContinuous || this.#looking !== null) return;
     this.#look('due').catch((error: unknown) => {
       this.#error = error;
+      this.#options.onError();
     });
   }
 

@@ -1,8 +1,10 @@
 /** Keeps the clients' part of the evidence up to date between inspections, which are too rare for that. */
 
+import { reportInternalError } from '../base/internal-errors.ts';
 import type { ErrorRow } from '../model/errors.ts';
 import type { Evidence } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
+import { createReason } from '../model/member-reasons.ts';
 import type { StackState } from '../model/view.ts';
 import { createDeferredCall } from '../monitor/deferred-call.ts';
 import type { CreateInspector, FollowedLog } from '../monitor/types.ts';
@@ -59,6 +61,7 @@ export class ClientWatch {
       collector: this.#collector,
       readSnapshot: () => this.#polled && { ...this.#polled.snapshot, ...this.read() },
       onChange: (hasFailureChanged) => this.#onServiceChange(hasFailureChanged),
+      onError: onFailingChange,
     });
     this.#outcomes = new OutcomeWatch(this.#collector, this.#services.observer, now, judgedAt);
     this.readLog = this.#collector.readLog;
@@ -186,8 +189,15 @@ export class ClientWatch {
     this.#combined = this.#inspected;
     if (this.#polled === null || this.#inspected === null) return;
 
-    this.#detectRecovery(this.#polled);
-    this.#combined = this.#addRestarts(this.addClients(this.#inspected), this.#polled);
+    try {
+      this.#detectRecovery(this.#polled);
+      this.#combined = this.#addRestarts(this.addClients(this.#inspected), this.#polled);
+    } catch (error) {
+      const text = reportInternalError('judge the clients', error);
+      const reasons = [...this.#inspected.reasons, createReason('engine.internal-error', 'unknown', null, text)];
+      this.#combined = { ...this.#inspected, reasons };
+      if (this.#options.isContinuous) this.#nextRefresh.schedule(refreshMs);
+    }
   }
 
   #onServiceChange(hasFailureChanged: boolean): void {

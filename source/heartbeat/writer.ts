@@ -1,4 +1,5 @@
 import { ignoreError } from '../base/debug.ts';
+import { containError, reportIfBug } from '../base/internal-errors.ts';
 import { withMemberTimeout } from '../base/timeout.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -173,9 +174,11 @@ export class HeartbeatWriter {
   readonly #tick = (): void => {
     if (this.#isClosed) return;
     const now = performance.now();
-    if (this.#current !== null) this.#tryCurrentMember(this.#current, now);
-    if (this.#current === null || this.#outage !== null) this.#tryOtherMembers();
-    if (this.#outage !== null) this.#reportOutageIfDue(now);
+    containError('send a test write', () => {
+      if (this.#current !== null) this.#tryCurrentMember(this.#current, now);
+      if (this.#current === null || this.#outage !== null) this.#tryOtherMembers();
+      if (this.#outage !== null) this.#reportOutageIfDue(now);
+    });
 
     this.#ticksBeforeFirstAck = this.#lastAck === null ? this.#ticksBeforeFirstAck + 1 : 0;
     this.#schedule(this.#chooseIntervalMs(now));
@@ -219,16 +222,19 @@ export class HeartbeatWriter {
   async #attemptWrite(target: WriteTarget): Promise<void> {
     const startedAt = performance.now();
     target.requestedAt = startedAt;
-    if (target.connection?.isDead() || target.writeCount >= writesPerConnection) disconnect(target);
-    const connection = target.connection ?? this.#connect(target);
+    let { connection } = target;
 
     try {
+      if (connection?.isDead() || target.writeCount >= writesPerConnection) disconnect(target);
+      connection = target.connection;
+      connection ??= this.#connect(target);
       if (!target.isWritable)
         target.isWritable = await withMemberTimeout(connection.check(), connectTimeoutMs, nameOf(target));
       if (target.connection !== connection) return; // the connection closed in the meantime
       if (target.isWritable) await this.#write(target, connection, startedAt);
       else this.#failIfCurrent(target, startedAt, `${nameOf(target)} does not accept writes`);
     } catch (error) {
+      reportIfBug('send a test write', error);
       if (target.connection !== connection) return;
       disconnect(target);
       this.#failIfCurrent(target, startedAt, errorMessageOf(error));

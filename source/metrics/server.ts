@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { StackError } from '../base/errors.ts';
+import { containError } from '../base/internal-errors.ts';
 import { formatMetrics, type MetricFamily, metricsContentTypes } from './exposition.ts';
 
 /** `9464`, `0.0.0.0:9464` or `[::1]:9464` */
@@ -24,7 +25,8 @@ export async function serveMetrics(
       void response.writeHead(status, { 'content-type': type }).end(text);
     if (url.split('?')[0] !== '/metrics') return respond(404, 'not found; paws-top serves its metrics at /metrics\n');
 
-    const families = read();
+    const families = containError('collect the metrics', read);
+    if (families === undefined) return respond(500, 'an internal error occurred; see the output of paws-top\n');
     if (families === null) return respond(503, 'the members have not been polled yet\n');
 
     const format = headers.accept?.includes('application/openmetrics-text') ? 'openMetrics' : 'prometheus';

@@ -80,6 +80,8 @@ export type Snapshot = {
   /** Absent if no client is stranded or the check has not run. */
   readonly stranded?: readonly StrandedClient[];
   readonly unhealed?: readonly UnhealedFault[];
+  /** The errors of the monitor's own tasks that have not succeeded since; absent if there are none. */
+  readonly internalErrors?: readonly string[];
   /** The codes and check ids that the project file accepts. */
   readonly accepted?: readonly string[];
   /** Absent if the `observe` monitoring containers are not running. */

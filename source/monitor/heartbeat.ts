@@ -25,7 +25,9 @@ export function createHeartbeatController(
   emit: (result: EventInput) => void,
   tunnelProblemOf: TunnelProblemCheck,
 ) {
-  let opening: Promise<Heartbeat> | null = null;
+  let opening: Promise<Heartbeat | null> | null = null;
+  /** Why the writer could not be opened. Each report tries again. */
+  let openFailure: { readonly error: unknown } | null = null;
   let opened: Heartbeat | null = null;
   /** The members that may be written to, those of them that the writer may use, and those that it is given. */
   let access: readonly MemberAccess[] = [];
@@ -44,8 +46,18 @@ export function createHeartbeatController(
       if (!isClosed) emit(event);
     });
     opened = heartbeat;
+    openFailure = null;
     heartbeat.setMembers(currentTargets, cutOffTargets);
     return heartbeat;
+  }
+
+  function startOpening(load: NonNullable<HeartbeatOptions['open']>): void {
+    opening ??= open(load).catch((error: unknown) => {
+      if (opened !== null) throw error;
+      openFailure = { error };
+      opening = null;
+      return null;
+    });
   }
 
   return {
@@ -59,6 +71,11 @@ export function createHeartbeatController(
     updateTargets(report: Report, snapshot: Snapshot): void {
       if (options === null || isClosed) return;
 
+      if (openFailure !== null && options.open !== null) {
+        startOpening(options.open);
+        throw openFailure.error;
+      }
+
       const isInReport = ({ system, name }: Member) =>
         report[system]?.members.some((row) => row.name === name) === true;
       const targets = selectedAccess.filter((target) => isInReport(target.member) && tunnelProblemOf(target) === null);
@@ -71,7 +88,7 @@ export function createHeartbeatController(
       if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([], []);
       currentTargets = targets;
       cutOffTargets = cutOff;
-      if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
+      if (targets.length > 0 && options.open !== null) startOpening(options.open);
       opened?.setMembers(targets, cutOff);
     },
     read: (): Pick<Snapshot, 'heartbeat' | 'testWrites' | 'forbiddenWrites'> => {

@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
+import { containError, reportIfBug, reportInternalError } from '../base/internal-errors.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
+import { failIfHung } from '../base/timeout.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import { type Container, compareByName, isCutOff, type Member } from '../base/topology.ts';
 import { startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
-import type { Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
 import type { ContainerEvent } from '../platform/container.ts';
@@ -16,6 +17,7 @@ import { assessSnapshot } from '../stack/assess.ts';
 import { discountCutOffMembers, listCutOffMembers } from '../stack/cut-off-members.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { StartAndStopTracker } from '../stack/start-and-stop.ts';
+import { toUnassessedState } from '../stack/unassessed.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
 import {
   createPollScheduler,
@@ -47,6 +49,7 @@ import { createSnapshotHistory } from './recording/snapshot-history.ts';
 import { createResourceUsageTracker, type SamplePurpose } from './resource-usage.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
+import { Supervisor } from './supervisor.ts';
 import type { CreateInspector, Inspector, Monitor, MonitorOptions } from './types.ts';
 
 /** A poll round waits at most this long before it publishes, so a slow or hung member cannot hold up the others. */
@@ -55,6 +58,8 @@ const latePublishDelayMs = 100;
 const fileCheckIntervalMs = 1_000;
 /** Every third ping. */
 const settledDiscoveryMs = 14_000;
+const pollTask = 'poll the members';
+const assessTask = 'assess the stack';
 
 export function createMonitor(options: MonitorOptions): Monitor {
   const monitor = new StackMonitor(options);
@@ -102,6 +107,7 @@ class StackMonitor {
   readonly #stranded: ReturnType<typeof createStrandedClientTracker>;
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
   readonly #publishLate = createDeferredCall(() => this.#publish([]));
+  readonly #supervisor = new Supervisor(() => this.#publishLate.schedule(latePublishDelayMs));
   #lastInput: (Pick<PlatformWatcher, 'details' | 'view'> & { readonly at: number }) | null = null;
   readonly #retryDiscovery = createDeferredCall(() => this.#rediscover([]));
   readonly #fileCheck = createDeferredCall(() => this.#checkFiles());
@@ -121,6 +127,8 @@ class StackMonitor {
   /** True once every member has been polled. From then on, each state change is logged as an event. */
   #isSettled = false;
   #discovering = Promise.resolve();
+  /** The events for the discovery that waits for the running one; null if none waits. */
+  #undiscoveredEvents: ContainerEvent[] | null = null;
   /** Resolves when the comparison with the Compose files is in the snapshot. */
   #comparing = Promise.resolve();
   #awaitedComparison: Promise<void> | undefined;
@@ -135,7 +143,7 @@ class StackMonitor {
     this.#options = options;
     this.#history = createMetricHistory(intervalMs);
     this.idle = createIdlePolling(intervalMs, now);
-    this.#scheduler = createPollScheduler(intervalMs, (isQuick) => this.#pollUnlessIdle(isQuick), options.mayPollFast);
+    this.#scheduler = createPollScheduler(intervalMs, (isQuick) => this.#pollOnSchedule(isQuick), options.mayPollFast);
     this.#pushes = createPushReceiver(loadSubscriptions, (pushed) => this.#onPushedEvents(pushed), now);
 
     const tunnelProblemOf = createTunnelProblemCheck(() => ({ view: this.#watch?.view, containers: this.#containers }));
@@ -182,9 +190,11 @@ class StackMonitor {
       await this.#discovering;
     }
 
-    await Promise.all([this.#members.waitForPendingPolls(), this.#pollRound()]);
+    await Promise.all([this.#members.waitForPendingPolls(), this.#pollInFull()]);
     this.#publish([]);
     this.#settleIfAllPolled();
+    // The caller may be about to change the stack, and must not take an earlier state for the current one.
+    this.#supervisor.assertWorking([pollTask, assessTask]);
   }
 
   async inspect(): Promise<void> {
@@ -242,18 +252,30 @@ class StackMonitor {
       connect: this.#options.connect,
       now: this.#options.now,
       onChange: (events) => {
-        if (this.#needsDiscovery(events)) this.#rediscover(events);
+        this.#supervisor.run('follow the containers', () => {
+          if (this.#needsDiscovery(events)) this.#rediscover(events);
+        });
       },
-      onEvent: (event) => this.#onEvent(event),
+      onEvent: (event) => containError("log a container's event", () => this.#onEvent(event)),
     });
     return this.#watch;
   }
 
-  /** Applies new container states at once, then runs discovery. Runs are queued, so their results stay in order. */
+  /** Applies new container states at once, then runs discovery. Runs do not overlap, and at most one waits. */
   #rediscover(events: readonly ContainerEvent[]): void {
     this.#lastInput = this.#watch && { details: this.#watch.details, view: this.#watch.view, at: this.#options.now() };
     this.#applyContainerStates(events);
-    this.#discovering = this.#discovering.then(() => this.#runDiscovery(events));
+    if (this.#undiscoveredEvents !== null) {
+      this.#undiscoveredEvents.push(...events);
+      return;
+    }
+
+    const waiting = [...events];
+    this.#undiscoveredEvents = waiting;
+    this.#discovering = this.#discovering.then(() => {
+      this.#undiscoveredEvents = null;
+      return this.#supervisor.runAsync('follow the members', () => this.#runDiscovery(waiting));
+    });
   }
 
   /** Each ping reports a change without events. A healthy, unchanged stack need not read its files again that often. */
@@ -295,11 +317,13 @@ class StackMonitor {
       try {
         const stack = this.#isStackChosen ? this.#discovered?.topology.stack || null : null;
         const neverInspected = this.#watch.uninspected.filter(({ detailsAt }) => detailsAt === null);
-        const discovered = await this.#options.discover(platform, this.#watch.details, stack, neverInspected);
+        const discovering = this.#options.discover(platform, this.#watch.details, stack, neverInspected);
+        const discovered = await failIfHung(discovering, 'discovery');
         if (discovered.topology.project !== undefined) await this.#loadStartAndStop();
         this.#applyDiscovery(discovered);
         this.#discoveryError = null;
       } catch (error) {
+        reportIfBug('discover the members', error);
         this.#discoveryError = error;
       }
     }
@@ -309,7 +333,7 @@ class StackMonitor {
     this.#lastDiscoveryKey = key;
     this.#startFastPolling(triggerOfContainerEvents(events, this.#discovered?.topology));
     this.#publish(events);
-    if (events.some(({ type }) => ['started', 'resumed', 'network-connected'].includes(type))) void this.#pollRound();
+    if (events.some(({ type }) => ['started', 'resumed', 'network-connected'].includes(type))) void this.#pollInFull();
   }
 
   async #loadStartAndStop(): Promise<void> {
@@ -410,17 +434,24 @@ class StackMonitor {
   #publish(events: readonly ContainerEvent[], kind: PollKind = 'full'): void {
     if (this.#watch === null) return; // already stopped
     const at = this.#options.now();
-    const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(this.#takeSnapshot(at)));
+    if (this.#supervisor.run(assessTask, () => this.#assessAndPublish(events, kind, at)) === null)
+      this.#publishUnassessed(at);
+  }
+
+  #assessAndPublish(events: readonly ContainerEvent[], kind: PollKind, at: number): void {
+    // The snapshot omits an earlier failure of this task, which the snapshot's own publication ends.
+    const observed = { ...this.#takeSnapshot(at), ...this.#supervisor.read(assessTask) };
+    const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(observed));
     this.#members.seenLinks.record(current);
     const report = assessSnapshot(current);
     if (kind === 'partial') {
       // After a change, the skipped probes' older responses could suggest a wrong cause or a false lag.
       const isStillQuiet = report.verdict.level === 'ok' && this.#members.areSkippedReplicasReported(current);
-      if (!isStillQuiet) return void this.#pollRound();
+      if (!isStillQuiet) return void this.#pollInFull();
     }
 
     const previousEvents = this.#log.events;
-    if (this.#isSettled) this.#followChanges(current, report, events, at);
+    if (this.#isSettled) this.#followChanges({ snapshot: current, report }, events, at);
     this.#scheduleAging(at);
 
     const previousFingerprint = this.#fingerprint;
@@ -428,8 +459,10 @@ class StackMonitor {
     const isUnchanged = this.#fingerprint === previousFingerprint && this.#log.events === previousEvents;
     if (kind === 'quick' && isUnchanged) return;
 
-    if (this.#options.keepsMetrics !== false) this.#history.record(report, at, this.store.get()?.snapshot.intervalMs);
-    if (this.#options.keepsSnapshots === true) this.past.keep(current, report);
+    containError('keep the history', () => {
+      if (this.#options.keepsMetrics !== false) this.#history.record(report, at, this.store.get()?.snapshot.intervalMs);
+      if (this.#options.keepsSnapshots === true) this.past.keep(current, report);
+    });
     const isIdle = this.idle.isIdle() && report.verdict.level === 'ok';
     this.store.publish({
       snapshot: current,
@@ -442,23 +475,35 @@ class StackMonitor {
     });
   }
 
+  #publishUnassessed(at: number): void {
+    const state = toUnassessedState(this.store.get(), this.#supervisor.read().internalErrors ?? [], at);
+    if (this.#isSettled) this.#logChanges(state, [], at);
+    this.store.publish({ ...state, events: this.#log.events, incidents: this.#log.incidents, history: this.#history });
+  }
+
   #awaitsInspection({ evidence }: Snapshot): boolean {
     return this.#options.inspector?.isContinuous === true && evidence === undefined;
   }
 
   /** Logs what changed since the previous report, and passes the new one to the parts that depend on it. */
-  #followChanges(current: Snapshot, report: Report, events: readonly ContainerEvent[], at: number): void {
-    const awaitsInspection = this.#awaitsInspection(current);
-    const changes = eventsBetween(this.#diffBaseline, report, at, { awaitsInspection });
-    const judged = this.#startAndStop?.follow(report, changes.events, at) ?? changes.events;
-    const attributed = judged.map((event) => this.#attributor.attributeContainerEvent({ ...event, at }, events));
-    this.#log.add(attributed, at, createRequestTimeLookup(current));
-    this.#diffBaseline = changes.known;
+  #followChanges(state: StackState, events: readonly ContainerEvent[], at: number): void {
+    const { snapshot, report } = state;
+    this.#logChanges(state, events, at);
+    this.#supervisor.run('send test writes', () => this.#heartbeat.updateTargets(report, snapshot));
+    containError('adjust the poll interval', () => this.#scheduler.onReport(report));
+    this.#supervisor.run('look for stranded clients', () => this.#stranded.follow(report, snapshot));
+    this.#supervisor.run('prepare the inspection', () => this.inspector.follow(state));
+  }
 
-    this.#heartbeat.updateTargets(report, current);
-    this.#scheduler.onReport(report);
-    this.#stranded.follow(report, current);
-    this.inspector.follow({ snapshot: current, report });
+  #logChanges({ snapshot, report }: StackState, events: readonly ContainerEvent[], at: number): void {
+    this.#supervisor.run('update the timeline', () => {
+      const awaitsInspection = this.#awaitsInspection(snapshot);
+      const changes = eventsBetween(this.#diffBaseline, report, at, { awaitsInspection });
+      const judged = this.#startAndStop?.follow(report, changes.events, at) ?? changes.events;
+      const attributed = judged.map((event) => this.#attributor.attributeContainerEvent({ ...event, at }, events));
+      this.#log.add(attributed, at, createRequestTimeLookup(snapshot));
+      this.#diffBaseline = changes.known;
+    });
   }
 
   /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
@@ -470,12 +515,17 @@ class StackMonitor {
     this.#cancelAging = change === null ? () => {} : startCountdown(change - at, () => this.#publish([]));
   }
 
-  #pollUnlessIdle(isQuick: boolean): void {
-    if (isQuick) {
-      void this.#pollRound('quick');
-      return;
-    }
+  /** A quick poll leaves out some members, so its success does not show that polling works. */
+  #pollOnSchedule(isQuick: boolean): void {
+    if (isQuick) this.#pollRound('quick').catch((error: unknown) => reportInternalError(pollTask, error));
+    else void this.#supervisor.runAsync(pollTask, () => this.#pollUnlessIdle());
+  }
 
+  #pollInFull(): Promise<void> {
+    return this.#supervisor.runAsync(pollTask, () => this.#pollRound('full'));
+  }
+
+  async #pollUnlessIdle(): Promise<void> {
     const published = this.store.get();
     const kind = this.idle.nextPoll(published, this.#members);
     if (kind === null) {
@@ -485,11 +535,11 @@ class StackMonitor {
     }
 
     if (kind === 'partial' && published !== null) this.#members.updateReportedReplicas(published.snapshot);
-    void this.#pollRound(kind);
+    await this.#pollRound(kind);
   }
 
   /** Polls the members, and publishes when all have responded or on timeout. */
-  async #pollRound(kind: PollKind = 'full'): Promise<void> {
+  async #pollRound(kind: PollKind): Promise<void> {
     const isQuick = kind === 'quick';
     // A quick poll asks only the members, so it does not use the platform.
     const platform = isQuick ? null : this.#watch?.platform;
@@ -510,9 +560,10 @@ class StackMonitor {
     };
     const sampled = platform ? this.#sampleUsage(platform, 'reading') : null;
     const polled = this.#members.poll(isDue, onResponse, kind === 'partial');
+    polled.catch(() => {}); // reported where it is awaited below
 
     const stack = this.#discovered?.topology.stack;
-    if (platform && stack) this.#unhealed = (await this.#options.readUnhealed?.(stack, platform.address)) ?? [];
+    if (platform && stack) await this.#readUnhealed(stack, platform);
 
     const deadline = sleep(roundMs * latencyMultiplier(), null, { ref: false });
     await Promise.race([Promise.all([polled, sampled]), deadline]);
@@ -528,6 +579,14 @@ class StackMonitor {
     return cutOff.some((member) => member.name === name && member.reading.value !== null);
   }
 
+  async #readUnhealed(stack: string, { address }: Platform): Promise<void> {
+    const { readUnhealed } = this.#options;
+    if (readUnhealed === undefined) return;
+    await this.#supervisor.runAsync('read the journal', async () => {
+      this.#unhealed = await failIfHung(readUnhealed(stack, address), 'the read');
+    });
+  }
+
   /** Starts reading the containers' resource usage. Returns null while the engine is disconnected. */
   #sampleUsage(platform: Platform, purpose: SamplePurpose): Promise<unknown> | null {
     if (this.#watch?.view.state !== 'connected') return null;
@@ -535,7 +594,8 @@ class StackMonitor {
     const isSampled = (name: string): boolean =>
       this.#containers.has(name) && (this.#sampledContainers === null || this.#sampledContainers.has(name));
     // Sampling errors are ignored, because the engine watch reports a lost connection.
-    return this.#usage.sample(platform, this.#watch.details, isSampled, purpose).catch(() => {});
+    const sampling = this.#usage.sample(platform, this.#watch.details, isSampled, purpose);
+    return sampling.catch((error: unknown) => reportIfBug('read the resource usage', error));
   }
 
   #settleIfAllPolled(): void {
@@ -573,6 +633,7 @@ function loadInspectorLazily(
 ): Inspector {
   let loading: Promise<void> | undefined;
   let loaded: Inspector | null = null;
+  let loadFailure: { readonly error: unknown } | null = null;
   let latest: StackState | null = null;
   let isStopped = false;
 
@@ -585,11 +646,17 @@ function loadInspectorLazily(
     return loading;
   }
 
+  function onLoadError(error: unknown): void {
+    loadFailure = { error };
+    if (loaded === null) loading = undefined;
+  }
+
   return {
     follow(state) {
       latest = state;
-      loaded?.follow(state);
-      if (options?.isContinuous) void load();
+      if (loaded !== null) return loaded.follow(state);
+      if (options?.isContinuous) load()?.catch(onLoadError);
+      if (loadFailure !== null) throw loadFailure.error;
     },
     async inspect() {
       await load();

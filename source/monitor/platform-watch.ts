@@ -1,5 +1,8 @@
 import { debug, logIgnoredError } from '../base/debug.ts';
+
 import { StackError, toProblem } from '../base/errors.ts';
+import { reportIfBug, restartOnError } from '../base/internal-errors.ts';
+
 import { pause } from '../base/wait.ts';
 import type { PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerDetails, ContainerEvent, ListedContainer, UninspectedContainer } from '../platform/container.ts';
@@ -73,7 +76,7 @@ class ReconnectingWatcher implements PlatformWatcher {
   constructor(options: PlatformWatcherOptions) {
     this.#options = options;
     this.view = { state: 'reconnecting', version: null, since: options.now(), problem: null };
-    void this.#follow();
+    void restartOnError('follow the engine', () => this.#follow(), this.#stopping.signal);
   }
 
   get firstListing(): Promise<void> {
@@ -122,6 +125,7 @@ class ReconnectingWatcher implements PlatformWatcher {
         await this.#runSession(this.platform);
       } catch (error) {
         if (!this.#stopping.signal.aborted) debug?.writeError('platform', 'not connected', error);
+        reportIfBug('follow the engine', error);
         this.#markDisconnected(error);
         this.#publish([]);
       }
@@ -170,6 +174,7 @@ class ReconnectingWatcher implements PlatformWatcher {
   }
 
   #forget(id: string): void {
+    void import('../platform/tunnel.ts').then(({ closeTunnelsTo }) => closeTunnelsTo(id));
     this.#detailsById.delete(id);
     this.#inspectedAtById.delete(id);
     this.#failedById.delete(id);

@@ -1,4 +1,5 @@
 import type { EventInput, PushNotification } from '../base/events.ts';
+import { reportInternalError } from '../base/internal-errors.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { openSystemSubscriptions } from './subscriptions.ts';
 
@@ -11,7 +12,7 @@ export function createPushReceiver(
   emit: (events: readonly EventInput[]) => void,
   now: () => number = Date.now,
 ) {
-  let subscriptions: Promise<ReturnType<typeof openSystemSubscriptions>> | null = null;
+  let subscriptions: Promise<ReturnType<typeof openSystemSubscriptions> | null> | null = null;
   let access: readonly MemberAccess[] = [];
   let pending: EventInput[] = [];
   let isClosed = false;
@@ -31,20 +32,29 @@ export function createPushReceiver(
     });
   }
 
+  /** The next discovery tries again. */
+  function onLoadError(error: unknown): null {
+    reportInternalError("subscribe to the members' events", error);
+    subscriptions = null;
+    return null;
+  }
+
   return {
     follow(discovered: readonly MemberAccess[]): void {
       access = discovered;
       if (load === null || isClosed || (subscriptions === null && discovered.length === 0)) return;
-      subscriptions ??= load().then((open) => open(enqueue));
-      void subscriptions.then((opened) => !isClosed && opened.follow(access));
+      subscriptions ??= load()
+        .then((open) => open(enqueue))
+        .catch(onLoadError);
+      void subscriptions.then((opened) => !isClosed && opened?.follow(access));
     },
     /** Checks etcd for changes now, because etcd sends no notifications about its own cluster state. */
     checkNow(): void {
-      void subscriptions?.then((opened) => opened.checkNow());
+      void subscriptions?.then((opened) => opened?.checkNow());
     },
     close(): void {
       isClosed = true;
-      void subscriptions?.then((opened) => opened.close());
+      void subscriptions?.then((opened) => opened?.close());
     },
   };
 }

@@ -1,3 +1,4 @@
+import { containError } from '../base/internal-errors.ts';
 import type { StackView } from '../model/view.ts';
 
 /** Holds the latest value, or null if there is none, and notifies listeners when a new one is published. */
@@ -12,7 +13,7 @@ export function createStore<T = StackView>() {
     },
     publish(next: T | null): void {
       current = next;
-      for (const listener of listeners) listener();
+      for (const listener of listeners) containError('pass on an update', listener);
     },
   };
 }

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { EventCode, EventInput } from '../base/events.ts';
+import { reportIfBug } from '../base/internal-errors.ts';
 import { displayName } from '../base/replicas.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
@@ -184,6 +185,7 @@ class StrandedClientTracker {
   }
 
   #onError(error: unknown): void {
+    reportIfBug('look for stranded clients', error);
     const { message } = toProblem(error);
     this.#emitInfo('client.check-failed', `cannot check which members the clients are connected to: ${message}`);
   }

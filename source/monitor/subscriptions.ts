@@ -1,4 +1,5 @@
 import type { PushNotification } from '../base/events.ts';
+import { containError, reportInternalError } from '../base/internal-errors.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { EventSubscription, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -15,7 +16,7 @@ export type SystemSubscriptions = {
 export function openSystemSubscriptions(onPush: (push: PushNotification) => void): SystemSubscriptions {
   let isClosed = false;
   let access: readonly MemberAccess[] = [];
-  const subscriptions = new Map<string, Promise<EventSubscription>>();
+  const subscriptions = new Map<string, Promise<EventSubscription | null>>();
   const opened = new Set<EventSubscription>();
 
   const checkNow = (): void => {
@@ -30,8 +31,18 @@ export function openSystemSubscriptions(onPush: (push: PushNotification) => void
     const subscription = await subscribe(emit, checkNow);
     opened.add(subscription);
     if (isClosed) subscription.close();
-    else subscription.follow(access);
+    else containError("follow the members' events", () => subscription.follow(access));
     return subscription;
+  }
+
+  /** After an error, the next discovery tries again. */
+  function open(name: string, subscribe: NonNullable<System['subscribe']>): void {
+    const opening = load(subscribe).catch((error: unknown) => {
+      reportInternalError("subscribe to the members' events", error);
+      subscriptions.delete(name);
+      return null;
+    });
+    subscriptions.set(name, opening);
   }
 
   return {
@@ -39,15 +50,15 @@ export function openSystemSubscriptions(onPush: (push: PushNotification) => void
       access = discovered;
       for (const [name, { subscribe }] of Object.entries<System>(systems)) {
         const existing = subscriptions.get(name);
-        if (existing !== undefined) void existing.then((subscription) => subscription.follow(access));
+        if (existing !== undefined) void existing.then((subscription) => subscription?.follow(access));
         else if (subscribe !== undefined && discovered.some(({ member }) => member.system === name))
-          subscriptions.set(name, load(subscribe));
+          open(name, subscribe);
       }
     },
     checkNow,
     close() {
       isClosed = true;
-      for (const subscription of subscriptions.values()) void subscription.then(({ close }) => close());
+      for (const subscription of subscriptions.values()) void subscription.then((opened) => opened?.close());
     },
   };
 }

@@ -93,6 +93,7 @@ export type Monitor = {
   /**
    * Waits until changed containers have been inspected, then polls all members concurrently. Resolves when each has responded or timed out.
    * With `membersOnly`, it polls the known members without waiting for the engine. With `rediscovers`, it first reads their logins again.
+   * Rejects after an internal error in the poll or the assessment. The store then has an unknown verdict that names it.
    */
   refresh(options?: { readonly membersOnly?: true; readonly rediscovers?: true }): Promise<void>;
   /** Sends one test write to each leader; the next snapshot has the result. Does nothing if writes are not permitted. */

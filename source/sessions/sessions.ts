@@ -1,5 +1,6 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import { roleDisplayName } from '../base/format.ts';
+import { reportIfBug, restartOnError } from '../base/internal-errors.ts';
 import type { Member } from '../base/topology.ts';
 import { pause } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -92,11 +93,10 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
       const nextPoll = pause(view === 'statements' ? sampleIntervalMs : pollIntervalMs, signal);
       if (isWanted()) {
         // After a failure, the previous rows stay, together with the error.
-        const state = await poll().catch((error: unknown) => ({
-          rows: [],
-          ...latest.get(),
-          readFailures: [toProblem(error).message],
-        }));
+        const state = await poll().catch((error: unknown) => {
+          reportIfBug('poll the sessions', error);
+          return { rows: [], ...latest.get(), readFailures: [toProblem(error).message] };
+        });
         if (isWanted()) latest.publish(state);
       }
       await nextPoll;
@@ -133,7 +133,8 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     watch(view = 'sessions', isPaused = () => false, isInBackground = () => false) {
       const stopping = new AbortController();
       latest.publish(null);
-      void watch(view, { isPaused, isInBackground }, stopping.signal);
+      const poll = () => watch(view, { isPaused, isInBackground }, stopping.signal);
+      void restartOnError('poll the sessions', poll, stopping.signal);
       return () => stopping.abort();
     },
     latest,

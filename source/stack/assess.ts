@@ -61,6 +61,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
   };
 
   const allReasons = [
+    ...internalErrorReasons(snapshot),
     ...unreachableHostReasons(snapshot),
     ...orchestratorReasons(snapshot, result),
     ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
@@ -103,6 +104,9 @@ function collectReasons(clusters: readonly AssessedCluster[]): readonly Finding[
   if (clusters.length < 2) return clusters[0]?.assessment?.reasons ?? [];
   return clusters.flatMap(({ name, assessment }) => tagReasonsWithCluster(name, assessment));
 }
+
+const internalErrorReasons = ({ internalErrors = [] }: Snapshot): readonly Finding[] =>
+  internalErrors.map((text) => createReason('engine.internal-error', 'unknown', null, text));
 
 const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Finding[] =>
   unhealed.map(({ what, error }) => {

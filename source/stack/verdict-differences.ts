@@ -90,9 +90,10 @@ export function restateVerdict(report: Report, component: StackComponent): Chang
 
 const isLoss = (code: string): boolean => /\.(?:member-down|leader-down|network-lost)$/.test(code);
 
-/** Whether the engine is unreachable and is the only reason given, so the displayed data is stale. */
+/** Whether the displayed data is stale: the assessment has failed, or the unreachable engine is the only reason given. */
 const isStaleReport = ({ verdict, engine }: Report): boolean =>
-  engine.state === 'reconnecting' && verdict.reasons.every(({ system }) => system === 'engine');
+  verdict.reasons.some(({ code }) => code === 'engine.assessment-failed') ||
+  (engine.state === 'reconnecting' && verdict.reasons.every(({ system }) => system === 'engine'));
 
 function computeLevels(report: Report): KnownLevels {
   const reported = (component: StackComponent) =>

@@ -1,6 +1,7 @@
 import { useInput, usePaste } from 'ink';
 import { useEffect, useEffectEvent, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
+import { reportInternalError } from '../base/internal-errors.ts';
 import { parseChords } from '../keys/chord.ts';
 import type { MouseEmitter, TerminalMouseEvent } from '../keys/mouse.ts';
 import { resolveChord } from '../keys/resolve.ts';
@@ -51,7 +52,10 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
       }
     }
 
-    layout(); // renders the previous key's state, whose effects may change it again
+    const { isUndrawn } = layout(); // renders the previous key's state, whose effects may change it again
+    // A dialog that cannot be read must not be confirmed.
+    if (isUndrawn && intent.ui === 'accept') return;
+
     const before = state();
     const { isConsumed, followUp } = offerIntent(effects, intent);
     if (!isConsumed) setState(reduceUiState(state(), intent, layout()));
@@ -80,12 +84,22 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
     perform(binding.intent);
   };
 
+  const quitEvenOnError = (quit: () => void): void => {
+    try {
+      quit();
+    } catch (error) {
+      reportInternalError('handle a key', error);
+      onQuit();
+    }
+  };
+
   useInput((input, key) => {
     for (const chord of parseChords(input, key)) {
-      if (isQuitNowKey(chord)) press(chord);
+      if (isQuitNowKey(chord)) quitEvenOnError(() => press(chord));
       // A dialog that the notice of a small terminal hides must not be confirmed.
       else if (!isTooSmall(model)) enqueue(() => press(chord));
-      else if (chord === 'q' && !state().shouldQuit && !isChangingStack(layout())) perform({ ui: 'quit-now' });
+      else if (chord === 'q' && !state().shouldQuit && !isChangingStack(layout()))
+        quitEvenOnError(() => perform({ ui: 'quit-now' }));
     }
   });
   useMouse(mouse, context, enqueue);

@@ -2,8 +2,11 @@
 
 import { Box, type DOMElement } from 'ink';
 import { useRef } from 'react';
+import { containError } from '../base/internal-errors.ts';
+import type { Spans } from '../text/spans.ts';
 import { actionRunStatus } from './actions/state-actions.ts';
 import { Area, type AreaSize, FrameStyleContext, ThemeContext, useArea } from './components/Area.tsx';
+import { Boundary } from './components/Boundary.tsx';
 import { Canvas } from './components/Canvas.tsx';
 import { useKeyLayout } from './components/key-layout.ts';
 import { Line } from './components/Line.tsx';
@@ -11,8 +14,16 @@ import { findMouseTarget } from './components/MouseArea.tsx';
 import { StatusLines } from './components/Rows.tsx';
 import { drillRunStatus } from './drills/state-drills.ts';
 import { listNotices } from './frame/activity-header.ts';
+import {
+  listErrorNotices,
+  UndrawnBody,
+  UndrawnDialog,
+  UndrawnHeader,
+  UndrawnLine,
+  UndrawnPage,
+} from './frame/Failures.tsx';
 import { Footer } from './frame/Footer.tsx';
-import { Header, listReasonLines, selectHeaderStatus } from './frame/Header.tsx';
+import { Header, listReasonLines, listVerdictReasons, selectHeaderStatus } from './frame/Header.tsx';
 import type { LazyUiParts, ScreenModel } from './frame/screen.ts';
 import { splitLayers, topologyPane } from './layers.ts';
 import { frameStyleFor, isTooSmall, minTerminalSize } from './overview/layout.ts';
@@ -25,23 +36,36 @@ import { isChangingStack } from './state.ts';
 type ModelProps = { readonly model: ScreenModel };
 
 export function Screen({ model, isDraft = false }: ModelProps & { readonly isDraft?: boolean }) {
-  const { columns, rows, theme, view, state } = model;
-  const { shown, other } = panesInStack(view, state.pane);
-  useKeyLayout({ panes: shown.map(({ id }) => id), otherPanes: other.map(({ id }) => id) });
+  const { columns, rows, theme, internalErrors = [] } = model;
   return (
     <ThemeContext value={theme}>
       <FrameStyleContext value={frameStyleFor(model)}>
         <Canvas columns={columns} lines={rows} isDraft={isDraft}>
-          {isTooSmall(model) ? <TooSmallNotice model={model} /> : <MainLayout model={model} />}
+          {!isTooSmall(model) && (
+            <Boundary task="draw the header" fallback={<UndrawnHeader />}>
+              <ModelHeader model={model} />
+            </Boundary>
+          )}
+          <Boundary task="draw the overview" fallback={<UndrawnBody errors={internalErrors} />}>
+            <Body model={model} />
+          </Boundary>
         </Canvas>
       </FrameStyleContext>
     </ThemeContext>
   );
 }
 
+const ModelHeader = ({ model }: ModelProps) => <Header view={model.view} {...selectHeaderStatus(model)} />;
+
+function Body({ model }: ModelProps) {
+  const { shown, other } = panesInStack(model.view, model.state.pane);
+  useKeyLayout({ panes: shown.map(({ id }) => id), otherPanes: other.map(({ id }) => id) });
+  return isTooSmall(model) ? <TooSmallNotice model={model} /> : <MainLayout model={model} />;
+}
+
 function MainLayout({ model }: ModelProps) {
-  const { columns, rows, view, now, layerViews } = model;
-  const notices = [...listNotices(model), ...listReasonLines(view, columns, rows >= 50 ? 3 : 1, now)];
+  const { columns, rows, view, layerViews } = model;
+  const notices = listStatusLines(model);
   const body: AreaSize = { columns, lines: rows - 2 - notices.length };
   const { page, dialog, pageState } = splitLayers(model.state);
   const pageModel = { ...model, state: pageState };
@@ -58,22 +82,43 @@ function MainLayout({ model }: ModelProps) {
 
   return (
     <>
-      <Header view={view} {...selectHeaderStatus(model)} />
       <StatusLines lines={notices} />
       <Area {...body}>
         <Box ref={dialog ? null : mouseRoot} flexDirection="column" flexBasis={0} flexGrow={1} overflowY="hidden">
           {overview && <Overview {...overview} LogPane={model.LogPane} />}
-          {showsPage && <layerViews.OpenPage layer={page} model={pageModel} />}
+          {showsPage && (
+            <Boundary task="draw the page" fallback={<UndrawnPage />}>
+              <layerViews.OpenPage layer={page} model={pageModel} />
+            </Boundary>
+          )}
         </Box>
         {dialog && layerViews && (
           <Box ref={mouseRoot} flexDirection="column" flexShrink={0}>
-            <layerViews.OpenDialog layer={dialog} model={model} />
+            <Boundary task="draw the dialog" fallback={<UndrawnDialog />}>
+              <layerViews.OpenDialog layer={dialog} model={model} />
+            </Boundary>
           </Box>
         )}
       </Area>
-      <Footer view={view} state={model.state} actions={model.actions} rowKeys={rowKeys} />
+      <Boundary task="draw the footer" fallback={<UndrawnLine subject="the list of keys" />}>
+        <Footer view={view} state={model.state} actions={model.actions} rowKeys={rowKeys} />
+      </Boundary>
     </>
   );
+}
+
+function listStatusLines(model: ScreenModel): readonly Spans[] {
+  const { columns, rows, view, now, internalErrors = [] } = model;
+  const maxReasons = rows >= 50 ? 3 : 1;
+  // An error that is shown as a reason for the verdict needs no notice.
+  const reasons =
+    view === null || internalErrors.length === 0 ? [] : listVerdictReasons(view, now).slice(0, maxReasons);
+  const errors = internalErrors.filter((error) => !reasons.some(({ text }) => text === error));
+  return [
+    ...listErrorNotices(errors, columns),
+    ...(containError('draw the notices', () => listNotices(model)) ?? []),
+    ...(containError("draw the verdict's reasons", () => listReasonLines(view, columns, maxReasons, now)) ?? []),
+  ];
 }
 
 /** A pane that the stack lacks, or that got no room, is not rendered. The rest are the proxies and plain PostgreSQL. */

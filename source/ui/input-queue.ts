@@ -1,4 +1,9 @@
+import { containError } from '../base/internal-errors.ts';
+
 export type InputQueue = ReturnType<typeof createInputQueue>;
+
+/** An error must not reach Ink, which would stop reading the terminal. */
+const handleInput = (handler: () => void): void => containError('handle a key', handler);
 
 /** Processes terminal input sequentially. While code is being loaded for one key, later input is queued. */
 export function createInputQueue() {
@@ -7,7 +12,7 @@ export function createInputQueue() {
   return {
     enqueue(handler: () => void): void {
       if (isLoading) waiting.push(handler);
-      else handler();
+      else handleInput(handler);
     },
     /** Pauses the queue until `loaded` settles, then runs `onLoaded` or `onError` before any queued input. */
     wait(loaded: Promise<void>, onLoaded: () => void, onError: (error: unknown) => void): void {
@@ -15,7 +20,7 @@ export function createInputQueue() {
       const resume = (handler: () => void): void => {
         waiting.unshift(handler);
         isLoading = false;
-        while (!isLoading && waiting.length > 0) waiting.shift()?.();
+        while (!isLoading && waiting.length > 0) handleInput(() => waiting.shift()?.());
       };
       loaded.then(
         () => resume(onLoaded),

@@ -171,6 +171,8 @@ export type ScreenLayout = {
   readonly showsActivity?: boolean;
   /** The container in the overview's log pane. Null for all, and undefined if that pane is not shown. */
   readonly logContainer?: string | null | undefined;
+  /** An error has kept the dialog, or all below the header, from being drawn. */
+  readonly isUndrawn?: boolean;
   /** Row keys of the focused pane, in display order. */
   readonly keys: readonly string[];
   /** The number of lines in the top layer or, if it is a menu, the number of choices. */

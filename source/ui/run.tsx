@@ -39,22 +39,20 @@ export type TerminalUiOptions = {
 
 /**
  * Runs the UI, restores the terminal and resolves with the exit status: 0 for `q` and Ctrl+C, 128+n for signal n, 129
- * if the terminal is gone, or 1 after printing an error. Before exiting, it waits up to 15 s for a drill to be healed
+ * if the terminal is gone, or 1 after printing a fatal error. Before exiting, it waits up to 15 s for a drill to be healed
  * or an action to reach a safe point. After an error it does not wait, and leaves healing to the watchdog. If the
  * process is still running 800 ms after the UI has exited, it is forced to exit.
  */
 export async function runTerminalUi(options: TerminalUiOptions): Promise<number> {
   const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;
-  const { onFirstFrame = monitor.start, clock = systemClock, env = process.env } = options;
+  const { clock = systemClock, env = process.env } = options;
+  const onFirstFrame = callOnce(options.onFirstFrame ?? monitor.start); // `App` may be restarted
   const dependencies = { ...noUiDependencies, ...options.dependencies };
   const { drills, actions } = dependencies;
   const readOnlyReason = dependencies.readOnlyReason ?? (readOnly ? 'cannot change the stack in read-only mode' : null);
   const { stdin = process.stdin, stdout = process.stdout, stderr = process.stderr, exit = process.exit } = options;
-  if (env.TERM === 'dumb') {
-    stderr.write('paws-top: cannot show the interactive UI on this terminal (TERM=dumb); use `paws-top status`\n');
-    return 1;
-  }
-  const { render, App } = await loadUiModules();
+  if (env.TERM === 'dumb') return refuseDumbTerminal(stderr);
+  const { render, App, Restart } = await loadUiModules();
 
   const write = (text: string): void => void stdout.write(text);
   const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
@@ -64,10 +62,8 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   const mouse = usesMouse ? createMouseEmitter() : null;
   const attention = createAttentionTracker(clock);
   // Polling may slow down while the user is away, but not during a recording.
-  options.slowDownWhen?.({
-    isAllowed: () => dependencies.recording?.state() == null,
-    isUnattended: attention.isUnattended,
-  });
+  const { isUnattended } = attention;
+  options.slowDownWhen?.({ isAllowed: () => dependencies.recording?.state() == null, isUnattended });
 
   let hasStoppedAction = false;
   const stopDrillOrAction = (): Promise<void> | null => {
@@ -91,29 +87,33 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   let stopNotifications = (): void => {};
 
   try {
+    const theme = createTheme(color ? env : { ...env, NO_COLOR: '1' }, options.preferences?.theme);
+    const quit = (): void => terminal.exitGracefully({ code: 0 });
     const tree: ReactNode = (
-      <App
-        monitor={monitor}
-        readOnly={readOnly}
-        dependencies={{ ...dependencies, readOnlyReason }}
-        pacer={pacer}
-        mouse={mouse}
-        writer={writer}
-        write={write}
-        env={env}
-        exitTasks={exitTasks}
-        exitPending={terminal.exitPending}
-        handOver={terminal.handOver}
-        theme={createTheme(color ? env : { ...env, NO_COLOR: '1' }, options.preferences?.theme)}
-        opensOnTopology={options.preferences?.opensOnTopology === true}
-        clock={clock}
-        renderNow={() => app?.rerender(tree)}
-        onQuit={() => terminal.exitGracefully({ code: 0 })}
-        onFirstFrame={() => {
-          terminal.watchFocus();
-          onFirstFrame();
-        }}
-      />
+      <Restart clock={clock} theme={theme} writer={writer} onQuit={quit}>
+        <App
+          monitor={monitor}
+          readOnly={readOnly}
+          dependencies={{ ...dependencies, readOnlyReason }}
+          pacer={pacer}
+          mouse={mouse}
+          writer={writer}
+          write={write}
+          env={env}
+          exitTasks={exitTasks}
+          exitPending={terminal.exitPending}
+          handOver={terminal.handOver}
+          theme={theme}
+          opensOnTopology={options.preferences?.opensOnTopology === true}
+          clock={clock}
+          renderNow={() => app?.rerender(tree)}
+          onQuit={quit}
+          onFirstFrame={() => {
+            terminal.watchFocus();
+            onFirstFrame();
+          }}
+        />
+      </Restart>
     );
     app = render(tree, {
       stdin,
@@ -141,6 +141,19 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   return code;
 }
 
+function refuseDumbTerminal(stderr: NodeJS.WritableStream): number {
+  stderr.write('paws-top: cannot show the interactive UI on this terminal (TERM=dumb); use `paws-top status`\n');
+  return 1;
+}
+
+function callOnce(run: () => void): () => void {
+  let hasRun = false;
+  return () => {
+    if (!hasRun) run();
+    hasRun = true;
+  };
+}
+
 /** What a task fails to undo stays in the journal, for the watchdog. */
 function runExitTasks(tasks: Iterable<() => Promise<void> | null>): Promise<unknown> | null {
   const pending = [...tasks].map((task) => task()).filter((work) => work !== null);
@@ -166,7 +179,8 @@ async function importInk(): Promise<typeof import('ink')> {
 async function importScreen() {
   const { render } = await importInk();
   const { App } = await import('./App.tsx');
-  return { render, App };
+  const { Restart } = await import('./Restart.tsx');
+  return { render, App, Restart };
 }
 
 let loading: ReturnType<typeof importScreen> | undefined;

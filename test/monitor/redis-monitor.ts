@@ -1,7 +1,7 @@
 import type { DiscoveredStack, MemberAccess } from '../../source/model/access.ts';
 import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
-import type { Monitor } from '../../source/monitor/types.ts';
+import type { Monitor, MonitorOptions } from '../../source/monitor/types.ts';
 import type { FakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
@@ -20,7 +20,8 @@ export function watch(
   {
     onDiscovery = () => {},
     intervalMs = 200,
-  }: { onDiscovery?: (stack: string | null) => unknown; intervalMs?: number } = {},
+    ...options
+  }: Partial<MonitorOptions> & { onDiscovery?: (stack: string | null) => unknown } = {},
 ): Monitor {
   return createMonitor({
     connect: engine.connect,
@@ -53,6 +54,7 @@ export function watch(
     intervalMs,
     timeoutMs: 200,
     now: Date.now,
+    ...options,
   });
 }
 

@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import type { StackView } from '../../source/model/view.ts';
-import { openScreen, viewOf } from './screens/screen.ts';
+import { openScreen } from './screens/screen.ts';
 
 describe('every exit path restores the terminal and returns the matching exit code', () => {
   test('q', async () => {
@@ -27,9 +26,9 @@ describe('every exit path restores the terminal and returns the matching exit co
     await expectTerminalRestored(screen);
   });
 
-  test('a rendering error, which is then printed', async () => {
+  test('an error of the output, which is then printed', async () => {
     const screen = await openScreen();
-    screen.show({ ...viewOf(), report: null } as unknown as StackView);
+    screen.stdout.emit('error', new TypeError('thrown on purpose'));
     expect(await screen.ended).toBe(1);
     await expectTerminalRestored(screen);
     expect(screen.errors()).toMatch(/TypeError/);

@@ -1,5 +1,7 @@
 /** Turns what the code reports into the lines of the debug log: one line for each entry, without secrets. */
+
 import type { DebugLog, DebugTopic } from '../../base/debug.ts';
+import { codeOf, extractSafeMessage, firstLineOf } from '../../base/redact/error-message.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { systemNames } from '../../systems/by-system.ts';
 
@@ -77,33 +79,11 @@ function describeError(error: unknown, depth = 0): string {
   if (!(error instanceof Error)) return typeof error === 'string' ? firstLineOf(error) : 'an unknown error';
 
   const code = codeOf(error);
-  const message = mayQuoteData(error)
-    ? 'the message is left out, because it may quote data'
-    : extractSafeMessage(error);
+  const message = extractSafeMessage(error);
   const text = message.includes(code) ? message : `${message} [${code}]`;
   if (depth >= maxCauses) return text;
 
   const causes: readonly unknown[] = error instanceof AggregateError ? error.errors : [error.cause];
   const described = causes.filter((cause) => cause != null).map((cause) => describeError(cause, depth + 1));
   return described.length === 0 ? text : `${text}; caused by: ${described.join('; and by: ')}`;
-}
-
-function codeOf(error: Error): string {
-  if ('code' in error && typeof error.code === 'string') return error.code;
-  return error.name === 'Error' ? '' : error.name;
-}
-
-const firstLineOf = (text: string): string => text.split('\n', 1)[0] ?? '';
-
-/** Redis repeats the arguments of a command that it does not know. */
-function extractSafeMessage(error: Error): string {
-  return firstLineOf(error.message || error.name).replace(/, with args beginning with.*/, '');
-}
-
-/** JSON.parse quotes its input. So does PostgreSQL for invalid data (class 22), a syntax error and RAISE (class P0). */
-function mayQuoteData(error: Error): boolean {
-  if (error instanceof SyntaxError) return true;
-  // The error that wraps one of PostgreSQL's repeats its message.
-  const codes = [error, error.cause].filter((candidate) => candidate instanceof Error).map(codeOf);
-  return codes.some((code) => /^(22\w{3}|42601|P0\w{3})$/.test(code));
 }

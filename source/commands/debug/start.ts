@@ -63,7 +63,7 @@ export function startDebugLog(parsed: ParsedArguments, version: string, env: Nod
   log.write('run', `variables that are set: ${variables.sort().join(', ') || 'none'}`);
 
   trackChildProcesses(log);
-  process.on('uncaughtExceptionMonitor', (error) => log.writeError('run', 'crashed', error));
+  process.on('uncaughtExceptionMonitor', (error) => log.writeError('run', 'uncaught error', error));
   process.on('exit', (code) => {
     log.writePendingRequests();
     log.write('run', `exit code ${code}`);

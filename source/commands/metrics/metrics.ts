@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { internalErrors } from '../../base/internal-errors.ts';
 import type { Level } from '../../base/levels.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
@@ -26,6 +27,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
   const log = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
   const monitor = openMonitor({ flags, env, isContinuous: true, keepsMetrics: false });
   const { store } = monitor;
+  const stopLoggingErrors = internalErrors.subscribe((text) => text !== null && log(text));
   const counters = createMetricCounters();
 
   const readMetrics = () => {
@@ -67,6 +69,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
     await Promise.all([runAlertNotifiers(receivers, { flags, env, store, signal, log }), whenAborted(signal)]);
     return 0;
   } finally {
+    stopLoggingErrors();
     server?.close();
     await Promise.all([drillWatcher.close(), monitor.stop()]);
   }

@@ -21,7 +21,12 @@ export type LiveStatusOptions = PrintReportOptions & {
 
 /** Prints one report and returns the exit code of its verdict. */
 export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatusOptions): Promise<number> {
-  const report = waitMs === null ? await sampleReport(monitor) : await waitForOkReport(monitor, waitMs);
+  const sampling = waitMs === null ? sampleReport(monitor) : waitForOkReport(monitor, waitMs);
+  const report = await sampling.catch((error: unknown) => {
+    const view = monitor.store.get();
+    if (view?.snapshot.internalErrors === undefined) throw error;
+    return view.report;
+  });
   await monitor.stop();
   return printReport(report, options);
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
+import { reportIfBug } from '../../base/internal-errors.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
@@ -99,6 +100,7 @@ export class LogSource {
       if (!this.#stop.signal.aborted) await work(this.#tail, this.#stop.signal);
       this.failure = null;
     } catch (error) {
+      reportIfBug('read a log', error);
       this.failure = toProblem(error).message;
     }
   }

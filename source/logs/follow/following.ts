@@ -1,5 +1,6 @@
 import { logIgnoredError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
+import { reportIfBug, restartOnError } from '../../base/internal-errors.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
@@ -103,7 +104,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
   readonly select = (services: readonly string[] | null): void => {
     this.#selectedServices = services;
-    if (!this.#hasStarted) void this.#run();
+    if (!this.#hasStarted) void restartOnError('follow the logs', () => this.#run(), this.#stopping.signal);
     this.#hasStarted = true;
     this.#syncPumps();
     this.#changed();
@@ -238,6 +239,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
         });
       } catch (error) {
         if (this.#stopping.signal.aborted) break;
+        reportIfBug('follow the logs', error);
         this.#problem = toProblem(error).message;
         for (const reader of this.#readers.values()) if (this.#isChosen(reader)) reader.markLost();
         this.#changed();

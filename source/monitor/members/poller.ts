@@ -1,5 +1,7 @@
 import { type Problem, toProblem } from '../../base/errors.ts';
+import { isBug, reportIfBug } from '../../base/internal-errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
+import { failIfHung } from '../../base/timeout.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { type PlatformConnectionStatus, platformTitleOf, unreachableHostsOf } from '../../model/snapshot.ts';
@@ -42,16 +44,25 @@ export function createPoller<T>(
   async function runProbe(hints?: PollHints): Promise<void> {
     const startedAt = now();
     try {
-      probe ??= await open();
+      probe ??= await openUnlessHung(open);
       if (isClosed) return probe.close();
-      const value = await probe.query(hints);
+      const value = await failIfHung(probe.query(hints), 'the poll');
       history = { value, at: now(), tookMs: now() - startedAt, problem: null };
     } catch (error) {
+      reportIfBug('poll a member', error);
       const problem = tunnelProblem() ?? toProblem(error, now() - startedAt);
       const mayBeTunnel = problem.kind === 'timeout' && history.problem?.code === tunnelDownCode;
       if (mayBeTunnel && excusedTimeouts < maxExcusedTimeouts) excusedTimeouts += 1;
       else history = { ...history, problem };
+      // The probe's own state is in doubt, so the next poll opens another.
+      if (isBug(error) || problem.code === 'timeout.hung') closeProbe();
     }
+  }
+
+  function closeProbe(): void {
+    const closing = probe;
+    probe = null;
+    closing?.close();
   }
 
   return {
@@ -73,8 +84,11 @@ export function createPoller<T>(
       if (tunnelProblem() !== null) return true;
 
       pendingPoll = runProbe(hints);
-      await pendingPoll;
-      pendingPoll = null;
+      try {
+        await pendingPoll;
+      } finally {
+        pendingPoll = null;
+      }
       return true;
     },
     close() {
@@ -82,6 +96,16 @@ export function createPoller<T>(
       probe?.close();
     },
   };
+}
+
+async function openUnlessHung<T>(open: () => Promise<Probe<T>>): Promise<Probe<T>> {
+  const opening = open();
+  try {
+    return await failIfHung(opening, 'the poll');
+  } catch (error) {
+    opening.then((late) => late.close()).catch(() => {}); // a failure to open is thrown below
+    throw error;
+  }
 }
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */

@@ -1,4 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
+import { reportIfBug } from '../../base/internal-errors.ts';
 import { withMemberTimeout } from '../../base/timeout.ts';
 
 /** Timeout for one query to one member, so that a hung member does not hold up the doctor. */
@@ -20,6 +21,7 @@ export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeout
       try {
         return await withMemberTimeout(work(), timeoutMs + 100, what);
       } catch (error) {
+        reportIfBug('make a check', error);
         const { message } = toProblem(error);
         messages.add(message.startsWith(`${what} `) ? message : `${what}: ${message}`);
         return null;

@@ -51,6 +51,8 @@ export type ScreenModel = LazyUiParts & {
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly isExitPending: boolean;
+  /** The texts of the recent internal errors, oldest first. */
+  readonly internalErrors?: readonly string[];
   /** `drills`, `actions`, `connections`, `doctor` and `sessions` are null if that feature is unavailable. */
   readonly drills: DrillsModel | null;
   readonly actions: ActionsModel | null;

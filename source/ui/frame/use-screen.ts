@@ -1,6 +1,7 @@
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useImperativeHandle, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
+import { containError, internalErrors } from '../../base/internal-errors.ts';
 import type { KeyIntent } from '../../keys/types.ts';
 import type { DrillController } from '../../systems/contract/drills/types.ts';
 import type { SessionsState } from '../../systems/contract/sessions.ts';
@@ -45,6 +46,7 @@ export function useScreen(props: ScreenProps) {
   const view = useStackView(store, state.isPaused);
   useClockRedraw(clock, store);
   const isExitPending = useSyncExternalStore(props.exitPending.subscribe, props.exitPending.get);
+  const recentErrors = useSyncExternalStore(internalErrors.subscribe, internalErrors.get);
 
   const at = timeTravel?.position().at ?? clock.now();
   const polled = (): SessionsState | null => sessions?.latest.get() ?? null;
@@ -65,6 +67,7 @@ export function useScreen(props: ScreenProps) {
     theme,
     drills: drills && toDrillsModel(drills, view),
     isExitPending,
+    internalErrors: recentErrors,
     actions: actions && { list: actions.list, progress: actions.progress.get() },
     connections: connections?.list() ?? null,
     doctor,
@@ -111,7 +114,7 @@ export function useScreen(props: ScreenProps) {
     return { context, effects };
   });
   useEffect(() => {
-    const cleanups = effects.map((feature) => feature.start?.());
+    const cleanups = effects.map((feature) => containError('start a feature', () => feature.start?.()));
     return () => {
       for (const cleanup of cleanups) cleanup?.();
     };

@@ -2,11 +2,17 @@ import { Box } from 'ink';
 import { Children, createContext, isValidElement, memo, type PropsWithChildren, type ReactNode, use } from 'react';
 import type { PaneId } from '../../systems/contract/pane.ts';
 import { Area } from '../components/Area.tsx';
+import { Boundary } from '../components/Boundary.tsx';
+import { UndrawnPane } from '../frame/Failures.tsx';
 import type { LayoutBand } from './layout.ts';
 
 type GridProps = { readonly bands: readonly LayoutBand[] };
 const PanesContext = createContext<ReadonlyMap<PaneId, ReactNode>>(new Map());
-const Slot = ({ id }: { readonly id: PaneId }) => use(PanesContext).get(id);
+const Slot = ({ id }: { readonly id: PaneId }) => (
+  <Boundary task={`draw the ${id} pane`} fallback={<UndrawnPane />}>
+    {use(PanesContext).get(id)}
+  </Boundary>
+);
 
 /** Places each child in the slot that its `id` was granted by `layOutPanes`. */
 export function PaneGrid({ bands, children }: PropsWithChildren<GridProps>) {

@@ -1,4 +1,6 @@
 /** Builds the contents of the overview's panes, and says how much room each needs. */
+
+import { containError } from '../../base/internal-errors.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { systemPanes } from '../../keys/panes.ts';
 import type { StackView } from '../../model/view.ts';
@@ -8,6 +10,7 @@ import { createTextFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { isRecentError, readLiveActivity } from '../activity/error-list.ts';
+import { undrawnText } from '../frame/Failures.tsx';
 import { countTableLines } from '../frame/rows.ts';
 import type { ModelPart, ScreenModel } from '../frame/screen.ts';
 import type { LayoutOptions, PaneNeed } from './layout.ts';
@@ -34,12 +37,12 @@ export function buildPage(model: ScreenModel, errors: readonly ListedError[]): P
   const panes = new Map<PaneId, PagePane>();
   const needs: PaneNeed[] = [];
   for (const pane of shown) {
-    const content = view && buildPaneContent(pane, model, view, errors);
+    const content = view && buildContentOrStandIn(pane, model, view, errors);
     panes.set(pane.id, { pane, content });
     // The filter is ignored, so that the layout does not jump while the user types.
     const unfiltered =
       view !== null && state.filters[pane.id]
-        ? buildPaneContent(pane, { ...model, state: { ...state, filters: {} } }, view, errors)
+        ? buildContentOrStandIn(pane, { ...model, state: { ...state, filters: {} } }, view, errors)
         : content;
     const need = measureNeed(pane, unfiltered, view);
     // The page of the activity panes was asked for, so each of them says if it is empty.
@@ -54,6 +57,18 @@ export function buildPage(model: ScreenModel, errors: readonly ListedError[]): P
   const fillsWithStatements = has('statements') && (!state.replay || !has('timeline'));
   return { panes, claims: { needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' } };
 }
+
+/** Stands in for the content of a pane after an internal error. */
+export const undrawnContent: PaneContent = {
+  level: 'unknown',
+  facts: [],
+  summaryFacts: [span(undrawnText)],
+  sections: [],
+  emptyMessage: `this pane ${undrawnText}`,
+};
+
+const buildContentOrStandIn: typeof buildPaneContent = (pane, ...rest) =>
+  containError(`draw the ${pane.id} pane`, () => buildPaneContent(pane, ...rest)) ?? undrawnContent;
 
 function hasLogPane({ view, state, services }: ScreenModel): boolean {
   if (services == null || state.isByAddress) return false;

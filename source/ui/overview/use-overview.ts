@@ -1,5 +1,6 @@
 import { useMemo } from 'react';
-import type { PaneId } from '../../systems/contract/pane.ts';
+import { containError } from '../../base/internal-errors.ts';
+import type { PaneContent, PaneId } from '../../systems/contract/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import type { TableSection } from '../../text/table.ts';
 import { listErrors } from '../activity/error-list.ts';
@@ -10,7 +11,7 @@ import type { ScreenModel } from '../frame/screen.ts';
 import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import type { LogPaneProps } from './LogPane.tsx';
 import { type LayoutBand, layOutPanes, type PaneLayout } from './layout.ts';
-import { buildPage, type Page } from './page.ts';
+import { buildPage, type Page, undrawnContent } from './page.ts';
 import { isActivityPane } from './panes.ts';
 import { selectSummary, selectVisibleRows, type TablePaneProps } from './TablePane.tsx';
 
@@ -53,7 +54,7 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
 function usePage(model: ScreenModel, isShown: boolean): Page | null {
   const { view, now, sessions, activityContents } = model;
   const { pane, filters, sorts, selected, showStopped, past } = model.state;
-  const errors = isShown ? listErrors(model) : [];
+  const errors = isShown ? (containError('draw the errors pane', () => listErrors(model)) ?? []) : [];
   const errorCounts = errors.map(({ key, count }) => `${key} ${count}`).join();
   const second = Math.floor((now - (view?.snapshot.at ?? 0)) / 1_000);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the model and the list of errors are new in each frame
@@ -84,9 +85,9 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
     if (entry === undefined) continue; // the log is no table
 
     const { lines } = frameInnerSize(frame, 0, slot.lines);
-    let { pane, content } = entry;
-    if (content?.compactSections && countTableLines(content.sections) > lines)
-      content = { ...content, sections: content.compactSections() };
+    const { pane } = entry;
+    const task = `draw the ${pane.id} pane`;
+    const content = entry.content && (containError(task, () => fitContent(entry.content, lines)) ?? undrawnContent);
     const isFocused = pane.id === page.claims.focused;
     if (isFocused) focus = describeFocus(content?.sections ?? [], lines);
 
@@ -99,10 +100,16 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
       marks: state.marks[pane.id],
       filter: state.filters[pane.id],
     };
-    panes[pane.id] =
-      slot.form === 'summary' ? selectSummary(shown, slot.columns) : selectVisibleRows(shown, slot, frame);
+    const select = (paneState: typeof shown): TablePaneProps =>
+      slot.form === 'summary' ? selectSummary(paneState, slot.columns) : selectVisibleRows(paneState, slot, frame);
+    panes[pane.id] = containError(task, () => select(shown)) ?? select({ ...shown, content: undrawnContent });
   }
   return { panes, focus, hasLog: slots.some(({ pane }) => pane === 'log') };
+}
+
+function fitContent(content: PaneContent | null, lines: number): PaneContent | null {
+  if (content?.compactSections === undefined || countTableLines(content.sections) <= lines) return content;
+  return { ...content, sections: content.compactSections() };
 }
 
 function describeFocus(sections: readonly TableSection[], lines: number) {

@@ -1,3 +1,4 @@
+import { reportInternalError } from '../../base/internal-errors.ts';
 import { singleWidthPattern } from '../../base/single-width.ts';
 
 /** Combines Ink's frame with the dense rows. Returns null if the frame is not to be shown. */
@@ -25,6 +26,7 @@ const leaveAlternateScreen = '\x1b[?1049l';
 const beginFrame = '\x1b[?2026h';
 const endFrame = '\x1b[?2026l';
 const eraseToEnd = '\x1b[K';
+const eraseBelow = '\x1b[J';
 const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`;
 
 export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void): RowWriter {
@@ -40,7 +42,7 @@ export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void)
     isRendered = false;
   };
 
-  const flush = (): void => {
+  const writeFrame = (): void => {
     const rows = isRendered ? compose(inkText) : null;
     if (rows === null) return;
     const scroll = findScroll(written, rows);
@@ -52,6 +54,16 @@ export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void)
     // Without an alternate screen, the shell's prompt appears where the cursor is left.
     if (update !== '') stdout.write(`${beginFrame}${update}${moveTo(rows.length - 1, 0)}${endFrame}`);
     onFrame();
+  };
+
+  /** The last frame must not stay, because it would pass for the current state. */
+  const flush = (): void => {
+    try {
+      writeFrame();
+    } catch (error) {
+      invalidate();
+      stdout.write(`${moveTo(0, 0)}${eraseBelow}${reportInternalError('write a frame', error)}`);
+    }
   };
 
   const write = (text: string, onWritten?: () => void): boolean => {

@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
+import { areInternalErrorsFatal, reportUncaughtError } from '../../base/internal-errors.ts';
 import type { MouseEmitter } from '../../keys/mouse.ts';
 import {
   createTerminalHandover,
@@ -65,7 +66,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED']);
 
 /**
- * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The terminal is
+ * Handles every way the full-screen UI can exit: signals, fatal errors and a closed terminal. The terminal is
  * restored only once, even if several of these occur.
  */
 export function installExitHandlers(streams: Streams): TerminalExitHandler {
@@ -239,14 +240,15 @@ class ExitHandler implements TerminalExitHandler {
   #watchProcess(): () => void {
     const { stdin, stdout } = this.#streams;
     const fail = (error: unknown): void => this.#fail(error);
+    const onUncaught = (error: unknown): void => (areInternalErrorsFatal() ? fail(error) : reportUncaughtError(error));
     const hangUp = (): void => this.#exitOnHangup(hangupExitReason);
     const onOutputError = (error: NodeJS.ErrnoException): void =>
       terminalGoneCodes.has(error.code ?? '') ? hangUp() : fail(error);
 
     const handlers: Subscription[] = [
       ...signals.map((signal): Subscription => [process, signal, () => this.#onSignal(signal)]),
-      [process, 'uncaughtException', fail],
-      [process, 'unhandledRejection', fail],
+      [process, 'uncaughtException', onUncaught],
+      [process, 'unhandledRejection', onUncaught],
       [stdout, 'error', onOutputError],
       [stdin, 'error', hangUp],
       [stdin, 'end', hangUp],

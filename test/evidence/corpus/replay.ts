@@ -19,7 +19,7 @@ function createPlatform({ logs, listeners }: Recording): Platform {
   const platform = {
     skew: async () => ({ ms: 0 }),
     listeningPorts: async ({ id }: { id: string }) => listeners[id],
-    async logs(id: string, { since, tail = Infinity }: LogRange) {
+    async logs(id: string, { since = '0', tail = Infinity }: LogRange) {
       const from = new Date(Number(since) * 1_000 - 1).toISOString();
       const until = new Date().toISOString();
       const lines = (logs[id] ?? []).filter((line) => line >= from && line <= until).slice(-tail);

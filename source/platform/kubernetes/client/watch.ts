@@ -2,6 +2,7 @@
 
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { reportInternalError, restartOnError } from '../../../base/internal-errors.ts';
 import { pause } from '../../../base/wait.ts';
 import { isRecord } from '../../../config/yaml.ts';
 import type { KubernetesObject } from '../objects.ts';
@@ -42,7 +43,8 @@ const httpGatewayTimeout = 504;
 /** `settle` accepts a refusal for this long, because a role may deny a collection for good. */
 const refusalValidMs = 5_000;
 
-const isRefusal = (error: unknown): boolean => [403, 404].includes(statusCodeOf(error) ?? 0);
+/** The role denies the collection, or the cluster does not have it. */
+export const isRefusal = (error: unknown): boolean => [403, 404].includes(statusCodeOf(error) ?? 0);
 const hasMetadata = (value: unknown): boolean => isRecord(value) && isRecord(value.metadata);
 
 export function watchCollection<T extends KubernetesObject>(
@@ -74,6 +76,8 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #failedAt = 0;
   /** The last attempt failed because its version was too old. Only a second such failure in a row is reported. */
   #hasJustExpired = false;
+  /** How many watches in a row have broken off without delivering an event. */
+  #brokenCount = 0;
   #isOpen = false;
   #isFirstAttempt = true;
 
@@ -84,7 +88,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     this.#onChange = onChange;
     this.#signal = signal;
 
-    void this.#run();
+    void restartOnError("watch the cluster's objects", () => this.#run(), signal);
     void this.#attempt.promise.then(() => {
       this.#isFirstAttempt = false;
     });
@@ -120,11 +124,14 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
       this.#connection = new AbortController();
       const attemptSignal = AbortSignal.any([this.#signal, this.#connection.signal]);
       const startedAt = performance.now();
-      const error = await this.#follow(attemptSignal).catch((error: unknown) => error);
-      if (error !== undefined && !(error instanceof StackError)) throw error;
+      const error = await this.#follow(attemptSignal).catch(toWatchError);
 
       this.#backoff = new AbortController();
-      if (error === undefined) {
+      if (error === undefined && this.#brokenCount > 1) {
+        // The next watch may open and break off as well, so only a list can bring the changes.
+        retryMs = maxRetryMs.unavailable;
+        this.#version = null;
+      } else if (error === undefined) {
         retryMs = minRetryMs;
         this.#hasJustExpired = false;
       } else if (attemptSignal.aborted) {
@@ -177,6 +184,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     const { name, resourceVersion = null } = object.metadata;
     this.#version = resourceVersion;
     this.#hasJustExpired = false;
+    this.#brokenCount = 0;
     // A bookmark only advances the resource version.
     if (type === 'BOOKMARK') return;
 
@@ -188,7 +196,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     }
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #follow(signal: AbortSignal): Promise<undefined> {
     this.#version ??= await this.#list(signal);
     const query = {
       watch: true,
@@ -210,7 +218,10 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
       for (;;) {
         // A broken connection ends the watch like its timeout does. The next request tells whether the server is gone.
         const next = await chunks.next().catch(ignoreError('continue a watch', null));
-        if (next === null || next.done) return;
+        if (next === null || next.done) {
+          this.#brokenCount = next === null && !signal.aborted ? this.#brokenCount + 1 : 0;
+          return;
+        }
         const lines = (rest + next.value).split('\n');
         rest = lines.pop() ?? '';
         for (const line of lines) if (line !== '') this.#apply(parseEvent(line));
@@ -225,7 +236,8 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #reportFailure(error: StackError): void {
     const status = statusCodeOf(error);
     // Resuming from the same version would fail in the same way.
-    if (status === httpGone || status === httpGatewayTimeout || error.kind === 'garbage') this.#version = null;
+    const isUnusable = error.kind === 'garbage' || error.kind === 'internal';
+    if (status === httpGone || status === httpGatewayTimeout || isUnusable) this.#version = null;
     this.#hasJustExpired = status === httpGone;
 
     this.problem = error;
@@ -233,6 +245,12 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     this.#attempt.resolve();
     this.#onChange();
   }
+}
+
+/** After our own error, the copy counts as outdated like after any other, until a later attempt succeeds. */
+function toWatchError(error: unknown): StackError {
+  if (error instanceof StackError) return error;
+  return new StackError('internal', reportInternalError("watch the cluster's objects", error));
 }
 
 const withoutManagedFields = <T extends KubernetesObject>(item: T): T => ({

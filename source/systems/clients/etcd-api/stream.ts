@@ -5,9 +5,10 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoreError } from '../../../base/debug.ts';
+import { logIgnoredError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
+import { reportIfBug } from '../../../base/internal-errors.ts';
 import type { EtcdGateway, EtcdRange } from './gateway.ts';
 
 const reopenMs = 250;
@@ -82,7 +83,10 @@ export async function watchEtcdRangeWithRetry(options: RangeWatchOptions): Promi
     };
     await gateway
       .watch(request, (result) => !signal.aborted && onMessage(result))
-      .catch(ignoreError('watch keys in etcd'));
+      .catch((error: unknown) => {
+        reportIfBug('watch keys in etcd', error);
+        logIgnoredError('watch keys in etcd', error);
+      });
 
     if (wasOpen) {
       brokenAt = performance.now();

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import { formatSeconds } from '../../../base/format.ts';
+import { reportIfBug, restartOnError } from '../../../base/internal-errors.ts';
 import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf } from '../../clients/failures.ts';
@@ -106,6 +107,7 @@ export function maintainSentinelSubscription(options: SentinelSubscriptionOption
         await withMemberTimeout(connection.send([['ping']]), requestTimeoutMs, name, stopSignal);
       }
     } catch (error) {
+      reportIfBug("follow a Sentinel's events", error);
       if (!signal.aborted && lostAt === null) {
         lostAt = performance.now();
         onLost(ended.signal.aborted ? 'the Sentinel closed the connection' : errorMessageOf(error));
@@ -127,6 +129,6 @@ export function maintainSentinelSubscription(options: SentinelSubscriptionOption
     }
   }
 
-  void listenUntilAborted();
+  void restartOnError("follow a Sentinel's events", listenUntilAborted, signal);
   return firstAttempt.promise;
 }

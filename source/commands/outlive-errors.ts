@@ -1,0 +1,26 @@
+import process from 'node:process';
+import { areInternalErrorsFatal, internalErrors, reportUncaughtError } from '../base/internal-errors.ts';
+import type { Monitor } from '../monitor/types.ts';
+
+const uncaughtEvents = ['uncaughtException', 'unhandledRejection'] as const;
+
+/** Until the returned monitor is stopped, the process outlives internal errors, and the timeline lists them. */
+export function outliveInternalErrors(monitor: Monitor): Monitor {
+  if (areInternalErrorsFatal()) return monitor;
+
+  const code = 'monitor.internal-error';
+  const unsubscribe = internalErrors.subscribe((text) => {
+    if (text === null) return;
+    monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level: 'warning', code, text });
+  });
+  for (const event of uncaughtEvents) process.on(event, reportUncaughtError);
+
+  return {
+    ...monitor,
+    async stop() {
+      await monitor.stop();
+      unsubscribe();
+      for (const event of uncaughtEvents) process.off(event, reportUncaughtError);
+    },
+  };
+}
