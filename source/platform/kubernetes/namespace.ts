@@ -100,6 +100,10 @@ export class Namespace {
     return valuesOf(this.#postgresClusters);
   }
 
+  postgresClustersProblem(): StackError | null {
+    return this.#postgresClusters?.problem ?? null;
+  }
+
   /** Watches events from the first call on, because a single report needs none. */
   async events(): Promise<readonly Event[]> {
     const isAboutStack = ({ involvedObject: { name = '' } }: Event): boolean => {

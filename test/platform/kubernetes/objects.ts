@@ -113,15 +113,25 @@ export type Contents = {
   readonly nodes?: readonly Kubernetes.Node[];
   readonly postgresClusters?: readonly Kubernetes.PostgresCluster[];
   readonly forbidden?: readonly string[];
+  readonly failing?: readonly string[];
   readonly lostNodes?: readonly string[];
   readonly api?: Api;
 };
 
 export function fakeNamespace(contents: Contents): Namespace {
-  const { pods, sets = [], postgresClusters = [], forbidden = [], lostNodes = [], api = fakeApi() } = contents;
+  const {
+    pods,
+    sets = [],
+    postgresClusters = [],
+    forbidden = [],
+    failing = [],
+    lostNodes = [],
+    api = fakeApi(),
+  } = contents;
   const collections = (['pods', 'sets', 'services', 'slices', 'budgets', 'nodes'] as const).map((kind) => {
     const items: readonly Kubernetes.KubernetesObject[] = (!forbidden.includes(kind) && contents[kind]) || [];
-    const problem = forbidden.includes(kind) ? httpError(403) : null;
+    const failure = failing.includes(kind) ? httpError(500) : null;
+    const problem = forbidden.includes(kind) ? httpError(403) : failure;
     return [kind, { items: new Map(items.map((item) => [item.metadata.name, item])), problem }];
   });
   const names = pods.map((each) => each.metadata.name);
@@ -132,6 +142,7 @@ export function fakeNamespace(contents: Contents): Namespace {
     ...{ api, isNodeDown: isLost, isNodeUnreachable: isLost },
     instances: () => [...pods, ...missing].flatMap(listPodInstances),
     postgresClusters: () => postgresClusters,
+    postgresClustersProblem: () => null,
     throughKubelet: (_pod, open) => open(new AbortController().signal),
   };
 }

@@ -381,3 +381,12 @@ test('a missing permission is reported instead of an empty Service', () => {
   expect(codesOf({ pods: zalando }, base, false)).toEqual(['engine.not-permitted']);
   expect(codesOf({ pods: zalando, forbidden: ['nodes'] })).toEqual([]);
 });
+
+test.each(['sets', 'services', 'slices', 'budgets', 'nodes'] as const)(
+  'a failed watch of the %s is reported',
+  (kind) => {
+    expect(reasonsOf({ pods: zalando, failing: [kind] })).toMatchObject([
+      { code: 'engine.watch-failed', level: 'unknown' },
+    ]);
+  },
+);

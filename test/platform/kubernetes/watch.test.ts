@@ -108,3 +108,13 @@ test('resumes after interrupt, and settles when it is closed', async () => {
   closing.abort();
   await Promise.all([pending, pods.settle()]);
 });
+
+test('lists again if its watches keep breaking off, because they would never deliver a change', async () => {
+  let name = 'a';
+  const { names } = await startWatch(
+    (_, response) => reply(response, 200, listOf(name)),
+    (_, response) => response.write('{"type":', () => response.destroy()),
+  );
+  name = 'b';
+  await expect.poll(names).toEqual(['b']);
+});

@@ -1,6 +1,7 @@
 import { formatList } from '../../../base/format.ts';
 import type { OrchestratorProblem, OrchestratorStatus } from '../../orchestrator.ts';
 import { statusCodeOf } from '../client/api.ts';
+import { isRefusal } from '../client/watch.ts';
 import { type Namespace, valuesOf } from '../namespace.ts';
 import { labelsOf, type Node, type Pod, type Taint } from '../objects.ts';
 import { labelRoutes, serviceRoutes } from './leader-routes.ts';
@@ -58,6 +59,25 @@ function uncheckedProblems(namespace: Namespace, canForward: boolean): readonly 
   return problems;
 }
 
+/** The copy of such a collection is empty or outdated, so a missing pod or a misdirected Service would go unnoticed. */
+function failedWatchProblems(namespace: Namespace): readonly OrchestratorProblem[] {
+  const { sets, services, slices, budgets, nodes } = namespace;
+  const problems = {
+    statefulsets: sets.problem,
+    services: services.problem,
+    endpointslices: slices.problem,
+    poddisruptionbudgets: budgets.problem,
+    nodes: nodes.problem,
+    clusters: namespace.postgresClustersProblem(),
+  };
+  const failed = Object.entries(problems).filter(([, problem]) => problem !== null && !isRefusal(problem));
+  const [first] = failed;
+  if (first === undefined) return [];
+
+  const text = `cannot watch ${formatList(failed.map(([name]) => name))}, so they are not checked: ${first[1]?.message}`;
+  return [{ code: 'engine.watch-failed', level: 'unknown', text }];
+}
+
 export function readStatus(namespace: Namespace, canForward: boolean): OrchestratorStatus {
   const { nodes, services, slices } = namespace;
   const pods = valuesOf(namespace.pods);
@@ -72,6 +92,7 @@ export function readStatus(namespace: Namespace, canForward: boolean): Orchestra
     problems: [
       ...unreachableHosts.map((node) => nodeProblem(namespace, node)),
       ...uncheckedProblems(namespace, canForward),
+      ...failedWatchProblems(namespace),
       ...pods.flatMap((pod) => withMember(pod.metadata.name, podProblems(pod))),
       ...pods.flatMap(unwatchedNotes),
       ...namespace
