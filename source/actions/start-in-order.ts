@@ -14,10 +14,13 @@ export type ResumingVerb = 'start' | 'unpause';
 export async function orderContainers(dependencies: ActionDependencies, names: readonly string[]): Promise<StartOrder> {
   if (dependencies.platform.openFiles === undefined) return anyOrder;
   const containers = assignReplicaNames(await dependencies.containers()).filter(({ origin }) => !origin.isOneOff);
-  const members = containers.map((details) =>
-    describeStoredMember(dependencies, details, names.includes(details.container.name)),
-  );
-  return orderStart(members.filter((member) => member !== null));
+  return orderStart(dependencies.platform, (platform) => {
+    const source = { platform, access: dependencies.access };
+    const members = containers.map((details) =>
+      describeStoredMember(source, details, names.includes(details.container.name)),
+    );
+    return members.filter((member) => member !== null);
+  });
 }
 
 /** Tells the guard what the return of these containers would cost. */

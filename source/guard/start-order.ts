@@ -1,5 +1,4 @@
 /** Asks each system in which order its members must return, and which start would lose the newest data. */
-import { posix } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
@@ -13,12 +12,14 @@ import { systemNames } from '../systems/by-system.ts';
 import {
   anyOrder,
   mergeStartOrders,
+  refuseStart,
   type StartOrder,
   type StoredMember,
 } from '../systems/contract/actions/start-order.ts';
-import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
+import { findNetworkLoss } from '../systems/find/network-loss.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { findDataDirectory, type Startup } from './directories.ts';
+import { checkReads } from './failed-reads.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 
@@ -27,23 +28,35 @@ export const maxStateBytes = 256 * 1_024;
 /** A replica without a master logs three lines a second. */
 const logLineCount = 5_000;
 
-/** A read that fails twice is a danger, because any member may then be the stale one. */
-export async function orderStart(members: readonly StoredMember[], leader: string | null = null): Promise<StartOrder> {
-  const started = members.filter(({ isStarted }) => isStarted);
-  if (started.length === 0) return anyOrder;
+/**
+ * `listMembers` gets the platform to read through. A read that fails twice is a danger, because any member may then be
+ * the stale one.
+ */
+export async function orderStart(
+  platform: Platform,
+  listMembers: (reader: Platform) => readonly StoredMember[],
+  leader: string | null = null,
+): Promise<StartOrder> {
+  const reads = checkReads(platform);
+  const members = listMembers(reads.platform);
+  if (!members.some(({ isStarted }) => isStarted)) return anyOrder;
 
-  const orders = [...dataRulesBySystem].map(async ([system, rules]): Promise<StartOrder> => {
-    if (rules.loadStartOrder === undefined || !members.some((member) => member.system === system)) return anyOrder;
-    const order = await rules.loadStartOrder();
-    return retryOnce(() => order(members, leader)).catch((error: unknown) => {
+  const orders = [...dataRulesBySystem].map(async ([system, { loadStartOrder }]): Promise<StartOrder> => {
+    if (loadStartOrder === undefined || !members.some((member) => member.system === system)) return anyOrder;
+    const order = await loadStartOrder();
+    return order(members, leader).catch((error: unknown) => {
       if (!(error instanceof StackError)) throw error;
-      const text = `cannot tell which ${system} member has the newest data: ${error.message}; try again`;
-      return { ...anyOrder, dangers: [{ harm: 'data-loss', text, hasFix: true }] };
+      return refuseUnread(error.message);
     });
   });
-  const order = mergeStartOrders(await Promise.all(orders));
+  const merged = mergeStartOrders(await Promise.all(orders));
+  const failure = reads.failure();
+  const order = failure === null ? merged : refuseUnread(failure);
   return { ...order, dangers: order.dangers.map((danger) => ({ ...danger, text: sanitizeLine(danger.text) })) };
 }
+
+const refuseUnread = (why: string): StartOrder =>
+  refuseStart(`cannot tell which member has the newest data: ${why}; try again`);
 
 export const findSystem = (startup: Startup): SystemName | undefined => {
   const role = recogniseContainerRole(startup);
@@ -58,25 +71,10 @@ export async function hasEmptyDirectory(startup: Startup, readFiles: StoredMembe
   return folder?.isEmpty ?? true;
 }
 
-/** The readers of settings return null for any failure. This one throws, unless the file is really missing. */
-export function confirmAbsence(
-  read: ReadContainerFile,
-  { workingDirectory }: Startup,
-  readFiles: StoredMember['readFiles'],
-): ReadContainerFile {
-  return async (name) => {
-    const text = await read(name);
-    if (text !== null) return text;
-    const [file] = await readFiles([posix.resolve(workingDirectory || '/', name)]);
-    return file?.kind === 'file' && file.isWhole ? file.head.toString() : null;
-  };
-}
-
-function findState({ container, networks }: ContainerDetails): StoredMember['state'] {
-  if (container.state === 'paused') return 'suspended';
-  if (container.state !== 'running') return 'stopped';
-  const sharesNetwork = container.network?.startsWith('container:') === true;
-  return networks.length > 0 || sharesNetwork ? 'running' : 'suspended';
+function findState(details: ContainerDetails): StoredMember['state'] {
+  const { state } = details.container;
+  if (state === 'running') return findNetworkLoss(details)?.kind === 'network' ? 'suspended' : 'running';
+  return state === 'paused' ? 'suspended' : 'stopped';
 }
 
 async function readLog(platform: Platform, id: string, pattern: RegExp): Promise<readonly TimedLine[]> {
@@ -134,10 +132,10 @@ export function describeStoredMember(
     startup: details,
     run: lastStartAt === undefined ? null : { ...run, startedAt: lastStartAt },
     missingVolume: null,
-    readSettings: confirmAbsence(createRestartReader(platform, details), details, readFiles),
+    readSettings: createRestartReader(platform, details),
     readFiles,
     isEmpty: async () => state === 'stopped' && hasEmptyDirectory(details, readFiles),
-    readLog: (pattern) => readLog(platform, container.id, pattern),
+    readLog: (pattern) => retryOnce(() => readLog(platform, container.id, pattern)),
     findAccess: async () => (await access()).find(({ member }) => member.container === container.name) ?? null,
   };
 }

@@ -1,16 +1,13 @@
-import { StackError } from '../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
-import { requireZeroExitCode } from '../compose/compose.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
+import { retryOnce } from '../../base/wait.ts';
+import { inspectExisting, requireZeroExitCode } from '../compose/compose.ts';
 import type { EngineNetwork } from '../networks.ts';
 
-/** @throws StackError */
+/** Without its own network in the list, a stack would be given another subnet. @throws StackError */
 export async function readEngineNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
-  const listed = requireZeroExitCode(await cli(['network', 'ls', '--quiet']), 'network ls');
-  const ids = listed.stdout.split(/\s+/).filter(Boolean);
-  const inspected = await cli(['network', 'inspect', ...ids]);
-  if (inspected.exitCode !== 0 && inspected.stdout === '')
-    throw new StackError('rejected', lastOutputLines(inspected, 1));
-  return parseEngineNetworks(inspected.stdout);
+  const list = async () => requireZeroExitCode(await cli(['network', 'ls', '--quiet']), 'network ls');
+  const ids = (await retryOnce(list)).stdout.split(/\s+/).filter(Boolean);
+  return ids.length === 0 ? [] : parseEngineNetworks(await inspectExisting(cli, ['network', 'inspect', ...ids]));
 }
 
 /** Parses the output of `network inspect`. Docker lists the subnets in `IPAM.Config`, Podman in `subnets`. */

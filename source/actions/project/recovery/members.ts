@@ -1,7 +1,6 @@
 /** Shows the systems their members as a plan finds them, also those that have no container. */
 import { StackError } from '../../../base/errors.ts';
 import {
-  confirmAbsence,
   describeStoredMember,
   findSystem,
   hasEmptyDirectory,
@@ -14,6 +13,7 @@ import type { ResolvedLaunchService } from '../../../platform/compose/project/co
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import { findPlace, listNextMounts } from '../../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
 import { anyOrder, type StartOrder, type StoredMember } from '../../../systems/contract/actions/start-order.ts';
@@ -54,11 +54,12 @@ export async function orderPlannedStart(project: Project, leader: string | null)
 
   let discovery: Promise<readonly MemberAccess[]> | undefined;
   const discover = async () => (await runStackDiscovery(engine.platform, containers, { project: plan.project })).access;
-  const source = { platform: engine.platform, access: () => (discovery ??= discover()) };
+  const access = () => (discovery ??= discover());
   const hasAllContainers = services.every((service) => service.containers.length > 0);
   const volumes = hasAllContainers ? [] : await (await openEngineInventory(engine.cli)).listAllVolumes();
-  const members = services.flatMap((service) => listMembers(source, service, changes, volumes));
-  return orderStart(members, leader);
+  const list = (platform: Platform): readonly StoredMember[] =>
+    services.flatMap((service) => listMembers({ platform, access }, service, changes, volumes));
+  return orderStart(engine.platform, list, leader);
 }
 
 function assertIsMember(leader: string | null, services: readonly ResolvedLaunchService[]): void {
@@ -130,8 +131,6 @@ function describeAbsentMember(
     const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
     return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
   };
-  // Its image may have the settings, while the included stack's are in its volume.
-  const readNext = createNextReader(platform, service, mounts, undefined, { mayUseHelper: !project.isShipped });
   return {
     name: declared.name,
     container: change?.container ?? `${project.name}-${declared.name}-1`,
@@ -142,7 +141,7 @@ function describeAbsentMember(
     startup,
     run: null,
     missingVolume,
-    readSettings: confirmAbsence(readNext, startup, readFiles),
+    readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: true }),
     readFiles,
     isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),
     readLog: async () => [],

@@ -2,18 +2,17 @@
 import { plural } from '../../../base/format.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../base/process/run.ts';
 import { retryOnce } from '../../../base/wait.ts';
-import { type ComposeProject, inspectExisting, type RunCompose, requireZeroExitCode } from '../../compose/compose.ts';
+import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';
 import type { PreparedStart } from '../../compose/engine.ts';
 import { publishesOnThisMachine, runPreflightChecks } from '../../compose/preflight.ts';
 import { type EnsureSecretsOutcome, ensureSecrets } from '../../compose/secrets.ts';
 import type { StepProgress } from '../../deployment.ts';
 import type { EngineWithTools } from '../../engine-cli.ts';
-import type { EngineNetwork } from '../../networks.ts';
 import { appendSystemDirsToPath } from '../../programs.ts';
 import { projectStateDir } from '../../state-dir.ts';
 import { dataFolderQuery, listProjectVolumes } from '../cli-queries.ts';
-import { parseEngineNetworks } from '../networks.ts';
+import { readEngineNetworks } from '../networks.ts';
 import { readMachineInfo } from '../setup/setup-machine.ts';
 import { readStaleNatRules, removeStaleNatRules } from '../stale-nat-rules.ts';
 import { settleAddresses } from './addresses.ts';
@@ -60,7 +59,7 @@ export async function runUpPreflight(
     if (outcome !== 'kept') progress.note(describeSecretsOutcome(outcome, projectStateDir(context.env, project.name)));
   }
 
-  const [networks, info] = await Promise.all([listNetworks(setup), setup.cli(dataFolderQuery)]);
+  const [networks, info] = await Promise.all([readEngineNetworks(setup.cli), setup.cli(dataFolderQuery)]);
 
   const settled = await settleAddresses(context, { services, containers, networks });
   const problems = await runPreflightChecks({
@@ -163,13 +162,4 @@ export async function buildStackImages(
   await buildImages({ project, images, compose, baseImage, inParallel, env, signal, onStep: progress.detail });
   await removed;
   progress.done(`built ${plural(images.length, 'image')}`);
-}
-
-/** Without its own network in the list, a stack would be given another subnet. @throws StackError */
-async function listNetworks({ cli }: EngineWithTools): Promise<EngineNetwork[]> {
-  const listed = await retryOnce(async () =>
-    requireZeroExitCode(await cli(['network', 'ls', '--quiet']), 'network ls'),
-  );
-  const ids = listed.stdout.split(/\s+/).filter(Boolean);
-  return ids.length === 0 ? [] : parseEngineNetworks(await inspectExisting(cli, ['network', 'inspect', ...ids]));
 }
