@@ -20,10 +20,12 @@ import {
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { dryRunTimeoutMs, parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
+import { isAwaitedJob } from '../../platform/compose/project/jobs.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
@@ -76,7 +78,7 @@ export async function prepareChange(
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
-  const launch = await readLaunch(reader, project, all, request.files, request.origins);
+  const launch = withoutServersAsJobs(await readLaunch(reader, project, all, request.files, request.origins));
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
@@ -138,6 +140,17 @@ export async function prepareChange(
     plannedAt,
     readings,
   };
+}
+
+/** A server that was stopped exits with 0 as a job does, and the engine soon forgets the stop. */
+function withoutServersAsJobs(launch: ProjectLaunch): ProjectLaunch {
+  const services = launch.services.map((service) => {
+    const isServer = service.isJob && service.containers.some(startsStatefulServer);
+    return isServer && !isAwaitedJob(service.project.file, service.declared.name)
+      ? { ...service, isJob: false }
+      : service;
+  });
+  return { ...launch, services };
 }
 
 function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {

@@ -90,6 +90,14 @@ const unrecognised: Recognition = {
 export const conclusiveContainerRole = (details: Recognisable): ContainerRole | undefined =>
   recogniseConclusively(details)?.role;
 
+/** Whether its command ends by starting a server that holds data, or one that such a server depends on. */
+export function startsStatefulServer({ argv, env }: Pick<Recognisable, 'argv' | 'env'>): boolean {
+  const command = extractCommands(argv, env).map(withoutScriptExtension).at(-1);
+  const stores = systemNames.filter((name) => systems[name].data !== undefined);
+  const stateful = stores.flatMap((name) => [name, ...(systems[name].dependsOn ?? [])]);
+  return command !== undefined && stateful.some((name) => matchesProgram(systems[name].discovery, command));
+}
+
 function recogniseConclusively(details: Recognisable): Recognition | undefined {
   const { argv, env, origin, processes = [] } = details;
   const label = origin.system;

@@ -120,9 +120,9 @@ function createOperations(project: OwnProject) {
       return stderr;
     },
     /** Expects a refusal that changes no container. Returns the output. */
-    async expectRefusal(line: string): Promise<string> {
+    async expectRefusal(line: string, code = 1): Promise<string> {
       const { result, events } = await project.watch(() => project.paws(line));
-      expect(result.code, result.stderr).toBe(1);
+      expect(result.code, result.stderr).toBe(code);
       expect(events).toEqual({});
       return result.stderr;
     },

@@ -26,7 +26,7 @@ describe.each(['saved', 'forgetful'] as const)('with %s Sentinels', (layout) => 
     await stack.docker('stop', ...nodes);
     await stack.deleteWithVolume('redis1');
 
-    expect(await stack.expectRefusal('up .')).toContain(`${stack.name}_redis1`);
+    expect(await stack.expectRefusal('up .', 64)).toContain(`${stack.name}_redis1`);
     await stack.expectRecovery('last');
   });
 
