@@ -65,7 +65,11 @@ export async function replay(recording: Recording): Promise<Report> {
   const inspections = await loadReplayedInspections(state, recording);
   const platform = createPlatform(recording);
   const access = systemNames.flatMap((system) =>
-    (snapshot[system] ?? []).map((member) => ({ member: { ...member, system } }) as unknown as MemberAccess),
+    (snapshot[system] ?? []).map((member) => {
+      // The search for causes would connect to the Sentinels.
+      const route = system === 'sentinel' ? { endpoint: null } : {};
+      return { member: { ...member, system }, ...route } as unknown as MemberAccess;
+    }),
   );
   const now = () => Date.now();
   const getState = () => ({ platform, details: containers, view: snapshot.engine, discovered: { access } as never });
