@@ -32,6 +32,7 @@ jobs:
           - diagnosis
           - docker
           - drills
+          - faulty-engine
           - included-stack
           - kubernetes
           - monitoring

@@ -38,6 +38,8 @@ export type InjectedFault = {
   remove(): void;
 };
 
+type RequestListener = (request: EngineRequest, fault: EngineFault | null) => void;
+
 export type FaultyEngine = {
   /** The value for DOCKER_HOST. */
   readonly address: string;
@@ -46,16 +48,23 @@ export type FaultyEngine = {
   /** Requests with an empty id, and those that the engine answered with a redirect. The client got 400 for them. */
   readonly malformed: readonly string[];
   inject(rule: FaultRule): InjectedFault;
+  /** Reports each request with its fault, until the returned function is called. */
+  watch(listener: RequestListener): () => void;
   close(): Promise<void>;
 };
 
-/** Starts a proxy on a Unix socket in front of the local engine. It forwards everything until a fault is injected. */
-export async function startFaultyEngine(engineSocket: string = findLocalSocket()): Promise<FaultyEngine> {
+/**
+ * Starts a proxy on a Unix socket in front of the local engine. It forwards everything until a fault is injected. With
+ * `project`, lists of containers have no others, so that a command that chooses the wrong stack cannot harm it.
+ */
+export async function startFaultyEngine({ project }: { readonly project?: string } = {}): Promise<FaultyEngine> {
+  const engineSocket = findLocalSocket();
   const folder = mkdtempSync(join(tmpdir(), 'paws-engine-'));
   const socketPath = join(folder, 'engine.sock');
   const kinds = new Map<string, number>();
   const malformed: string[] = [];
   const rules = new Set<ActiveRule>();
+  const listeners = new Set<RequestListener>();
   const connections = new Set<Socket>();
 
   const admit = (incoming: IncomingMessage): Treatment => {
@@ -65,7 +74,9 @@ export async function startFaultyEngine(engineSocket: string = findLocalSocket()
       return 'refuse';
     }
     kinds.set(request.kind, (kinds.get(request.kind) ?? 0) + 1);
-    return selectFault(rules, request) ?? 'forward';
+    const fault = selectFault(rules, request);
+    for (const listener of listeners) listener(request, fault);
+    return fault ?? 'forward';
   };
 
   // Like the engine, the proxy puts no time limit on idle connections or slow uploads.
@@ -75,7 +86,9 @@ export async function startFaultyEngine(engineSocket: string = findLocalSocket()
     connection.once('close', () => connections.delete(connection));
   });
   server.on('request', (incoming, response) => {
-    handleRequest(incoming, response, { engineSocket, malformed, treatment: admit(incoming) });
+    const treatment = admit(incoming);
+    if (project !== undefined) incoming.url = limitToProject(incoming.url ?? '', project);
+    handleRequest(incoming, response, { engineSocket, malformed, treatment });
   });
   server.on('upgrade', (incoming, client, head) => {
     handleUpgrade(incoming, client, head, { engineSocket, malformed, treatment: admit(incoming) });
@@ -90,6 +103,10 @@ export async function startFaultyEngine(engineSocket: string = findLocalSocket()
       const active: ActiveRule = { rule, matches: 0, hits: 0 };
       rules.add(active);
       return { hits: () => active.hits, remove: () => void rules.delete(active) };
+    },
+    watch(listener) {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
     },
     async close() {
       const closed = once(server.close(), 'close');
@@ -136,6 +153,12 @@ function describeRequest({ method, url = '', headers }: IncomingMessage): Engine
 }
 
 const removeQuery = (url: string): string => url.replace(/\?.*/, '');
+
+function limitToProject(url: string, project: string): string {
+  if (normalisePath(url) !== '/containers/json' || /[?&]filters=/.test(url)) return url;
+  const filters = JSON.stringify({ label: [`com.docker.compose.project=${project}`] });
+  return `${url}${url.includes('?') ? '&' : '?'}filters=${encodeURIComponent(filters)}`;
+}
 
 function isMalformed(url: string): boolean {
   return /\/\/|\/$|\/(undefined|null|\.\.?)(\/|$)/.test(removeQuery(url));

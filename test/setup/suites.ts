@@ -46,6 +46,10 @@ const suites: Readonly<Record<string, Suite>> = {
     tests: ['drills/', 'guard/', 'journal/', 'ledger/'],
     sources: [...systemSources, 'application/', 'drills/imitation/'],
   },
+  'faulty-engine': {
+    tests: ['platform/faulty-engine/'],
+    sources: [],
+  },
   'included-stack': {
     tests: ['stack/'],
     sources: systemSources,
@@ -146,6 +150,7 @@ export const filesOutsideGate = [
   'guard/failed-reads.integration.test.ts',
   'monitor/freshness.e2e.test.ts',
   'platform/compose/multi-file-project.integration.test.ts',
+  'platform/faulty-engine/included.e2e.test.ts',
   'platform/images/official.integration.test.ts',
   'platform/inner-endpoints.integration.test.ts',
   'platform/patroni-file.integration.test.ts',

@@ -1,0 +1,46 @@
+// @module-tag slow
+import { afterAll, expect, test } from 'vitest';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
+import { runMatrix } from './matrix.ts';
+import { refusedDown, scenariosByCommand } from './scenarios.ts';
+import { openShop, type Shop } from './shop.ts';
+
+const shops = new Map<number, Promise<Shop>>();
+const subjects = [0, 1, 2, 3].map((index) => (): Promise<Shop> => {
+  const shop = shops.get(index) ?? openShop();
+  shops.set(index, shop);
+  return shop;
+});
+
+afterAll(async () => {
+  for (const shop of shops.values()) await (await shop).remove();
+});
+
+test.each([
+  {
+    title: 'down keeps the only copy of the data if it cannot read where that is',
+    scenarios: [refusedDown],
+    pattern: /paws-top GET \/(containers\/\{id\}\/json|volumes\/\{id\}), 500 from/,
+  },
+  {
+    title: 'restore does not turn to another project if it cannot find out which is meant',
+    scenarios: scenariosByCommand.restore,
+    pattern: /paws-top GET \/(version|events), 500 from/,
+  },
+])('$title', async ({ scenarios, pattern }) => {
+  const isSelected = (description: string): boolean => pattern.test(description);
+  const result = await runMatrix(scenarios, { subjects: subjects.slice(0, 1), isSelected });
+  expect(result).toEqual({ caseCount: 2, reachedCount: 2, failures: [] });
+});
+
+if (runsLongScenarios()) {
+  test.for(Object.entries(scenariosByCommand))(
+    '%s does no harm, whichever request fails',
+    { timeout: 3_600_000 },
+    async ([command, scenarios]) => {
+      const { caseCount, reachedCount, failures } = await runMatrix(scenarios, { subjects });
+      process.stdout.write(`${command}: ${caseCount} cases, of which ${reachedCount} met their fault\n`);
+      expect(failures).toEqual([]);
+    },
+  );
+}
