@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError, shellExitCodes } from '../../base/errors.ts';
+import { type ProblemKind, StackError, shellExitCodes } from '../../base/errors.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
 import type { DrillFileResolver } from '../../drills/file/drill-file.ts';
@@ -121,7 +121,7 @@ async function runAndPrintDrills(options: CommandDependencies): Promise<number> 
     });
   } catch (error) {
     if (signal.aborted) return shellExitCodes.interrupted; // no fault has been injected yet
-    if (!(error instanceof StackError) || error.kind !== 'precondition') throw error;
+    if (!(error instanceof StackError) || kindsWithOwnExitCode.has(error.kind)) throw error;
     await options.printError(error);
     return drillExitCodes['not-run'];
   } finally {
@@ -134,6 +134,9 @@ async function runAndPrintDrills(options: CommandDependencies): Promise<number> 
   const gaveUp = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);
   return Promise.race([printDrillResults(outcome, flags, stdout), gaveUp.then(() => shellExitCodes.interrupted)]);
 }
+
+/** Any other error, such as a request that the engine rejects, keeps the drill from running, and is not the stack's failure. */
+const kindsWithOwnExitCode = new Set<ProblemKind>(['usage', 'no-engine', 'not-permitted', 'internal']);
 
 /** After an interrupt, the maximum time spent printing results. */
 const maxPrintMs = 5_000;
