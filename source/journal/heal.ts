@@ -88,7 +88,8 @@ export async function healJournals(options: HealOptions): Promise<number> {
         const isOfStack = (entry: JournalEntry): boolean => stackDirOf(entry) === stackDir;
 
         const work = async () => {
-          removedCount += await healJournal({ ...options, journal, isOfStack, begunAt, engines, collectError });
+          const context = { ...options, journal, isOfStack, begunAt, engines, collectError };
+          removedCount += await healJournal({ ...context, lastUndo: { at: null } });
         };
 
         const waitMs = options.noWait === true ? lockWaitMs.short : lockWaitMs.normal;
@@ -116,6 +117,8 @@ type HealContext = HealOptions & {
   /** Epoch ms. */
   readonly begunAt: number;
   readonly engines: EnginePool;
+  /** When this run last undid a fault of the stack, in epoch ms. */
+  readonly lastUndo: { at: number | null };
   /** Records an error and returns its message. */
   readonly collectError: (error: unknown, what: string | null) => string;
 };
@@ -132,7 +135,8 @@ async function healJournal(options: HealContext): Promise<number> {
     const pending: JournalEntry[] = [];
     for (const entry of waiting) {
       const outcome = await healEntry(entry, options);
-      if (outcome === 'pending') pending.push(entry);
+      if (outcome === 'pending' && round === 0 && !noWait) onWait?.(entry, pendingUntil(entry, options));
+      if (outcome === 'pending' || outcome === 'recovering') pending.push(entry);
       if (outcome === 'undone') {
         await journal.remove(entry.id);
         removedCount++;
@@ -140,14 +144,15 @@ async function healJournal(options: HealContext): Promise<number> {
     }
     if (noWait) break;
 
-    if (round === 0) for (const entry of pending) onWait?.(entry, pendingUntil(entry, options));
     if (pending.length > 0) await sleep(pollIntervalMs);
     waiting = pending;
   }
   return removedCount;
 }
 
-async function healEntry(entry: JournalEntry, options: HealContext): Promise<'undone' | 'failed' | 'pending'> {
+type EntryOutcome = 'undone' | 'failed' | 'pending' | 'recovering';
+
+async function healEntry(entry: JournalEntry, options: HealContext): Promise<EntryOutcome> {
   const { engines, applyUndo, print, collectError } = options;
   let failure: string | null = null;
   let isPending = false;
@@ -162,9 +167,11 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<'un
         isPending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
         continue;
       }
+      if (undo.op !== 'clean-ledger') options.lastUndo.at = options.now();
       options.onChange?.();
       print(description, entry);
     } catch (error) {
+      if (undo.op === 'clean-ledger' && error instanceof StackError && mayBeRecovering(options)) return 'recovering';
       failure = collectError(error, `cannot undo "${entry.what}" in project "${entry.project}"`);
     }
   }
@@ -173,6 +180,13 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<'un
   await options.journal.recordFailure(entry, failure).catch((error: unknown) => collectError(error, null));
   return 'failed';
 }
+
+/** Shorter than the wait for the lock, which another healing process may need meanwhile. */
+const recoveryWindowMs = 40_000;
+
+/** Test writes can only be removed once their server, which this run may just have started, accepts writes again. */
+const mayBeRecovering = ({ lastUndo, noWait, now }: HealContext): boolean =>
+  noWait !== true && lastUndo.at !== null && now() - lastUndo.at < recoveryWindowMs;
 
 async function undoCommand(
   undo: Extract<UndoStep, { op: 'command' }>,

@@ -129,6 +129,36 @@ test('the ledgers of a dead process are removed', async () => {
   expect(await left()).toEqual([]);
 });
 
+/** A dead drill's test writes and its fault. Their server refuses the first `refusals` connections, 25 s apart. */
+function journalOfKilledServer(refusals: number) {
+  let time = 1_000_000;
+  let attempts = 0;
+  const entries = [
+    entryWith({ id: 'writes', createdAt: 1, undo: [ledger] }),
+    entryWith({ id: 'fault', createdAt: 2, undo: [start('redis1')] }),
+  ];
+  return journalOf(entries, {
+    now: () => time,
+    async applyUndo({ op, name }) {
+      if (op === 'start' || ++attempts > refusals) return `${name}: ${op}`;
+      time += 25_000;
+      throw new StackError('refused', 'connection refused');
+    },
+  });
+}
+
+test('healing waits for a server that it has started before it removes the test writes there', async () => {
+  const { heal, left } = await journalOfKilledServer(1);
+  expect(await heal()).toBe(2);
+  expect(await left()).toEqual([]);
+});
+
+test('test writes stay in the journal if their server does not recover', async () => {
+  const { heal, left } = await journalOfKilledServer(Number.POSITIVE_INFINITY);
+  await expect(heal()).rejects.toMatchObject({ code: 'rejected.heal-failed' });
+  expect(await left()).toEqual(['writes']);
+});
+
 test('undoing selected entries ignores other unreadable files', async () => {
   const { env, options, left } = await journalOf([entryWith({ id: 'a' })]);
   writeFileSync(join(projectStateDir(env, 'shop'), 'faults', 'x.json'), 'no JSON');
