@@ -52,6 +52,16 @@ test.each(['running', 'paused', 'restarting', 'removing', null] as const)(
   },
 );
 
+test('an undo whose request the engine fails is sent once more', async () => {
+  let attempts = 0;
+  async function unpause(): Promise<void> {
+    attempts += 1;
+    throw new StackError('closed', 'the engine closed the connection');
+  }
+  await expect(runUndo(stepFor('unpause'), 'paused', { unpause })).rejects.toMatchObject({ kind: 'closed' });
+  expect(attempts).toBe(2);
+});
+
 test('only a paused container is unpaused', async () => {
   expect(await runUndo(stepFor('unpause'), 'paused')).toEqual({ message: 'redis1 unpaused', calls: ['unpause c1'] });
   expect(await runUndo(stepFor('unpause'), 'running')).toEqual({ message: null, calls: [] });
