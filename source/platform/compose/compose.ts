@@ -253,6 +253,9 @@ export function requireZeroExitCode(result: SubprocessResult, what: string): Sub
   throw new StackError('rejected.command-failed', `${what} failed: ${lastOutputLines(result, 20)}`);
 }
 
+/** The CLI itself waits for the engine without a limit. */
+export const queryTimeoutMs = 20_000;
+
 /** The words of Docker and Podman. An invalid name, as with an unset variable, names nothing either. */
 const missingObjectError = /no such |not found|not known|failed to find|reference format|repository name/i;
 
@@ -262,7 +265,7 @@ const missingObjectError = /no such |not found|not known|failed to find|referenc
  */
 export function inspectExisting(cli: RunSubprocess, args: readonly string[]): Promise<string> {
   return retryOnce(async () => {
-    const result = await cli(args);
+    const result = await cli(args, { timeoutMs: queryTimeoutMs });
     const errors = result.stderr.split('\n').filter((line) => /error|\bEOF\b|cannot connect/i.test(line));
     const hasFailed =
       result.exitCode === shellExitCodes.timedOut || errors.some((line) => !missingObjectError.test(line));

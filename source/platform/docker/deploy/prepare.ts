@@ -2,7 +2,7 @@
 import { plural } from '../../../base/format.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../base/process/run.ts';
 import { retryOnce } from '../../../base/wait.ts';
-import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
+import { type ComposeProject, queryTimeoutMs, type RunCompose } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';
 import type { PreparedStart } from '../../compose/engine.ts';
 import { publishesOnThisMachine, runPreflightChecks } from '../../compose/preflight.ts';
@@ -59,7 +59,7 @@ export async function runUpPreflight(
     if (outcome !== 'kept') progress.note(describeSecretsOutcome(outcome, projectStateDir(context.env, project.name)));
   }
 
-  const [networks, info] = await Promise.all([readEngineNetworks(setup.cli), setup.cli(dataFolderQuery)]);
+  const [networks, info] = await Promise.all([readEngineNetworks(setup.cli), setup.cli(dataFolderQuery, { timeoutMs: queryTimeoutMs })]);
 
   const settled = await settleAddresses(context, { services, containers, networks });
   const problems = await runPreflightChecks({
