@@ -42,7 +42,8 @@ export async function readEngineFacts(
 ): Promise<{ readonly engine: EngineFacts; readonly readFailures: readonly string[] }> {
   const { platform: engine, env, project, containers } = dependencies;
   const run = withCommandTimeout(dependencies.run);
-  const cli = withCommandTimeout(dependencies.cli);
+  // The doctor's short timeout also replaces those of the queries that it shares with `up`.
+  const cli: RunSubprocess = (argv) => withCommandTimeout(dependencies.cli)(argv);
   const readFailures: string[] = [];
 
   const readOrDefault = async <T>(what: string, read: Promise<T>, fallback: T): Promise<T> =>

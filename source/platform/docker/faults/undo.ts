@@ -3,7 +3,13 @@ import type { ContainerState } from '../../../base/topology.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import type { ContainerDetails } from '../../container.ts';
 import type { EngineUndo, NetworkAttachment } from '../../faults/undo-steps.ts';
-import { type ContainerControl, isFailedRequest, isNotFoundError, type Platform, requireCapability } from '../../platform.ts';
+import {
+  type ContainerControl,
+  isFailedRequest,
+  isNotFoundError,
+  type Platform,
+  requireCapability,
+} from '../../platform.ts';
 import { clearHostPartition } from './host-partition.ts';
 import { clearNetworkFaults } from './network.ts';
 
