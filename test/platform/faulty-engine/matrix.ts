@@ -138,7 +138,7 @@ async function heal({ shell, stateHome }: Subject): Promise<readonly string[]> {
 }
 
 const internalErrorPattern =
-  /\bat .*:\d+:\d+|TypeError|Cannot read properties|is not (a function|iterable)|internal error/;
+  /(\.[cm]?js|node:[\w/]+):\d+:\d+|TypeError|Cannot read properties|is not (a function|iterable)|internal error/;
 
 function judge<S extends Subject>(scenario: Scenario<S>, run: Run, healthy: Run): readonly string[] {
   const { code, before, after } = run;
