@@ -68,6 +68,7 @@ export async function changeContainers(
   const isReplacing = changes.some(({ kind }) => kind === 'replace');
   const running = { ...progress, signal: isReplacing ? delayAbort(progress.signal) : progress.signal };
   let after = before;
+  let hasFailed = false;
   try {
     for (const call of calls.filter((other) => !isImageCall(other))) {
       if ('awaits' in call && call.awaits.length > 0)
@@ -75,6 +76,7 @@ export async function changeContainers(
       await runStep(change, call, { progress: running, openDependencies });
     }
   } catch (error) {
+    hasFailed = true;
     // Compose only says that a dependency has failed. Its log says why.
     const hasRun = (details: ContainerDetails): boolean =>
       !before.some(({ lastStartAt }) => lastStartAt === details.lastStartAt);
@@ -89,7 +91,7 @@ export async function changeContainers(
     after = await list();
     const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
     const applied = request.replaces === 'none' ? [] : targets;
-    await remember(engine, launch, after, { profiles: facts.profiles, applied }, request.origins);
+    await remember(engine, launch, after, { profiles: facts.profiles, applied, hasFailed }, request.origins);
   }
 
   const deviations = findDeviations(changes, before, after);

@@ -9,6 +9,8 @@ export type LaunchChoice = Pick<LastStart, 'profiles'> & {
   readonly profilesOff?: readonly string[];
   /** The services to which their files have just been applied. */
   readonly applied?: readonly LaunchedService[];
+  /** The change has failed, so the containers that are missing were not left out on purpose. */
+  readonly hasFailed?: boolean;
 };
 
 /** Saves how the project runs now. `choice` is what the user has just selected. @throws StackError `precondition` */
@@ -40,9 +42,16 @@ export async function rememberLaunch(
     profilesOff: choice?.profilesOff ?? lastStart?.profilesOff.filter((profile) => !profiles.includes(profile)) ?? [],
     services: known.map((service) => ({
       ...toRememberedService(service),
+      ...(choice?.hasFailed && findScaleToKeep(service)),
       files: findUnlabelledFiles(service, choice),
     })),
   });
+}
+
+function findScaleToKeep({ containers, remembered }: LaunchedService): Partial<RememberedService> {
+  if (remembered === undefined || listReplicaNumbers(containers).length >= remembered.scale) return {};
+  const { scale, declaredScale, lastScale } = remembered;
+  return { scale, declaredScale, lastScale };
 }
 
 /** Whether a Compose file, included ones too, is newer than every container. An env file adds no service. */
