@@ -5,7 +5,8 @@ import type { EngineNetwork } from '../networks.ts';
 
 /** Without its own network in the list, a stack would be given another subnet. @throws StackError */
 export async function readEngineNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
-  const list = async () => requireZeroExitCode(await cli(['network', 'ls', '--quiet'], { timeoutMs: queryTimeoutMs }), 'network ls');
+  const list = async () =>
+    requireZeroExitCode(await cli(['network', 'ls', '--quiet'], { timeoutMs: queryTimeoutMs }), 'network ls');
   const ids = (await retryOnce(list)).stdout.split(/\s+/).filter(Boolean);
   return ids.length === 0 ? [] : parseEngineNetworks(await inspectExisting(cli, ['network', 'inspect', ...ids]));
 }

@@ -59,7 +59,10 @@ export async function runUpPreflight(
     if (outcome !== 'kept') progress.note(describeSecretsOutcome(outcome, projectStateDir(context.env, project.name)));
   }
 
-  const [networks, info] = await Promise.all([readEngineNetworks(setup.cli), setup.cli(dataFolderQuery, { timeoutMs: queryTimeoutMs })]);
+  const [networks, info] = await Promise.all([
+    readEngineNetworks(setup.cli),
+    setup.cli(dataFolderQuery, { timeoutMs: queryTimeoutMs }),
+  ]);
 
   const settled = await settleAddresses(context, { services, containers, networks });
   const problems = await runPreflightChecks({
