@@ -53,12 +53,14 @@ export type FaultyEngine = {
   close(): Promise<void>;
 };
 
+type FaultyEngineOptions = { readonly project?: string; readonly engineSocket?: string };
+
 /**
  * Starts a proxy on a Unix socket in front of the local engine. It forwards everything until a fault is injected. With
  * `project`, lists of containers have no others, so that a command that chooses the wrong stack cannot harm it.
  */
-export async function startFaultyEngine({ project }: { readonly project?: string } = {}): Promise<FaultyEngine> {
-  const engineSocket = findLocalSocket();
+export async function startFaultyEngine(options: FaultyEngineOptions = {}): Promise<FaultyEngine> {
+  const { project, engineSocket = findLocalSocket() } = options;
   const folder = mkdtempSync(join(tmpdir(), 'paws-engine-'));
   const socketPath = join(folder, 'engine.sock');
   const kinds = new Map<string, number>();

@@ -64,7 +64,7 @@ export async function startFaultyApi(connectToApi: () => Socket): Promise<Faulty
   const folder = mkdtempSync(join(tmpdir(), 'paws-api-'));
   const sockets = new Set<Socket>();
   const toApi = createBridge(connectToApi, sockets).listen(join(folder, 'api.sock'));
-  const proxy = await startFaultyEngine(join(folder, 'api.sock'));
+  const proxy = await startFaultyEngine({ engineSocket: join(folder, 'api.sock') });
   const toProxy = createBridge(() => connect(proxy.address.replace('unix://', '')), sockets);
   await once(toProxy.listen(0, '127.0.0.1'), 'listening');
 
