@@ -1,8 +1,7 @@
-// @module-tag slow
 import { afterAll, expect, test } from 'vitest';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { runMatrix } from './matrix.ts';
-import { refusedDown, scenariosByCommand } from './scenarios.ts';
+import { scenariosByCommand } from './scenarios.ts';
 import { openShop, type Shop } from './shop.ts';
 
 const shops = new Map<number, Promise<Shop>>();
@@ -16,21 +15,11 @@ afterAll(async () => {
   for (const shop of shops.values()) await (await shop).remove();
 });
 
-test.each([
-  {
-    title: 'down keeps the only copy of the data if it cannot read where that is',
-    scenarios: [refusedDown],
-    pattern: /paws-top GET \/(containers\/\{id\}\/json|volumes\/\{id\}), 500 from/,
-  },
-  {
-    title: 'restore does not turn to another project if it cannot find out which is meant',
-    scenarios: scenariosByCommand.restore,
-    pattern: /paws-top GET \/(version|events), 500 from/,
-  },
-])('$title', async ({ scenarios, pattern }) => {
+test('restore does not turn to another project if it cannot find out which is meant', async () => {
+  const pattern = /paws-top GET \/(version|events|containers\/json), 500 from/;
   const isSelected = (description: string): boolean => pattern.test(description);
-  const result = await runMatrix(scenarios, { subjects: subjects.slice(0, 1), isSelected });
-  expect(result).toEqual({ caseCount: 2, reachedCount: 2, failures: [] });
+  const result = await runMatrix(scenariosByCommand.restore, { subjects: subjects.slice(0, 1), isSelected });
+  expect(result).toEqual({ caseCount: 3, reachedCount: 3, failures: [] });
 });
 
 if (runsLongScenarios()) {

@@ -58,7 +58,7 @@ const upAfterEdit = defineCommand('up after an edit', 'up . --yes', {
   },
 });
 
-export const refusedDown = defineCommand('down with the only copy in an anonymous volume', 'down . --yes', {
+const refusedDown = defineCommand('down with the only copy in an anonymous volume', 'down . --yes', {
   arrange: (shop) => shop.reset({ hasAnonymousVolume: true }),
   healthyCode: 1,
   isAtomic: true,
