@@ -177,7 +177,7 @@ async function waitForVerdict(context: Context, change: PreparedChange): Promise
   const { project, progress } = context;
   progress.done('');
   const services = servicesInAnyProfile(project.file, change.facts.profiles);
-  const isHealthy = await waitForStack({ ...context, services });
+  const isHealthy = await waitForStack({ ...context, services, request: change.request });
   if (isHealthy) await printResult(context, change);
   return isHealthy;
 }

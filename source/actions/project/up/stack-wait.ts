@@ -5,18 +5,25 @@ import type { ContainerDetails } from '../../../platform/container.ts';
 import { addDiagnosis, createAcceptanceCheck, diagnoseProject } from '../diagnosis.ts';
 import type { ActionDependenciesOpener } from '../leadership-mover.ts';
 import { assertNoneFailed, waitForContainers } from '../readiness.ts';
+import type { ProjectRequest } from '../types.ts';
 import type { UpContext } from './context.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 type Context = UpContext &
-  Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & { readonly openDependencies: ActionDependenciesOpener };
+  Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & {
+    readonly openDependencies: ActionDependenciesOpener;
+    readonly request?: Pick<ProjectRequest, 'held'>;
+  };
 
 /** Waits for the verdict, and then for the services' ports. Returns false after printing why not. @throws StackError with the diagnosis */
 export async function waitForStack(context: Context): Promise<boolean> {
   const { setup, project, services, progress, signal } = context;
   const { platform, cli } = setup;
+  // A fault that a drill holds looks like a lasting cause, but the drill will end it.
+  const isFaultHeld = Boolean(context.request?.held?.length);
   // Without `ready`, the wait is for healthy containers and not for the verdict.
-  const diagnose = context.ready && (() => diagnoseProject(project.name, context.openDependencies));
+  const mayDiagnose = context.ready !== undefined && !isFaultHeld;
+  const diagnose = mayDiagnose ? () => diagnoseProject(project.name, context.openDependencies) : undefined;
   // Its members may exit until their peers are up, and its health checks cover their ports.
   if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, cli, diagnose });
 
@@ -27,7 +34,7 @@ export async function waitForStack(context: Context): Promise<boolean> {
   const hasEnded = ({ container: { state, finishedAt } }: ContainerDetails): boolean =>
     state === 'exited' || (state === 'restarting' && (finishedAt ?? 0) > startedAt + restartPatienceMs);
   const assertMayRecover = (containers: readonly ContainerDetails[]): Promise<void> =>
-    assertNoneFailed(platform, containers.filter(isAwaited).filter(hasEnded));
+    assertNoneFailed(platform, isFaultHeld ? [] : containers.filter(isAwaited).filter(hasEnded));
   try {
     if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover, diagnose }))) return false;
 
