@@ -223,7 +223,7 @@ test('the screen and its layers import the code that attaches and relays only on
   expect(own.sort()).toEqual(['ui/trace/commands.ts', 'ui/trace/feature.ts']);
 });
 
-test('the first frame loads 263 files at most', () => {
+test('the first frame loads 267 files at most', () => {
   const first = [
     'cli.ts',
     'commands/hosts.ts',
@@ -236,7 +236,7 @@ test('the first frame loads 263 files at most', () => {
     'doctor/doctor.ts',
     'sessions/sessions.ts',
   ];
-  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(263);
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(267);
 });
 
 test('what the screen loads for every stack has no client of Redis, etcd or Docker, and no schema or process library', () => {

@@ -114,16 +114,24 @@ export class RoleKeeper {
         throw createStartError(`cannot query ${source.name}: ${node?.reading.problem?.message}`, source.name);
       }
       if (status.loading) return `${source.name} is loading its data`;
-      if (this.#acceptSuccessor(view)) return null;
-
-      const silent = view.listSilent(sentinels);
-      if (status.role !== 'master' && this.#mayPromote(view, node, silent)) {
-        await this.#send(context, node, ['replicaof', 'no', 'one']);
-        context.log(`promoted ${node.name}`);
-      }
-      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
-      return status.role === 'master' ? this.#findObjection(view, node) : `${source.name} has not been promoted`;
+      return this.#acceptSuccessor(view) ? null : this.#establish(context, view, node, view.listSilent(sentinels));
     });
+  }
+
+  /** Promotes the node if it may be. Returns what it still waits for, or null when the node is the undisputed master. */
+  async #establish(
+    context: StartContext,
+    view: GroupView,
+    node: Node,
+    silent: readonly string[],
+  ): Promise<string | null> {
+    const isMaster = statusOf(node)?.role === 'master';
+    if (!isMaster && this.#mayPromote(view, node, silent)) {
+      await this.#send(context, node, ['replicaof', 'no', 'one']);
+      context.log(`promoted ${node.name}`);
+    }
+    if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+    return isMaster ? this.#findObjection(view, node) : `${node.name} has not been promoted`;
   }
 
   /** Returns whether the Sentinels have failed over to a replica that was running. That one is the leader then. */

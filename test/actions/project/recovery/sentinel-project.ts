@@ -14,8 +14,6 @@ export type Layout = 'saved' | 'forgetful' | 'plain';
 export const nodes = ['redis1', 'redis2', 'redis3'];
 export const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
 
-export type SentinelProject = Awaited<ReturnType<typeof startSentinelProject>>;
-
 function defineFiles(layout: Layout, image: string, prefix: string) {
   const isSaved = layout === 'saved';
   const master = isSaved ? `${prefix}.1.1` : 'redis1';
