@@ -118,6 +118,7 @@ export const filesOutsideGate = [
   'application/reconnecting.integration.test.ts',
   'application/stranded.integration.test.ts',
   'application/workload/workload.integration.test.ts',
+  'bad-days/lost-state.e2e.test.ts',
   'bad-days/series.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',
   'commands/completion.integration.test.ts',
