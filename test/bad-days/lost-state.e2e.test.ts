@@ -1,8 +1,8 @@
 /** The included stack starts again with its data after it has lost volumes or its network. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ensureStack } from '../helpers/stack.ts';
 import type { Fault } from './sequence.ts';
 import { openSeries, type Series } from './series.ts';
-import { ensureStack } from '../helpers/stack.ts';
 
 let series: Series;
 beforeAll(async () => {

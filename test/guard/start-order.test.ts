@@ -36,7 +36,11 @@ function withControlFile(name: string, timeline: number, state: 'primary' | 'sta
 
 async function order(...members: StoredMember[]) {
   const { stages, dangers, losses } = await orderStart({} as Platform, () => members);
-  return { stages: stages.map(({ containers }) => containers.join(' ')), dangers: dangers.length, losses: losses.length };
+  return {
+    stages: stages.map(({ containers }) => containers.join(' ')),
+    dangers: dangers.length,
+    losses: losses.length,
+  };
 }
 
 const unordered = { stages: [], dangers: 0, losses: 0 };

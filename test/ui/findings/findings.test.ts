@@ -15,6 +15,17 @@ test("f offers the action that fixes the cause, and Enter only opens that action
   await expect.poll(() => actions.calls).toEqual(['preview container.start etcd3']);
 });
 
+test('f offers one plan if several members are down', async () => {
+  const start = action({ id: 'container.start', label: 'Start', description: '' });
+  const startAll = action({ id: 'stack.up', label: 'Start all', description: '', scope: 'stack' });
+  const actions = { ...fakeActions(), list: () => [start, startAll] };
+  const screen = await openScreen({ view: viewOf(withChanges(view.snapshot, stopped('redis2'))), actions });
+  screen.type('f');
+  await screen.until(/action +Enter: /);
+  screen.type('\r');
+  await expect.poll(() => actions.calls).toEqual(['preview stack.up paws']);
+});
+
 test('f shows the diagnosis of a failed start, and does not offer another start', async () => {
   const explanations = [
     { code: 'etcd.member-down', member: 'etcd3', quote: 'not found', diagnosis: 'it has CRLF' } as const,

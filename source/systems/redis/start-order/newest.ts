@@ -20,6 +20,10 @@ export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isS
   /** Its role is in a file that Redis rewrites, so the role that it starts in is the one that it had last. */
   readonly isRoleSaved: boolean;
   readonly history: NodeHistory | null;
+  /** What a running node has answered, if it was asked. */
+  readonly livePosition?: ReplicationPosition | null;
+  /** Its start script waits for the master that it was declared with, so it cannot start before that one. */
+  readonly needsDeclaredMaster?: boolean;
   /** `volatile`: it saves nothing, by design. `unknown`: its settings do not show where it saves. */
   readonly data: StoredData | 'missing' | 'volatile' | 'unknown';
 };
@@ -78,17 +82,16 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   if (hasLostData(lastMaster, nodes)) {
     const hasNewKeys = lastMaster.state === 'stopped' && filesOf(lastMaster)?.hasKeys === true;
     if (hasNewKeys) return undecided([lastMaster, ...others.filter(holdsKeys)]);
-    // Such a group's snapshots are only what its full synchronisations have left behind.
-    return pickNewestCopy(lastMaster.data === 'volatile' ? others.filter(isLiveCopy) : others, lastMaster);
+    // Beside a master that saves nothing, a snapshot may be only what a full synchronisation has left behind.
+    const isCurrent = (node: NodeFacts): boolean => isLiveCopy(node) || filesOf(node)?.isAppendOnly === true;
+    return pickNewestCopy(lastMaster.data === 'volatile' ? others.filter(isCurrent) : others, lastMaster);
   }
 
   const copies = others.filter((node) => !candidates.includes(node) && holdsKeys(node));
-  const ahead = copies.filter((copy) => isAhead(copy, lastMaster));
-  if (ahead.length > 0) return pickNewestCopy(ahead, lastMaster);
-
   const isConfirmed = saved?.node === lastMaster && saved.isComplete;
-  const writtenLater = isConfirmed ? [] : copies.filter((copy) => wasWrittenLater(copy, lastMaster));
-  if (writtenLater.length > 0) return undecided([lastMaster, ...writtenLater]);
+  const { yes: ahead, maybe: doubtful } = Object.groupBy(copies, (copy) => isAhead(copy, lastMaster, isConfirmed));
+  if (ahead !== undefined) return pickNewestCopy(ahead, lastMaster);
+  if (doubtful !== undefined) return undecided([lastMaster, ...doubtful]);
   return { kind: 'found', node: lastMaster, lastMaster };
 }
 
@@ -116,7 +119,10 @@ function findSuccessor(
   }
 
   const promoted = masters.find((node) => masters.every((other) => other === node || wasPromotedAfter(node, other)));
-  if (promoted !== undefined) return promoted;
+  // Clients may have kept writing to the former master, unless the Sentinels sent them elsewhere.
+  const promotedAt = (promoted && ledOf(promoted)?.promotedAt) ?? 0;
+  const isUndisputed = masters.every((other) => other === promoted || !mayHaveWrittenAfter(other, promotedAt));
+  if (promoted !== undefined && isUndisputed) return promoted;
   // Epoch 0 is also the state of Sentinels that have forgotten a failover.
   if (saved !== null && saved.epoch > 0 && masters.includes(saved.node)) return saved.node;
 
@@ -124,31 +130,48 @@ function findSuccessor(
   return holders.length > 1 ? null : (holders[0] ?? masters[0] ?? null);
 }
 
-/** Returns by how many bytes the snapshot of `a` is ahead; null unless both are of one stream, and all that they have. */
+function mayHaveWrittenAfter(node: NodeFacts, time: number): boolean {
+  if (filesOf(node)?.isAppendOnly) return wasLoggedAfter(node, time);
+  return node.state !== 'stopped' || (node.run?.endedAt ?? 0) > time;
+}
+
+/** Returns by how many bytes `a` is ahead; null unless both have a position in the same stream. */
 function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
-  const [first, second] = [a, b].map((node) => (node.state === 'stopped' ? filesOf(node)?.position : null));
+  const [first, second] = [a, b].map((node) =>
+    node.state === 'stopped' ? filesOf(node)?.position : node.livePosition,
+  );
   return first && second && first.id === second.id ? first.offset - second.offset : null;
 }
 
-/** A crash costs a master without an append-only file the writes since its last snapshot. Its replicas may have them. */
-function isAhead(copy: NodeFacts, master: NodeFacts): boolean {
-  const lead = comparePositions(copy, master);
-  if (lead !== null) return lead > 0;
+const wasLoggedAfter = (node: NodeFacts, time: number): boolean =>
+  (filesOf(node)?.loggedAt ?? 0) > time + fileTimeErrorMs;
 
-  const files = filesOf(master);
-  const hasCrashed = master.state === 'stopped' && master.run?.isCleanExit === false;
-  if (files === null || files.isAppendOnly || !hasCrashed) return false;
-  return isLiveCopy(copy) || (filesOf(copy)?.modifiedAt ?? 0) > files.modifiedAt + fileTimeErrorMs;
+/** Says whether a copy has writes that the last master lacks. `isConfirmed`: the Sentinels rule out a later failover. */
+function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes' | 'no' | 'maybe' {
+  const stored = filesOf(master);
+  if (stored === null || master.state !== 'stopped') return 'no';
+  const lead = comparePositions(copy, master);
+  if (lead !== null) return lead > 0 ? 'yes' : 'no';
+
+  // A crash costs a master without an append-only file the writes since its last snapshot.
+  const copiedAt = copy.history?.kind === 'copied' ? copy.history.at : null;
+  if (!stored.isAppendOnly && master.run?.isCleanExit === false) {
+    const hasCopiedSince = (copiedAt ?? 0) > stored.modifiedAt + fileTimeErrorMs;
+    if (hasCopiedSince || wasLoggedAfter(copy, stored.modifiedAt)) return 'yes';
+    return isLiveCopy(copy) && !filesOf(copy)?.isAppendOnly ? 'maybe' : 'no';
+  }
+
+  const hasCopiedOnlyThisMaster = copiedAt !== null && copiedAt <= (master.run?.endedAt ?? 0);
+  return !isConfirmed && !hasCopiedOnlyThisMaster && wasWrittenLater(copy, stored) ? 'maybe' : 'no';
 }
 
 /** A master stores each write before its replicas do, so a later write suggests a failover that left no other trace. */
-function wasWrittenLater(copy: NodeFacts, master: NodeFacts): boolean {
+function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
   const copied = filesOf(copy);
-  const own = filesOf(master);
-  if (copied === null || own === null || master.state !== 'stopped') return false;
-  if (comparePositions(copy, master) !== null) return false;
-  const writtenAt = copied.isAppendOnly ? copied.loggedAt : copied.modifiedAt;
-  return (writtenAt ?? 0) > own.modifiedAt + fileTimeErrorMs;
+  if (copied === null || copied.isAppendOnly) return wasLoggedAfter(copy, master.modifiedAt);
+  // Every shutdown writes a snapshot, so only one of another stream says something.
+  const isOfOtherStream = copied.position !== null && master.position !== null;
+  return isOfOtherStream && copied.modifiedAt > master.modifiedAt + fileTimeErrorMs;
 }
 
 /** A replica's files change only with what it gets from its master. Returns null if they do not show when that ended. */

@@ -19,7 +19,7 @@ import {
 } from '../../contract/actions/start-order.ts';
 import { mergeOverlappingGroups } from '../../contract/clusters.ts';
 import { findNewestData, hasLostData, type NewestData, type NodeFacts, type SavedMaster } from './newest.ts';
-import { type MonitoredMaster, type NodeSetup, readMonitoredMasters, readNodeFacts, readNodeSetup } from './read.ts';
+import { type MonitoredMaster, type NodeSetup, readGroup, readMonitoredMasters, readNodeSetup } from './read.ts';
 import { RoleKeeper } from './roles.ts';
 
 /** `master` is a node's container; null if the file names no node. `epoch` is null without a saved state. */
@@ -58,7 +58,7 @@ export const orderRedisStart: OrderStart = async (members, leader) => {
   const groups = isIncluded ? [nodes.map(({ container }) => container)] : groupNodes(setups, monitored, findContainer);
 
   const orders = groups.map(async (group) => {
-    const facts = await Promise.all(setups.filter(({ member }) => group.includes(member.container)).map(readNodeFacts));
+    const facts = await readGroup(setups.filter(({ member }) => group.includes(member.container)));
     const watching = sentinels.map((sentinel, index) =>
       describeSentinel(sentinel, monitored[index] ?? [], group, findContainer),
     );
@@ -158,6 +158,7 @@ function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: Grou
     return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
   }
   if (rival !== undefined) return anyOrder;
+  if (source.state === 'stopped' && source.needsDeclaredMaster) return judgeDeclaredOrder(source, others);
 
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const forgetful = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
@@ -177,8 +178,8 @@ function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: Grou
 const mayReturnAsMaster = ({ isStarted, startsAsMaster, history }: NodeFacts): boolean =>
   isStarted && (startsAsMaster !== false || history?.kind === 'led');
 
-const isNamedByAll = (source: NodeFacts, { sentinels }: GroupFacts): boolean =>
-  sentinels.filter(isActive).every(({ master }) => master === source.container);
+const isNamedByAll = (source: NodeFacts, { sentinels, isIncluded }: GroupFacts): boolean =>
+  sentinels.filter(isActive).every(({ master }) => master === source.container || (isIncluded && master === null));
 
 /** Whether the source is, or will be, the master in whatever order the others return. */
 function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
@@ -195,6 +196,20 @@ function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
     (group.isIncluded || !sentinels.some(mayMislead))
   );
 }
+
+/** The source cannot start first, which does no harm if the declared master has everything that it has. */
+function judgeDeclaredOrder(source: NodeFacts, others: readonly NodeFacts[]): StartOrder {
+  const declared = others.filter(({ isStarted, needsDeclaredMaster }) => isStarted && !needsDeclaredMaster);
+  const isInStep = ({ history, run }: NodeFacts): boolean =>
+    history?.kind === 'copied' && (run?.endedAt ?? 0) >= (source.run?.endedAt ?? Infinity) - shutdownMs;
+  if (declared.every(isInStep)) return anyOrder;
+
+  const problem = `${source.name} has the newest data, but is declared as a replica of ${formatNames(declared)}, which would overwrite it`;
+  return refuseStart(`${problem}; declare ${source.name} as the master and the others as its replicas, and try again`);
+}
+
+/** `docker compose stop` gives each container this long. */
+const shutdownMs = 10_000;
 
 function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
   const heir = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';

@@ -8,8 +8,9 @@ import { readRedisSetup } from '../data-setup.ts';
 import { sentinelConfigPaths } from '../discovery.ts';
 import { withRedisSession } from '../inspection/client-probe.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
-import { readPosition } from '../snapshot-keys.ts';
+import { type ReplicationPosition, readPosition } from '../snapshot-keys.ts';
 import { hasData, listLogNames, readLog } from '../stored-data.ts';
+import type { RedisProbeResult } from '../types.ts';
 import { historyLine, type NodeHistory, readHistory } from './history.ts';
 import type { NodeFacts, StoredData } from './newest.ts';
 
@@ -35,7 +36,7 @@ export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
   return { member, setup, master: setup.master ?? inVariables ?? null };
 }
 
-export async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
+async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
   const { name, container, state, isStarted, run, missingVolume } = member;
   const [history, data, isRoleSaved] = await Promise.all([
     readNodeHistory(member),
@@ -43,7 +44,21 @@ export async function readNodeFacts({ member, setup, master }: NodeSetup): Promi
     readIsRoleSaved(member, setup),
   ]);
   const startsAsMaster = findFirstRole({ member, setup, master });
-  return { name, container, state, isStarted, run, missingVolume, startsAsMaster, isRoleSaved, history, data };
+  // Bitnami's script waits for that master's port (bitnami/containers, libredis.sh, redis_configure_replication).
+  const needsDeclaredMaster = master !== null && setup.master === undefined;
+  return {
+    name,
+    container,
+    state,
+    isStarted,
+    run,
+    missingVolume,
+    startsAsMaster,
+    needsDeclaredMaster,
+    isRoleSaved,
+    history,
+    data,
+  };
 }
 
 /** Returns whether it starts as a master; null if that is unknown. */
@@ -67,17 +82,38 @@ async function readNodeHistory(member: StoredMember): Promise<NodeHistory | null
   if (logged !== null || member.state !== 'running') return logged;
 
   // It logs to a file, or has been a replica for longer than the lines reach back.
-  const access = await member.findAccess();
-  const info = access && (await withRedisSession(access, (session) => session.send(['info'])).catch(onNoAnswer));
-  if (info === null) return null;
-  const status = parseRedisInfo(String(info[0]), member.name);
+  const status = await askNode(member);
+  if (status === null) return null;
   if (status.role === 'master')
     return { kind: 'led', since: startedAt, promotedAt: null, isMaster: true, emptyAt: null };
   return status.link === 'up' ? { kind: 'copied', at: startedAt } : null;
 }
 
-/** A history of null says that it is unknown. */
-const onNoAnswer = fallbackOnStackError(null);
+/** Returns null if it does not answer. What it would have said then counts as unknown. */
+async function askNode(member: StoredMember): Promise<RedisProbeResult | null> {
+  const access = member.state === 'running' ? await member.findAccess() : null;
+  if (access === null) return null;
+  const replies = await withRedisSession(access, (session) => session.send(['info'])).catch(fallbackOnStackError(null));
+  return replies === null ? null : parseRedisInfo(String(replies[0]), member.name);
+}
+
+async function askPosition(member: StoredMember): Promise<ReplicationPosition | null> {
+  const status = await askNode(member);
+  const id = status?.replicationIds?.[0];
+  return status === null || id === undefined ? null : { id, offset: status.offset };
+}
+
+/** Running nodes are asked for their positions only beside a snapshot, because that takes a discovery. */
+export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly NodeFacts[]> {
+  const nodes = await Promise.all(setups.map(readNodeFacts));
+  const hasSnapshot = nodes.some(
+    ({ state, data }) => state === 'stopped' && typeof data !== 'string' && !data.isAppendOnly,
+  );
+  if (!hasSnapshot) return nodes;
+
+  const positions = await Promise.all(setups.map(({ member }) => askPosition(member)));
+  return nodes.map((node, index) => ({ ...node, livePosition: positions[index] ?? null }));
+}
 
 async function readNodeData(member: StoredMember, setup: DataSetup): Promise<NodeFacts['data']> {
   const { directory, files, isCertain } = setup;

@@ -1,6 +1,7 @@
 /** Gives the nodes their roles between the stages of a start. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { Reading } from '../../../base/reading.ts';
@@ -169,8 +170,15 @@ export class RoleKeeper {
       if (leader === undefined || statusOf(leader)?.role !== 'master')
         return this.#group.isRoutine && silent.length === 0 ? null : `${this.#leader} does not answer as the master`;
 
+      const unread = view.nodes.find(
+        (node) => returned.includes(node.container) && hasAnswered(node) && !statusOf(node),
+      );
+      if (unread !== undefined && !view.hasExited(unread.container))
+        return `cannot query ${unread.name}: ${unread.reading.problem?.message}`;
+
       const others = view.nodes.filter((node) => node !== leader && statusOf(node) !== null);
-      for (const node of others.filter((other) => !view.follows(other, leader))) {
+      // A node that is loading its data rejects REPLICAOF.
+      for (const node of others.filter((other) => !view.follows(other, leader) && !statusOf(other)?.loading)) {
         // It may have accepted writes since the plan was made.
         if (statusOf(node)?.role === 'master' && !returned.includes(node.container))
           throw createStartError(`${node.name} is running as a second master`, node.name);
@@ -230,6 +238,7 @@ export class RoleKeeper {
     // A Sentinel corrects any other spelling of the address.
     const opinion = view.opinions.find(({ named }) => named === master);
     const { ip, port } = opinion ? toAddress(opinion.master) : await readAddress(context, master);
+    await lendLogin(context, node, master);
     await this.#send(context, node, ['replicaof', ip, port]);
     context.log(`made ${node.name} a replica of ${master.name}`);
   }
@@ -263,6 +272,22 @@ async function withNode<Result>(
 
 /** A busy node needs longer for a change of role and a rewrite of its file than for a poll. */
 const commandTimeoutMs = 10_000;
+
+/** A node that was declared as the master may have no login with which to replicate. */
+async function lendLogin(context: StartContext, node: Node, master: Node): Promise<void> {
+  const { username, password } = await withNode(context, master, async ({ access }) => access.credentials);
+  if (password === null) return;
+
+  await withNode(context, node, async ({ session }) => {
+    const [reply] = await session.send(['config', 'get', 'masterauth']);
+    if (arrayOrEmpty(reply)[1]) return;
+    await session.send(['config', 'set', 'masterauth', password], ['config', 'set', 'masteruser', username ?? '']);
+    context.log(`gave ${node.name} the login for ${master.name}`);
+  }).catch((error: unknown) => {
+    // CONFIG may be renamed. The wait for the copy then shows whether the node has a login.
+    if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
+  });
+}
 
 /** The engine resolves a container's name on every network that Compose creates. */
 const readAddress = (context: StartContext, node: Node): Promise<RedisAddress> =>

@@ -90,7 +90,11 @@ test.each([
     { r3: { ...running, history: promoted(60) } },
     three({ ...running, master: 'r3', epoch: 1 }),
   ],
-  ['a cache without persistence', { r1: { data: 'volatile' } }, []],
+  [
+    'a cache without persistence',
+    { r1: { data: 'volatile' }, r2: { data: 'volatile' }, r3: { data: snapshot(1, 'a', 1) } },
+    [],
+  ],
 ] as const)('%s needs no order', (_, changes, sentinels) => {
   expect(order(changes, [...sentinels])).toBe('');
 });
@@ -122,7 +126,7 @@ describe('after a failover', () => {
   });
 
   test('the promoted node does not start beside a former master that runs', () => {
-    expect(order({ ...failedOver, r1: running }, forgotten)).toBe('refused');
+    expect(order({ ...failedOver, r1: { ...running, data: log(50) } }, forgotten)).toBe('refused');
   });
 });
 
@@ -149,9 +153,38 @@ describe('a master without its data', () => {
   });
 });
 
-test('a replica that runs is ahead of the snapshot of a master that crashed', () => {
+describe('beside the snapshot of a master that crashed', () => {
   const data = snapshot(10, 'a', 100);
-  expect(order({ r1: { ...crashed, data }, r2: { ...running, data }, r3: { data } })).toBe(' | r1 r3 | s1 s2 s3');
+  const beside = (replica: Partial<NodeFacts>) =>
+    order({ r1: { ...crashed, data }, r2: { data, ...replica }, r3: { data } });
+
+  test('a running replica leads only if it is further', () => {
+    expect(beside({ ...running, livePosition: { id: 'a', offset: 200 } })).toBe(' | r1 r3 | s1 s2 s3');
+    expect(beside({ ...running, livePosition: { id: 'a', offset: 50 } })).toEqual(first('r1'));
+  });
+
+  test('the user decides about a replica that cannot be asked', () => {
+    expect(beside({ state: 'suspended' })).toBe('choose r1 r2');
+  });
+});
+
+test('the user decides if the master was written to after a replica was promoted by hand', () => {
+  expect(order({ r3: { history: promoted(60), data: log(60) } }, [])).toBe('choose r1 r3');
+});
+
+test("a master that saves nothing copies its replica's append-only file", () => {
+  expect(order({ r1: { data: 'volatile' }, r3: { data: snapshot(1, 'a', 1) } }, [])).toEqual(first('r2'));
+});
+
+test("a replica's snapshot at its shutdown is no later write", () => {
+  const replica = { ...removed, data: snapshot(100, 'a', 1) };
+  expect(order({ r1: { ...removed, data: log(50) }, r2: replica, r3: replica }, [])).toBe('');
+});
+
+test('a promoted node that cannot start alone is refused only if its declared master is behind', () => {
+  const replicas = { r2: { needsDeclaredMaster: true }, r3: { needsDeclaredMaster: true, history: promoted(60) } };
+  expect(order({ ...replicas, r1: { data: log(50) } })).toBe('refused');
+  expect(order({ ...replicas, r1: { history: copied } }, three({ master: 'r3', epoch: 1 }))).toBe('');
 });
 
 test('a replica does not start ahead of its stopped master, if Sentinels could promote it', () => {
