@@ -35,6 +35,11 @@ function remember(system: SystemName, earlier: Snapshot, later: Snapshot): Snaps
 
 const script = (text: string): string[] => ['sh', '-c', text];
 
+const redisReplica = { REDIS_REPLICATION_MODE: 'slave', REDIS_MASTER_HOST: 'a' };
+const postgresStandby = { POSTGRESQL_REPLICATION_MODE: 'slave', POSTGRESQL_MASTER_HOST: 'a' };
+const bitnamiSentinel = { BITNAMI_APP_NAME: 'redis-sentinel', REDIS_MASTER_HOST: 'a' };
+const repmgrNode = { BITNAMI_APP_NAME: 'postgresql-repmgr', REPMGR_PARTNER_NODES: 'a,b,w' };
+
 test.each<[DiscoveryRules, Partial<MemberConfig> & { argv?: string[] }, string[]]>([
   [redisDiscovery, { argv: ['redis-server', '--replicaof', 'a', '6380'] }, ['b', 'a:6380']],
   [
@@ -45,14 +50,28 @@ test.each<[DiscoveryRules, Partial<MemberConfig> & { argv?: string[] }, string[]
   [redisDiscovery, { args: ['/r.conf'], file: { replicaof: 'a 6379' } }, ['b', 'a:6379']],
   [redisDiscovery, { file: { replicaof: 'a 6379' } }, []],
   [redisDiscovery, { argv: ['redis-server', '--replicaof', 'no', 'one'] }, []],
-  [redisDiscovery, { env: { REDIS_REPLICATION_MODE: 'slave', REDIS_MASTER_HOST: 'a' } }, ['b', 'a']],
+  [redisDiscovery, { env: { ...redisReplica, BITNAMI_APP_NAME: 'redis' } }, ['b', 'a']],
+  [redisDiscovery, { env: redisReplica }, []],
+  [redisDiscovery, { argv: script('redis-server --replicaof $REDIS_MASTER_HOST 1'), env: redisReplica }, ['b', 'a:1']],
+  [redisDiscovery, { env: { REDIS_EXTRA_FLAGS: '--replicaof a 1', BITNAMI_APP_NAME: 'redis' } }, ['b', 'a:1']],
+  [redisDiscovery, { env: { VALKEY_EXTRA_FLAGS: '--replicaof a 1', VALKEY_VERSION: '8' } }, ['b', 'a:1']],
+  [redisDiscovery, { argv: ['/entrypoint.sh'], env: { REDIS_ARGS: '--replicaof a 1' } }, ['b', 'a:1']],
+  [redisDiscovery, { argv: ['redis-server'], env: { REDIS_EXTRA_FLAGS: '--replicaof a 1' } }, []],
   [redisDiscovery, { env: { REDIS_MASTER_HOST: 'a' } }, []],
-  [redisDiscovery, { env: { REDIS_PEERS: 'a:6379,c:6379' } }, ['a:6379', 'c:6379']],
+  [redisDiscovery, { argv: ['/etc/paws/redis/start'], env: { REDIS_PEERS: 'a:6379,c:6379' } }, ['a:6379', 'c:6379']],
+  [redisDiscovery, { argv: ['redis-server'], env: { REDIS_PEERS: 'a:6379,c:6379' } }, []],
+  [sentinelDiscovery, { env: { REDIS_MASTER_HOST: 'a' } }, []],
+  [sentinelDiscovery, { env: bitnamiSentinel }, ['a']],
+  [sentinelDiscovery, { env: bitnamiSentinel, file: { 'sentinel monitor shop': 'c 6379 2' } }, ['c:6379']],
   [sentinelDiscovery, { file: { 'sentinel monitor shop': 'a 6379 2' } }, ['a:6379']],
   [sentinelDiscovery, { file: { 'sentinel monitor x': 'a 6379 2', 'sentinel monitor y': 'c 6379 2' } }, []],
   [postgresDiscovery, { argv: script('pg_basebackup -h $FROM -D /d -R && postgres'), env: { FROM: 'a' } }, ['b', 'a']],
   [postgresDiscovery, { argv: script('pg_basebackup -h a -D /d && postgres') }, []],
-  [postgresDiscovery, { env: { POSTGRESQL_REPLICATION_MODE: 'slave', POSTGRESQL_MASTER_HOST: 'a' } }, ['b', 'a']],
+  [postgresDiscovery, { env: { ...postgresStandby, BITNAMI_APP_NAME: 'postgresql' } }, ['b', 'a']],
+  [postgresDiscovery, { env: postgresStandby }, []],
+  [postgresDiscovery, { env: repmgrNode }, ['a', 'b', 'w']],
+  [postgresDiscovery, { env: { REPMGR_PARTNER_NODES: 'a,b' } }, []],
+  [etcdDiscovery, { args: ['--config-file', '/e'], env: { ETCD_INITIAL_CLUSTER: 'a=http://a:1,c=http://c:1' } }, []],
   [etcdDiscovery, { env: { ETCD_INITIAL_CLUSTER: 'a=http://a:2380,b=http://b:2380' } }, ['a:2380', 'b:2380']],
 ])('the set that a configuration declares: %#', (discovery, { argv = [], ...config }, expected) => {
   expect(discovery.declaredSet?.({ args: [], env: {}, file: null, ...config }, { name: 'b', argv })).toEqual(expected);

@@ -154,3 +154,7 @@ function unquote(arg: string, env: Readonly<Record<string, string>>): string {
     return expand(double === undefined ? whole : (double as string).replace(/\\(["$`\\])/g, '$1'), env);
   });
 }
+
+/** Joins a command's words, and fills in the variables that a shell in it would. */
+export const expandCommand = (argv: readonly string[], env: Readonly<Record<string, string>>): string =>
+  argv.join(' ').replace(/\$\{?(\w+)\}?/g, (variable: string, key: string) => env[key] ?? variable);

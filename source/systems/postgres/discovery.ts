@@ -1,7 +1,7 @@
 /** Recognises PostgreSQL containers by their command or by weaker clues, and reads their port and logins. */
 import type { Credentials } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { extractCommands, optionValue } from '../find/command.ts';
+import { expandCommand, extractCommands, optionValue } from '../find/command.ts';
 import { stringAtPath } from '../find/config.ts';
 import {
   type DiscoveryRules,
@@ -188,13 +188,20 @@ function findDeclaredSet(
   { env }: MemberConfig,
   { name, argv }: { readonly name: string; readonly argv: readonly string[] },
 ): readonly string[] {
-  const command = argv.join(' ').replace(/\$\{?(\w+)\}?/g, (variable, key: string) => env[key] ?? variable);
+  const command = expandCommand(argv, env);
   const sources = standbySetup.test(command) ? (command.match(/(?:pg_basebackup|primary_conninfo)[^;&|]*/g) ?? []) : [];
   const inCommand = sources.map((source) => [...source.matchAll(hostOption)][0]?.[1]);
 
+  // Bitnami's Dockerfiles name the image. Other images ignore its variables, which a shared env_file may pass on.
+  const image = env.BITNAMI_APP_NAME;
   const mode = env.POSTGRESQL_REPLICATION_MODE ?? env.POSTGRES_REPLICATION_MODE;
-  const primary = mode === 'slave' ? (env.POSTGRESQL_MASTER_HOST ?? env.POSTGRES_MASTER_HOST) : undefined;
+  const isStandby = image === 'postgresql' && mode === 'slave';
+  const primary = isStandby ? (env.POSTGRESQL_MASTER_HOST ?? env.POSTGRES_MASTER_HOST) : undefined;
   const primaries = [...inCommand, primary].filter((host) => host !== undefined);
-  const partners = env.REPMGR_PARTNER_NODES?.split(/[\s,;]+/).filter(Boolean) ?? [];
+  const partners = image === 'postgresql-repmgr' ? listRepmgrPartners(env) : [];
   return primaries.length === 0 ? partners : [name, ...primaries, ...partners];
+}
+
+function listRepmgrPartners(env: MemberConfig['env']): readonly string[] {
+  return env.REPMGR_PARTNER_NODES?.split(/[\s,;]+/).filter(Boolean) ?? [];
 }

@@ -4,7 +4,7 @@
  * process title such as `redis-server *:6379`, so `args` may hold only that.
  */
 import type { Credentials, MemberAccess } from '../../model/access.ts';
-import { optionValue } from '../find/command.ts';
+import { expandCommand, optionValue } from '../find/command.ts';
 import { keepIfAbsolutePath, readFirstExisting, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, type ListenConfig, type MemberConfig, noCredentials } from '../find/discovery-types.ts';
 import { joinHostPort, parsePlainPort } from '../find/ports.ts';
@@ -85,6 +85,16 @@ const monitorSetting = /sentinel\s+monitor\s+\S+\s+([\w.:-]+)\s+(\d+)/gi;
 const listAddresses = (text: string, setting: RegExp): readonly string[] =>
   [...text.matchAll(setting)].map(([, host = '', port]) => joinHostPort(host, Number(port)));
 
+/** Bitnami's Dockerfiles set this variable. Other images ignore their settings, which a shared env_file may pass on. */
+const isBitnamiImage = (env: MemberConfig['env']): boolean => env.BITNAMI_APP_NAME !== undefined;
+
+/** Returns the options that the image's own entrypoint adds from a variable: Bitnami's, Valkey's or Redis Stack's. */
+function findEntrypointOptions(env: MemberConfig['env'], argv: readonly string[]): string {
+  if (isBitnamiImage(env)) return env.REDIS_EXTRA_FLAGS ?? env.VALKEY_EXTRA_FLAGS ?? '';
+  if (env.VALKEY_VERSION !== undefined) return env.VALKEY_EXTRA_FLAGS ?? '';
+  return argv.includes('/entrypoint.sh') ? (env.REDIS_ARGS ?? '') : '';
+}
+
 /**
  * Finds the master that a server is told to replicate from, also in a script that writes its configuration. Bitnami's
  * images use their host variable only in replica mode (libredis.sh). REDIS_PEERS lists the included stack's nodes.
@@ -96,14 +106,16 @@ function findDeclaredSet(
   // A file at a default path may belong to the image's other services, unless a process title hides the arguments.
   const mayUseFile = args.length > 0 && !args[0]?.startsWith('-');
   const inFile = mayUseFile ? (stringAtPath(file, 'replicaof') ?? stringAtPath(file, 'slaveof')) : null;
-  const settings = [...argv, ...args, ...optionsInVariables(env), `replicaof ${inFile ?? ''}`].join(' ');
+  const command = expandCommand(argv, env);
+  const settings = [command, ...args, findEntrypointOptions(env, argv), `replicaof ${inFile ?? ''}`].join(' ');
   const masters = new Set(listAddresses(settings, replicaOfSetting));
 
   const mode = env.REDIS_REPLICATION_MODE ?? env.VALKEY_REPLICATION_MODE;
   const host = env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
-  if (host && (mode === 'slave' || mode === 'replica')) masters.add(host);
+  if (host && isBitnamiImage(env) && (mode === 'slave' || mode === 'replica')) masters.add(host);
 
-  const peers = env.REDIS_PEERS?.split(/[\s,]+/).filter(Boolean) ?? [];
+  const peerList = command.includes('/etc/paws/') ? (env.REDIS_PEERS ?? '') : '';
+  const peers = peerList.split(/[\s,]+/).filter(Boolean);
   return masters.size === 0 ? peers : [name, ...masters, ...peers];
 }
 
@@ -113,11 +125,12 @@ function findDeclaredMaster(
   { argv }: { readonly argv: readonly string[] },
 ): readonly string[] {
   const lines = Object.entries(file ?? {}).map(([key, value]) => `${key} ${String(value)}`);
-  // A Sentinel rewrites its file after each failover, so what it was started with comes first.
-  const inCommand = listAddresses(argv.join(' '), monitorSetting);
-  const inVariables = [env.REDIS_MASTER_HOST || env.VALKEY_PRIMARY_HOST].filter((host) => host !== undefined);
+  // A Sentinel rewrites its file after each failover, so a command that writes the file comes first.
+  const inCommand = listAddresses(expandCommand(argv, env), monitorSetting);
   const inFile = listAddresses(lines.join('\n'), monitorSetting);
-  const masters = [inCommand, inVariables, inFile].find(({ length }) => length > 0) ?? [];
+  const host = env.REDIS_MASTER_HOST || env.VALKEY_PRIMARY_HOST;
+  const inVariables: readonly string[] = host && isBitnamiImage(env) ? [host] : [];
+  const masters = [inCommand, inFile, inVariables].find(({ length }) => length > 0) ?? [];
   return masters.length === 1 ? masters : [];
 }
 
