@@ -70,6 +70,8 @@ test.each<[DiscoveryRules, Partial<MemberConfig> & { argv?: string[] }, string[]
   [postgresDiscovery, { env: { ...postgresStandby, BITNAMI_APP_NAME: 'postgresql' } }, ['b', 'a']],
   [postgresDiscovery, { env: postgresStandby }, []],
   [postgresDiscovery, { env: repmgrNode }, ['a', 'b', 'w']],
+  [postgresDiscovery, { env: { ...repmgrNode, REPMGR_PRIMARY_HOST: 'a' } }, ['b', 'a']],
+  [postgresDiscovery, { env: { ...repmgrNode, REPMGR_PRIMARY_HOST: 'a', REPMGR_NODE_TYPE: 'witness' } }, []],
   [postgresDiscovery, { env: { REPMGR_PARTNER_NODES: 'a,b' } }, []],
   [etcdDiscovery, { args: ['--config-file', '/e'], env: { ETCD_INITIAL_CLUSTER: 'a=http://a:1,c=http://c:1' } }, []],
   [etcdDiscovery, { env: { ETCD_INITIAL_CLUSTER: 'a=http://a:2380,b=http://b:2380' } }, ['a:2380', 'b:2380']],
@@ -139,6 +141,16 @@ test('a PostgreSQL standby that has initialised a cluster of its own is a split 
   expect(listCodes(declared)).toContain('postgres.split-brain');
   const seen = remember('postgres', snapshotOf(primary('a'), standby('b', 'a')), apart);
   expect(listCodes(seen)).toContain('postgres.split-brain');
+});
+
+test('a repmgr witness that is declared with its servers is no second primary', () => {
+  const manager = { name: 'repmgr', failover: null, witnesses: [{ host: 'w', port: 5432 }] };
+  const servers = [primary('a', { manager }), primary('w', { systemId: '8' })];
+  const partners = withFields('postgres', 'a', { declaredSet: ['a', 'b', 'w'] });
+  const healthy = h.withChanges(snapshotOf(...servers, standby('b', 'a')), partners);
+  expect(listCodes(healthy)).not.toContain('postgres.split-brain');
+  const apart = h.withChanges(snapshotOf(...servers, primary('b', { systemId: '9' })), partners);
+  expect(listCodes(apart)).toContain('postgres.split-brain');
 });
 
 test('an etcd member that has founded a cluster of its own is not ok', () => {

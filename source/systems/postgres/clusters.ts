@@ -27,7 +27,17 @@ export function findPostgresReplicationSets(snapshot: Snapshot): readonly (reado
   const copies = groupCopies(answered);
   const streams = answered.map((member) => pairNames(member, findUpstreamMember(member, members)));
   const formerStreams = answered.map((member) => pairNames(member, findFormerUpstream(member, answered)));
-  return mergeOverlappingGroups([...copies, ...streams, ...formerStreams, ...listKnownSets(members)]);
+  const witnesses = listWitnessNames(members);
+  const known = listKnownSets(members).map((names) => names.filter((name) => !witnesses.includes(name)));
+  return mergeOverlappingGroups([...copies, ...streams, ...formerStreams, ...known]);
+}
+
+/** A witness is declared with the servers that it votes on, but is a primary with data of its own. */
+function listWitnessNames(members: readonly PostgresMember[]): readonly string[] {
+  return members
+    .flatMap(({ reading }) => reading.value?.manager?.witnesses ?? [])
+    .map(({ host, port }) => findMemberByAddress(members, joinHostPort(host, port))?.name)
+    .filter((name) => name !== undefined);
 }
 
 export function listPostgresLinks({ postgres }: Snapshot): readonly ReplicationLink[] {

@@ -198,10 +198,16 @@ function findDeclaredSet(
   const isStandby = image === 'postgresql' && mode === 'slave';
   const primary = isStandby ? (env.POSTGRESQL_MASTER_HOST ?? env.POSTGRES_MASTER_HOST) : undefined;
   const primaries = [...inCommand, primary].filter((host) => host !== undefined);
-  const partners = image === 'postgresql-repmgr' ? listRepmgrPartners(env) : [];
+  const partners = image === 'postgresql-repmgr' ? listRepmgrPartners(name, env) : [];
   return primaries.length === 0 ? partners : [name, ...primaries, ...partners];
 }
 
-function listRepmgrPartners(env: MemberConfig['env']): readonly string[] {
+/**
+ * The list of partners includes a witness, which has data of its own and is unknown to repmgr until it has registered.
+ * The first primary, which every data node clones, is therefore the better link (Bitnami's librepmgr.sh).
+ */
+function listRepmgrPartners(name: string, env: MemberConfig['env']): readonly string[] {
+  if (env.REPMGR_NODE_TYPE === 'witness') return [];
+  if (env.REPMGR_PRIMARY_HOST) return [name, env.REPMGR_PRIMARY_HOST];
   return env.REPMGR_PARTNER_NODES?.split(/[\s,;]+/).filter(Boolean) ?? [];
 }
