@@ -7,6 +7,7 @@ import { problemsOf } from '../../source/model/finding.ts';
 import type { StackState } from '../../source/model/view.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { ActionDependencies } from '../../source/systems/contract/actions/types.ts';
+import { haproxyMember } from '../helpers/proxies.ts';
 import * as h from '../helpers/snapshots.ts';
 
 function stateOf(...changes: readonly h.Modifier[]): StackState {
@@ -26,12 +27,25 @@ const stopPostgres = (name: string): readonly h.Modifier[] => [
 const afterPowerCut = [...maintenance, h.noLeader, ...patronis.flatMap(stopPostgres)];
 const unlisted = h.withMemberStatus('etcd', 'etcd3', () => ({ memberId: 'f00' }));
 
+/** Adds an HAProxy whose servers have this status, except for `active`. */
+const haproxy =
+  (status: string, active: string | null = null): h.Modifier =>
+  (snapshot) => ({
+    ...snapshot,
+    containers: [...snapshot.containers, h.container('haproxy', 'haproxy')],
+    haproxy: [haproxyMember(active, {}, { status })],
+  });
+
 test.each<[string, readonly h.Modifier[], readonly string[]]>([
   ['maintenance mode', maintenance, ['patroni.maintenance']],
   ['a stopped member', [h.stopped('redis2')], ['redis.member-down']],
   ['a paused member', [h.paused('etcd1')], ['etcd.member-down']],
   ['a stopped application', [h.stopped('backend')], ['containers.not-running']],
   ['a member that etcd does not list', [unlisted], ['etcd.not-a-member']],
+  ['servers that an operator has disabled', [haproxy('MAINT')], ['haproxy.all-servers-disabled']],
+  ['servers whose names do not resolve yet', [haproxy('MAINT (resolution)')], []],
+  ['standbys whose names do not resolve yet', [haproxy('MAINT (resolution)', 'patroni2')], []],
+  ['servers that an agent has drained', [haproxy('DRAIN (agent)')], []],
   ['members that start', patronis.map((name) => h.starting(name)), []],
   ['an election', [h.noLeader], []],
   ['a silent member', [h.silent('redis2')], []],

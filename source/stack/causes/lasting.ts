@@ -13,7 +13,7 @@ const lastingCodes: readonly string[] = `
   patroni.maintenance patroni.data-missing patroni.duplicate-name patroni.etcd-v2-off
   etcd.not-a-member etcd.clusters etcd.duplicate-id etcd.no-space etcd.corrupt
   postgres.split-brain postgres.replay-paused sentinel.duplicate-id
-  haproxy.all-servers-disabled haproxy.server-drained haproxy.server-in-maintenance
+  haproxy.server-drained haproxy.server-in-maintenance
   pgbouncer.paused pgbouncer.database-paused pgbouncer.database-disabled`
   .trim()
   .split(/\s+/);

@@ -110,6 +110,10 @@ const listEssentialBackends = ({ reading }: HaproxyNode): readonly string[] =>
 const areAllServersDisabled = ({ servers }: HaproxyBackend): boolean =>
   servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
 
+/** HAProxy itself ends `MAINT (resolution)` once a name resolves, and an agent ends the states that it has set. */
+const isDisabledByOperator = (backend: HaproxyBackend): boolean =>
+  listDisabledServers(backend).length > 0 && backend.servers.every((server) => adminStateOf(server) !== 'ready');
+
 /** A database that is drained or in maintenance gets no sessions, even after a failover to it. */
 function disabledServerReasons(name: string, route: HaproxyBackend): readonly Finding[] {
   // `routeReasons` reports a backend whose servers are all disabled.
@@ -143,8 +147,11 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Finding[] {
       : 'no enabled server passes its health check';
     const purpose = route.wants === null ? '' : ` for ${route.wants}`;
     const text = `${name} has no available server${purpose} in backend ${backend}: ${why}`;
-    if (route.wants === 'reads') return [createReason(code, 'degraded', name, text)];
-    return [createReason(code, 'down', name, text, adviseHealthCheck(route))];
+    const reason =
+      route.wants === 'reads'
+        ? createReason(code, 'degraded', name, text)
+        : createReason(code, 'down', name, text, adviseHealthCheck(route));
+    return areAllDisabled && isDisabledByOperator(route) ? [{ ...reason, isLasting: true }] : [reason];
   }
   if (leader === null || route.wants !== 'writes') return [];
 
