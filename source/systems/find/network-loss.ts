@@ -19,6 +19,8 @@ type ExpectedNetwork = Omit<DeclaredNetwork, 'key' | 'name'> & { readonly name: 
 /** What is known about a container's stack. */
 type Surroundings = {
   readonly declared: readonly ExpectedNetwork[];
+  /** Whether the container is known to have been created with the declared networks. */
+  readonly isAsDeclared: boolean;
   /** The stack's other containers, and those of them that run the same system. */
   readonly others: readonly ContainerDetails[];
   readonly peers: readonly ContainerDetails[];
@@ -26,13 +28,14 @@ type Surroundings = {
   readonly upCommand: string | null;
 };
 
-const unknownSurroundings: Surroundings = { declared: [], others: [], peers: [], upCommand: null };
+const unknownSurroundings: Surroundings = { declared: [], isAsDeclared: false, others: [], peers: [], upCommand: null };
 
 /** Marks the stack's containers that have lost a network, their address or their name. */
 export function withNetworkLosses(
   stack: DiscoveredStack,
   all: readonly ContainerDetails[],
   file: ComposeFile | null,
+  matchesFiles: (details: ContainerDetails) => boolean = () => false,
 ): DiscoveredStack {
   const { topology } = stack;
   const roles = new Map(topology.containers.map(({ id, role }) => [id, role]));
@@ -47,7 +50,7 @@ export function withNetworkLosses(
     const others = inStack.filter((other) => other !== owner);
     const peers = others.filter(({ container }) => role !== null && roles.get(container.id) === role);
     const declared = listDeclaredNetworks(owner, file, topology.stack);
-    const loss = findNetworkLoss(owner, { declared, others, peers, upCommand });
+    const loss = findNetworkLoss(owner, { declared, isAsDeclared: matchesFiles(owner), others, peers, upCommand });
     if (loss !== null) losses.set(details.container.name, loss);
   }
   if (losses.size === 0) return stack;
@@ -99,7 +102,11 @@ export function findNetworkLoss(details: ContainerDetails, stack = unknownSurrou
 
   const expected = listExpectedNetworks(mode, stack.declared);
   const missing = expected.filter(({ name }) => !isAttached(details, name));
-  const [needed] = missing.filter(({ name }) => isCutOffWithout(name, details, stack));
+  // Podman does not tell which network was the first, so it may be any that the container is on.
+  const keepsFirstNetwork = isAttached(details, mode) || (mode === 'bridge' && missing.length < expected.length);
+  // A further network may come from an edit that has not been applied.
+  const lost = keepsFirstNetwork && !stack.isAsDeclared ? [] : missing;
+  const needed = lost.find(({ name }) => isCutOffWithout(name, details, stack));
   if (needed !== undefined) return describeLoss('network', needed, adviseToConnect(details, missing, stack.upCommand));
 
   for (const network of expected) {

@@ -122,7 +122,8 @@ async function discoverStack(
     ...(isShipped ? { shipped: true } : {}),
   };
   const { withNetworkLosses } = await import('./network-loss.ts');
-  const marked = withNetworkLosses(compose?.complete(result) ?? result, containers, compose?.file ?? null);
+  const completed = compose?.complete(result) ?? result;
+  const marked = withNetworkLosses(completed, containers, compose?.file ?? null, compose?.matchesFiles);
   return addUninspected(marked, uninspected);
 }
 

@@ -44,13 +44,18 @@ function inspect(service: string, addresses: Record<string, string>, options: Op
 const standby = inspect('standby', { shop_back: '10.5.0.2' });
 const exporter = inspect('exporter', { metrics: '10.6.0.2' }, { mode: 'metrics' });
 
-function discover(all: readonly ContainerDetails[], upCommand?: string, definition = file): DiscoveredStack {
+function discover(
+  all: readonly ContainerDetails[],
+  upCommand?: string,
+  definition = file,
+  matchesFiles = true,
+): DiscoveredStack {
   const roleOf = (service: string | null): ContainerRole => (service === 'exporter' ? null : 'postgres');
   const containers = all.map(({ container }) => ({ ...container, role: roleOf(container.service) }));
   const members = [{ name: 'db', system: 'postgres', container: 'shop-db-1', aliases: ['db'] }] as const;
   const project = { profiles: [], inactiveServices: [], ...(upCommand !== undefined && { upCommand }) };
   const topology = { stack: 'shop', profile: null, containers, members, project };
-  return withNetworkLosses({ topology, access: [] }, all, definition);
+  return withNetworkLosses({ topology, access: [] }, all, definition, () => matchesFiles);
 }
 
 const lossOf = ({ topology }: DiscoveredStack) => topology.containers[0]?.networkLoss;
@@ -74,6 +79,17 @@ test.each([
   ['shares the network of another', inspect('db', {}, { mode: 'container:standby' }), undefined],
 ])('what a container has lost if it %s', (_, db, kind) => {
   expect(lossOf(discover([db, standby, exporter]))?.kind).toBe(kind);
+});
+
+test.each([
+  ['its first network', 'metrics', true, 'network'],
+  ['its first network', 'metrics', false, undefined],
+  ['a network of Podman', 'bridge', true, 'network'],
+  ['a network of Podman', 'bridge', false, undefined],
+  ['a later network', 'shop_back', false, 'network'],
+])('a container that keeps only %s (mode %s, known to match its files: %s)', (_, mode, matchesFiles, kind) => {
+  const db = inspect('db', { metrics: '10.6.0.3' }, { mode });
+  expect(lossOf(discover([db, standby], undefined, file, matchesFiles))?.kind).toBe(kind);
 });
 
 test('a container loses the network that it shares when its owner does', () => {

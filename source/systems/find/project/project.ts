@@ -14,7 +14,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
 import { type Definition, loadDefinition } from './definition.ts';
 import { describeServices, withServiceFacts } from './describe.ts';
-import type { ProjectWatch } from './watch.ts';
+import { areFilesUntouched, type ProjectWatch } from './watch.ts';
 
 type Query = {
   readonly platform: Platform;
@@ -35,6 +35,8 @@ export type DiscoveredProject = {
   readonly serviceNames: readonly string[] | null;
   /** Null until the files have been read. */
   readonly file: ComposeFile | null;
+  /** Whether a container is known to match the files. False while that is unknown. */
+  readonly matchesFiles: (details: ContainerDetails) => boolean;
   /** Adds what the files say to the discovered stack. */
   readonly complete: (stack: DiscoveredStack) => DiscoveredStack;
 };
@@ -60,6 +62,7 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
     expectedServices: project?.expectedServices ?? null,
     serviceNames: project?.serviceNames ?? null,
     file: project?.file ?? null,
+    matchesFiles: (details) => project?.matchesFiles(details) ?? false,
     complete: (stack) => ({
       ...(project?.complete(stack) ?? stack),
       ...(isDone ? { isOutdated } : { rediscoverAfterMs: quickLoadMs }),
@@ -106,7 +109,7 @@ function applyDefinition(
   if (project === null) {
     const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
     const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
-    return { expectedServices: null, serviceNames: [], file: null, complete };
+    return { expectedServices: null, serviceNames: [], file: null, matchesFiles: () => false, complete };
   }
 
   const { platform, containers, projectFile, watch } = query;
@@ -126,6 +129,8 @@ function applyDefinition(
     expectedServices,
     serviceNames: project.file.services.map(({ name }) => name),
     file: project.file,
+    matchesFiles: (details) =>
+      areFilesUntouched(details, { ...project, explicit }, times) || watch?.hasConfirmed(details, times) === true,
     complete: ({ topology, ...stack }) => ({
       ...stack,
       topology: {

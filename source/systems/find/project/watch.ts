@@ -40,6 +40,8 @@ export class ProjectWatch {
   /** It is kept, because it searches for Compose only once. */
   #engine: ProjectEngine | null = null;
   #comparedKey = '';
+  /** The containers that Compose found to match the files, and the times that the files had then. */
+  #matched: { readonly times: string; readonly ids: ReadonlySet<string> } | null = null;
   #failure: { readonly error: unknown } | null = null;
 
   constructor({ remembersStart }: { readonly remembersStart: boolean }) {
@@ -61,6 +63,12 @@ export class ProjectWatch {
     if (subject.containers.length > 0 && (this.#remembersStart || mayDiffer(subject)))
       this.comparing = this.#run(subject);
     else this.comparison = unchanged;
+  }
+
+  /** Whether Compose has confirmed that the container matches the files with these times. */
+  hasConfirmed({ container }: ContainerDetails, times: FileTimes): boolean {
+    const matched = this.#matched;
+    return matched !== null && matched.times === JSON.stringify([...times]) && matched.ids.has(container.id);
   }
 
   async #run(subject: Subject): Promise<void> {
@@ -92,6 +100,11 @@ export class ProjectWatch {
     const { findChangedServices } = await import('../../../platform/compose/project/compare.ts');
     const services = await findChangedServices(engine, launch);
     const changed = containers.filter(({ container }) => services.includes(container.service ?? ''));
+    const matching = containers.filter(
+      (details) => details.origin.revision !== undefined && !changed.includes(details),
+    );
+    const ids = new Set(matching.map(({ container }) => container.id));
+    this.#matched = { times: JSON.stringify([...subject.times]), ids };
     return { changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)), problem: null };
   }
 }
@@ -102,16 +115,17 @@ function isOverruled(details: ContainerDetails, { explicit = {} }: ComposeProjec
   return files !== null && !areSameFiles(omitDeletedFiles(files), applyExplicitFiles(files, explicit));
 }
 
-/** Whether a file was changed or deleted after a container was created. podman-compose leaves no hash to compare. */
+/** Whether the container was created from the project's files, and none of them was changed or deleted since. */
+export function areFilesUntouched(details: ContainerDetails, project: ComposeProject, times: FileTimes): boolean {
+  const files = readComposeFileLabels(details);
+  if (files === null || Math.max(...times.values()) > (details.createdAt ?? 0)) return false;
+  return listComposePaths(files).every(existsSync) && !isOverruled(details, project);
+}
+
+/** Whether a comparison could find a difference. podman-compose leaves no hash to compare. */
 function mayDiffer({ project, containers, times }: Subject): boolean {
-  const changedAt = Math.max(...times.values());
   return containers.some((details) => {
-    const files = readComposeFileLabels(details);
-    if (files === null || details.origin.revision === undefined) return false;
-    return (
-      changedAt > (details.createdAt ?? 0) ||
-      !listComposePaths(files).every(existsSync) ||
-      isOverruled(details, project)
-    );
+    if (readComposeFileLabels(details) === null || details.origin.revision === undefined) return false;
+    return !areFilesUntouched(details, project, times);
   });
 }
