@@ -304,14 +304,20 @@ export function isNotFoundError(error: unknown): boolean {
 }
 
 /**
+ * Docker also uses status 500 for a path that leads through a file (tested on 20.10), and for a host whose `ps` is
+ * missing or incompatible (moby, daemon/top_unix.go). Asking again gives the same answer.
+ */
+const definiteAnswer = /not a directory|(?:^|[\s"])ps: |\bps output\b/;
+
+/**
  * Whether the platform failed to answer, as opposed to answering that a file or a container is missing, or that access
- * is denied. Docker also uses status 500 for a path that leads through a file (tested on 20.10).
+ * is denied.
  */
 export function isFailedRequest(error: unknown): error is StackError {
   if (!(error instanceof StackError)) return false;
   if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
   const { statusCode = 0, message = '' } = (error.cause ?? {}) as { statusCode?: number; message?: string };
-  return statusCode >= 500 && !message.includes('not a directory');
+  return statusCode >= 500 && !definiteAnswer.test(message);
 }
 
 export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;

@@ -56,6 +56,16 @@ test.each([403, 404])('status %i is an answer', async (status) => {
   expect(await listHarms({ read: 'file', error: withStatus(status) })).toEqual([]);
 });
 
+test.each([
+  'ps: exec: "ps": executable file not found in $PATH',
+  "ps: ps: bad -o argument 'uid'",
+  "Couldn't find PID field in ps output",
+])('a host without a compatible ps has answered: %s', async (text) => {
+  const cause = { statusCode: 500, message: `(HTTP code 500) server error - ${text} ` };
+  const error = new StackError('rejected', 'rejected', { cause });
+  expect(await listHarms({ read: 'processes', error }, 'restart')).toEqual([]);
+});
+
 test('a pause loses no data, whatever could be read', async () => {
   expect(await listHarms({ read: 'volume', error: timeout }, 'suspend')).toEqual([]);
 });
