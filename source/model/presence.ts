@@ -86,6 +86,16 @@ export function classifyAvailability(reading: Reading<unknown>, container: Conta
 export const isKnownDown = (member: { readonly presence: MemberAvailability }): boolean =>
   member.presence === 'gone' || member.presence === 'refusing';
 
+type WithContainer = { readonly containerInfo: Container | null };
+
+/** Whether the member's container runs without its network, so that a start would not help. */
+export const isDisconnected = ({ containerInfo }: WithContainer): boolean =>
+  containerInfo?.state === 'running' && isCutOff(containerInfo);
+
+/** Says that all members are down. `noun` names one of them, such as `Redis node`. */
+export const describeAllDown = (noun: string, members: readonly WithContainer[]): string =>
+  members.some(isDisconnected) ? `no ${noun} can be reached on its network` : `no ${noun} is running`;
+
 /** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
 export const isStartingOrPending = (member: { readonly presence: MemberAvailability }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';

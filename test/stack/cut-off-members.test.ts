@@ -56,6 +56,14 @@ test('a single PostgreSQL is down without its network', () => {
   expect(postgres).toMatchObject({ verdict: 'down', writable: false });
 });
 
+test('the consequences do not take a disconnected primary for a stopped one', () => {
+  const textOf = (code: string, ...servers: readonly plain.Server[]) =>
+    assess(plain.snapshotOf(...servers), h.disconnected('db')).verdict.reasons.find((reason) => reason.code === code)
+      ?.text;
+  expect(textOf('postgres.all-down', plain.primary('db'))).toContain('network');
+  expect(textOf('postgres.no-primary', plain.primary('db'), plain.standby('copy', 'db'))).toContain('reconnect');
+});
+
 test('a member that is paused and disconnected has both findings', () => {
   const { verdict } = assess(h.healthySnapshot(), h.disconnected('redis3'), h.paused('redis3'));
   expect(verdict.reasons.map(({ code }) => code)).toEqual(['redis.network-lost', 'redis.member-down']);

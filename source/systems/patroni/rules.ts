@@ -18,7 +18,13 @@ import { filterReadAtSameTime } from '../../base/reading.ts';
 import { quoteForShell } from '../../base/shell.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
-import { type FailoverWait, findFailureTime, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
+import {
+  describeAllDown,
+  type FailoverWait,
+  findFailureTime,
+  isKnownDown,
+  isStartingOrPending,
+} from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { findWriteState } from '../contract/clusters.ts';
@@ -268,7 +274,8 @@ function unknownLeaderReasons(nodes: readonly PatroniNode[]): readonly Finding[]
 }
 
 function noLeaderReason(nodes: readonly PatroniNode[], noCandidate: string | null): Finding {
-  if (nodes.every(isKnownDown)) return createReason('patroni.all-down', 'down', null, 'no Patroni member is running');
+  if (nodes.every(isKnownDown))
+    return createReason('patroni.all-down', 'down', null, describeAllDown('Patroni member', nodes));
   if (noCandidate !== null) return createReason('patroni.no-candidate', 'down', null, `no leader, and ${noCandidate}`);
 
   const reporters = selectResponsiveNodes(nodes);

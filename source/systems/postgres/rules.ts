@@ -20,7 +20,7 @@ import {
   nameWithRole,
   noCandidateReasons,
 } from '../../model/member-reasons.ts';
-import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
+import { addMemberAvailability, describeAllDown, isDisconnected, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { type PrimaryUse, postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
 import { findWriteState } from '../contract/clusters.ts';
@@ -236,7 +236,8 @@ const findPrimary = (nodes: readonly PostgresNode[]): PostgresNode | null =>
 
 function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string | undefined): Finding {
   const standbys = nodes.filter(({ status }) => status !== null);
-  if (standbys.length === 0) return createReason('postgres.all-down', 'down', null, 'no PostgreSQL server is running');
+  if (standbys.length === 0)
+    return createReason('postgres.all-down', 'down', null, describeAllDown('PostgreSQL server', nodes));
 
   const provider = nodes.map(providerOf).find(Boolean);
   if (provider !== undefined)
@@ -259,7 +260,9 @@ function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string
   const areManagersChecked = standbys.every(({ status }) => status?.manager?.unchecked === undefined);
   const failoverNote =
     areManagersChecked && possibleManager === undefined ? ', and there is no automatic failover' : '';
-  const text = `no server is primary, so writes fail${failoverNote}: start the primary`;
+  const isPrimaryDisconnected = nodes.some((node) => node.reading.value?.inRecovery === false && isDisconnected(node));
+  const step = isPrimaryDisconnected ? 'reconnect' : 'start';
+  const text = `no server is primary, so writes fail${failoverNote}: ${step} the primary`;
   return createReason('postgres.no-primary', 'down', null, text);
 }
 

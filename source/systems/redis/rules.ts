@@ -14,6 +14,7 @@ import { type Advice, fixOf, prefixFix, withFix } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import {
   addMemberAvailability,
+  describeAllDown,
   findUpCommand,
   isKnownDown,
   isNotUpYet,
@@ -183,7 +184,7 @@ function collectReasons(
 
   // No node may be left to say which one was the master.
   if (all.every(isKnownDown) && findWorstLevel(reasons) !== 'down')
-    reasons.push(createReason('redis.all-down', 'down', null, 'no Redis node is running'));
+    reasons.push(createReason('redis.all-down', 'down', null, describeAllDown('Redis node', all)));
 
   if (liveMaster !== null) {
     reasons.push(...replicaReasons(nodes, liveMaster, sentinels !== null));
