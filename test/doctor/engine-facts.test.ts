@@ -112,7 +112,7 @@ test('each unreadable fact is reported on its own line, and the other facts are 
   const { engine: facts, readFailures } = await readFactsWith({ platform: engine, cli: fakeRun({}) });
   expect(readFailures.toSorted()).toEqual([
     expect.stringMatching(/clock: no clock$/),
-    expect.stringMatching(/networks: network: not found$/),
+    expect.stringMatching(/networks: network ls failed: network: not found$/),
     expect.stringMatching(/information: info: not found$/),
   ]);
   expect(facts).toMatchObject({ version: 'Docker 99', cgroup: null, skewMs: null, networks: [] });
