@@ -226,8 +226,8 @@ describe('actions', async () => {
       'stack.apply',
       'stack.reset-variables',
     ];
-    // append-only.integration.test.ts tries this one.
-    const starting = ['container.start'];
+    // Both are ordered by start-order.ts. append-only.integration.test.ts also tries the first.
+    const starting = ['container.start', 'container.unpause'];
     expect(guarded.sort()).toEqual(
       [...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
     );

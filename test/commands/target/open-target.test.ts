@@ -86,7 +86,8 @@ test.each([
     origin: { system: 'redis', isNamespaced },
     container: { ...base.container, project: 'big' },
   };
-  stubListing().mockResolvedValue({ all: [member], engineHost: null });
+  const listing = vi.spyOn(engineStacks, 'listForSelection').mockResolvedValue([member]);
+  onTestFinished(() => listing.mockRestore());
   const warn = vi.fn();
   redirectWarnings(warn);
   warn.mockClear();

@@ -160,8 +160,8 @@ test('networks are parsed from Docker and Podman output', () => {
   };
   const podman = { name: 'b', id: 'x', network_interface: 'podman1', subnets: [{ subnet: '10.89.0.0/24' }] };
   expect(parseEngineNetworks(JSON.stringify([docker, podman]))).toEqual([
-    { name: 'a', project: 'p', subnets: ['10.1.0.0/16'], bridge: 'br-0123456789ab' },
-    { name: 'b', project: null, subnets: ['10.89.0.0/24'], bridge: 'podman1' },
+    { id: '0123456789abcdef', name: 'a', project: 'p', subnets: ['10.1.0.0/16'], bridge: 'br-0123456789ab' },
+    { id: 'x', name: 'b', project: null, subnets: ['10.89.0.0/24'], bridge: 'podman1' },
   ]);
   expect(parseEngineNetworks('')).toEqual([]);
 });

@@ -3,7 +3,6 @@ import { type ResolvedLaunchService, readDifferences } from '../../../platform/c
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { EngineNetwork } from '../../../platform/networks.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';
-import { isAlive } from '../select.ts';
 import type { ProjectRequest, ServiceFacts } from '../types.ts';
 import { listReconnections } from './networks.ts';
 
@@ -22,9 +21,11 @@ export async function readRecoveryFacts(
   const list = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
     service.containers.flatMap((details) => listReconnections(service, details, networks, isEdited));
   const suspects = services.filter((service) => list(service, null, false).length > 0);
-  const isAnyStopped = services.some(({ containers }) => containers.some(({ container }) => !isAlive(container)));
+  // Only a stopped container has the id of its network, which may have been removed since.
+  const attachments = services.flatMap(({ containers }) => containers).flatMap(({ networks }) => networks);
+  const mayBeRemoved = attachments.some(({ id }) => id !== undefined);
   const [networks, differences] = await Promise.all([
-    suspects.length > 0 || isAnyStopped ? (await openEngineInventory(engine.cli)).listNetworks() : null,
+    suspects.length > 0 || mayBeRemoved ? (await openEngineInventory(engine.cli)).listNetworks() : null,
     suspects.length > 0 ? readDifferences(engine, suspects, services) : null,
   ]);
 
