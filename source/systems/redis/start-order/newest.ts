@@ -135,11 +135,13 @@ function mayHaveWrittenAfter(node: NodeFacts, time: number): boolean {
   return node.state !== 'stopped' || (node.run?.endedAt ?? 0) > time;
 }
 
+const positionOf = (node: NodeFacts): ReplicationPosition | null | undefined =>
+  node.state === 'stopped' ? filesOf(node)?.position : node.livePosition;
+
 /** Returns by how many bytes `a` is ahead; null unless both have a position in the same stream. */
 function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
-  const [first, second] = [a, b].map((node) =>
-    node.state === 'stopped' ? filesOf(node)?.position : node.livePosition,
-  );
+  const first = positionOf(a);
+  const second = positionOf(b);
   return first && second && first.id === second.id ? first.offset - second.offset : null;
 }
 
