@@ -116,6 +116,10 @@ export function openMonitor({
       const { readUnhealedFaults } = await import('../journal/unhealed.ts');
       return readUnhealedFaults(env, stack, engine);
     },
+    async loadLinkArchive() {
+      const { SavedLinks } = await import('../monitor/members/saved-links.ts');
+      return new SavedLinks();
+    },
     async openProbe(kind, access, probeTimeoutMs) {
       const { openProbe } = await import('../monitor/probes.ts');
       const { withPasswordSources } = await import('../systems/find/password-sources.ts');

@@ -244,7 +244,7 @@ class StackMonitor {
     this.#watch = null;
     this.#pushes.close();
     this.#members.close();
-    await this.#heartbeat.close();
+    await Promise.all([this.#heartbeat.close(), this.#members.seenLinks.archive?.flush()]);
   }
 
   #openWatch(): PlatformWatcher {
@@ -320,6 +320,7 @@ class StackMonitor {
         const discovering = this.#options.discover(platform, this.#watch.details, stack, neverInspected);
         const discovered = await failIfHung(discovering, 'discovery');
         if (discovered.topology.project !== undefined) await this.#loadStartAndStop();
+        if (discovered.topology.members.length > 1) await this.#loadLinkArchive();
         this.#applyDiscovery(discovered);
         this.#discoveryError = null;
       } catch (error) {
@@ -342,6 +343,10 @@ class StackMonitor {
     this.#startAndStop = new StartAndStopTracker(this.#shutdowns);
   }
 
+  async #loadLinkArchive(): Promise<void> {
+    this.#members.seenLinks.archive ??= (await this.#options.loadLinkArchive?.()) ?? null;
+  }
+
   #setDiscovered(discovered: DiscoveredStack): void {
     this.#discovered = discovered;
     this.#containers = new Map(discovered.topology.containers.map((container) => [container.name, container]));
@@ -354,6 +359,7 @@ class StackMonitor {
     this.#setDiscovered(current);
     this.#usage.keepOnly(new Set(current.topology.containers.map(({ id }) => id)));
     this.#members.update(current.access);
+    this.#members.seenLinks.restore(current.topology.members, this.#containers);
 
     const selected = restrictAccessToCluster(discovered, this.#options.cluster);
     // What a member without its network announces, such as the loss of every peer, is true only for itself.

@@ -10,7 +10,7 @@ import type { InitiatorLookup } from './attribution.ts';
 import type { PastIncidentLookup } from './event-log.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import type { SlowDownConditions } from './idle-polling.ts';
-import type { OpenMemberProbe } from './members/members.ts';
+import type { LinkArchive, OpenMemberProbe } from './members/members.ts';
 import type { PlatformWatcher } from './platform-watch.ts';
 import type { LoadSubscriptions } from './pushes.ts';
 
@@ -148,6 +148,8 @@ export type MonitorOptions = {
   readonly keepsSnapshots?: boolean;
   /** Reads a stack's unhealed faults from the fault journal. Never rejects. If omitted, the journal is not read. */
   readonly readUnhealed?: (stack: string, engine: string) => Promise<readonly UnhealedFault[]>;
+  /** If omitted, the members that were seen to replicate are forgotten with the monitor. */
+  readonly loadLinkArchive?: () => Promise<LinkArchive>;
   readonly findInitiator?: InitiatorLookup;
   readonly intervalMs: number;
   /** The timeout for one request to a member. */

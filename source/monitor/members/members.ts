@@ -6,6 +6,7 @@ import type { MembersBySystem } from '../../model/by-system.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { listProbeKeys } from '../../systems/by-system.ts';
 import type { PollHints, Probe } from '../../systems/clients/connection.ts';
+import type { ReplicationLink } from '../../systems/contract/clusters.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import type { SkippedTime } from '../idle-polling.ts';
@@ -266,18 +267,40 @@ export function isContainerUp(container: Container | undefined): boolean {
   return container?.state === 'running' || container?.state === 'paused';
 }
 
+export type SystemLink = ReplicationLink & { readonly system: string };
+
+/** Keeps links beyond this process. */
+export type LinkArchive = {
+  /** Takes the current members, and returns the saved links that still hold between them. */
+  follow(members: readonly Member[], containers: ReadonlyMap<string, Container>): readonly SystemLink[];
+  add(link: SystemLink): void;
+  /** Resolves when the added links have been written. */
+  flush(): Promise<void>;
+};
+
 /** Remembers which members have replicated from which, because two that stop doing so look like independent servers. */
 export class SeenLinks {
   readonly #sources = new Map<string, readonly string[]>();
+  archive: LinkArchive | null = null;
+
+  restore(members: readonly Member[], containers: ReadonlyMap<string, Container>): void {
+    for (const link of this.archive?.follow(members, containers) ?? []) this.#add(link);
+  }
 
   record(snapshot: Snapshot): void {
     for (const [system, { listLiveLinks }] of Object.entries<System>(systems)) {
       for (const { member, source } of listLiveLinks?.(snapshot) ?? []) {
-        const key = keyOf({ system, name: member });
-        const known = this.#sources.get(key) ?? [];
-        if (!known.includes(source)) this.#sources.set(key, [...known, source]);
+        const link = { system, member, source };
+        this.#add(link);
+        this.archive?.add(link);
       }
     }
+  }
+
+  #add({ system, member, source }: SystemLink): void {
+    const key = keyOf({ system, name: member });
+    const known = this.#sources.get(key) ?? [];
+    if (!known.includes(source)) this.#sources.set(key, [...known, source]);
   }
 
   sourcesOf(member: Pick<Member, 'system' | 'name'>): readonly string[] | undefined {
