@@ -12,35 +12,40 @@ import { OutputError } from './project/progress.ts';
 const healthyTimeoutMs = 180_000;
 const checkIntervalMs = 2_000;
 
+type Context = Pick<ActionRunContext, 'dependencies' | 'signal'>;
+
 /**
  * Waits for an ok verdict on a snapshot taken after `since` (epoch ms).
  * @throws StackError with the causes and their fixes, on timeout or as soon as waiting cannot help
  */
-export async function waitForStackHealthy(
-  { dependencies, signal }: Pick<ActionRunContext, 'dependencies' | 'signal'>,
-  since: number,
-): Promise<void> {
+export const waitForStackHealthy = (context: Context, since: number): Promise<void> =>
+  waitUnlessLasting(context, (signal) => waitForOkVerdict({ ...context, signal }, since));
+
+/** For a caller that looks for lasting causes itself. @throws StackError with the causes and their fixes, on timeout */
+export async function waitForOkVerdict({ dependencies, signal }: Context, since: number): Promise<void> {
   const recoveryChecks = (await loadSystemOperations()).flatMap(({ pauseImpact }) => pauseImpact?.isRecovering ?? []);
   const isHealthy = ({ snapshot, report }: StackState): boolean =>
     snapshot.at >= since &&
     serverProblemsOf(report.verdict).length === 0 &&
     !recoveryChecks.some((check) => check(report));
-  const ended = new AbortController();
-  const options = {
-    timeoutMs: healthyTimeoutMs,
-    what: 'the stack is healthy',
-    signal: AbortSignal.any([signal, ended.signal]),
-  };
   try {
-    await Promise.race([dependencies.waitUntil(isHealthy, options), failOnLastingCause(dependencies, ended.signal)]);
+    await dependencies.waitUntil(isHealthy, { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal });
   } catch (error) {
     if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
     const causes = diagnose(dependencies)?.causes ?? [];
     if (causes[0] === undefined) throw error;
     throw new OutputError(error.code, `${error.message}: ${causes[0].text}`, causes.flatMap(describeCause).slice(1));
-  } finally {
-    ended.abort();
   }
+}
+
+/** Runs a wait, and aborts its signal as soon as there is a cause that waiting will not end. @throws StackError */
+export async function waitUnlessLasting(
+  { dependencies, signal }: Context,
+  wait: (signal: AbortSignal) => Promise<unknown>,
+): Promise<void> {
+  const ended = new AbortController();
+  const waiting = wait(AbortSignal.any([signal, ended.signal]));
+  await Promise.race([waiting, failOnLastingCause(dependencies, ended.signal)]).finally(() => ended.abort());
 }
 
 function diagnose(dependencies: ActionDependencies): Diagnosis | null {

@@ -40,6 +40,7 @@ test.each<[string, readonly h.Modifier[], readonly string[]]>([
   ['maintenance mode', maintenance, ['patroni.maintenance']],
   ['a stopped member', [h.stopped('redis2')], ['redis.member-down']],
   ['a paused member', [h.paused('etcd1')], ['etcd.member-down']],
+  ['a disconnected member', [h.disconnected('redis2')], ['redis.network-lost']],
   ['a stopped application', [h.stopped('backend')], ['containers.not-running']],
   ['a member that etcd does not list', [unlisted], ['etcd.not-a-member']],
   ['servers that an operator has disabled', [haproxy('MAINT')], ['haproxy.all-servers-disabled']],
@@ -63,6 +64,12 @@ test.each([
 ])('maintenance mode is the one cause while PostgreSQL is stopped on %s', (_, changes, level) => {
   const fix = expect.stringMatching(/\ndocker exec paws-patroni1-1 patronictl resume --wait paws$/);
   expect(diagnose(stateOf(...changes)).causes).toMatchObject([{ code: 'patroni.maintenance', level, fix }]);
+});
+
+test('an orchestrator is left to replace a stopped member, but not to end maintenance mode', () => {
+  const state = stateOf(h.stopped('redis2'), ...maintenance);
+  const { lastingCauses } = toDiagnosis(problemsOf(state.report.verdict), state, 'orchestrator');
+  expect(lastingCauses.map(({ code }) => code)).toEqual(['patroni.maintenance']);
 });
 
 /** Runs the wait of `up`, in which the stack is ready at the third check. */

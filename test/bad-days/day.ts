@@ -58,6 +58,8 @@ const limitsMs = {
   screenLag: 20_000,
   settling: 120_000,
   plan: 240_000,
+  /** A start in maintenance mode. It is half of the time after which the product gives up. */
+  hopelessPlan: 90_000,
   health: 90_000,
 };
 /** For how long the facts must stay the same, and the screen must agree with them. */
@@ -190,7 +192,9 @@ async function followPlan(day: Day, recovery: Sequence['recovery']): Promise<boo
   const { stack, observer, result, screen } = day;
   const reasonToStop = findReasonToStop(observer.history);
   const resources = await describeResources(stack);
+  const begun = performance.now();
   const plan = await writeDuring(day, () => runPlan(day, recovery));
+  const planMs = performance.now() - begun;
   result.confirmations = plan.confirmations;
   if (plan.confirmations > 1) result.notes.push(`the dialog asked ${plan.confirmations} times`);
   day.log(`PLAN ${plan.result}\n${plan.output}`);
@@ -214,8 +218,11 @@ async function followPlan(day: Day, recovery: Sequence['recovery']): Promise<boo
     return isUnchanged ? false : fail('stopped-after-changes', 'the plan changed the stack before it stopped');
   }
   if (plan.result === 'not-offered') return fail('no-plan', 'the first cause offers no action');
-  if (observer.history.isInMaintenance && namesResume(plan.output)) return true;
-  return fail('plan-failed', summarize(plan.output));
+  if (!observer.history.isInMaintenance || !namesResume(plan.output))
+    return fail('plan-failed', summarize(plan.output));
+  if (planMs > limitsMs.hopelessPlan * day.slowness)
+    report(day, [{ code: 'waited-in-vain', text: `the plan named its fix after ${Math.round(planMs / 1000)} s` }]);
+  return true;
 }
 
 /** A dialog may wrap the command. */

@@ -28,6 +28,7 @@ export type Problem = {
     | 'two-leaders'
     | 'no-plan'
     | 'plan-failed'
+    | 'waited-in-vain'
     | 'stopped-after-changes'
     | 'no-fix'
     | 'ended-maintenance'

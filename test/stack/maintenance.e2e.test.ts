@@ -1,8 +1,10 @@
 import { execa } from 'execa';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { problemsOf } from '../../source/model/finding.ts';
+import { withActions } from '../helpers/action-driver.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureStack, okReport, project, projectArgs, stackLabels, status } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 
@@ -21,7 +23,7 @@ async function listRootCodes(): Promise<readonly string[]> {
   return problems.filter(({ cause }) => cause === undefined).map(({ code }) => code);
 }
 
-test('after a power cut in maintenance mode, up prints the fix that brings the data back', async () => {
+test("after a power cut in maintenance mode, the screen's start and up print the fix that brings the data back", async () => {
   await queryLeader('create table before_power_cut as select 42 as id');
   await runIn('patroni1', 'patronictl', 'pause', '--wait');
   // This fails if the test has resumed the cluster itself.
@@ -29,6 +31,10 @@ test('after a power cut in maintenance mode, up prints the fix that brings the d
   const containers = await docker.listContainers({ filters: { label: stackLabels } });
   await execa('docker', ['kill', ...containers.map(({ Id }) => Id)]);
   expect(await listRootCodes()).toEqual(['containers.project-stopped']);
+
+  const { progress, ms } = await withActions(({ act }) => act('stack.up'));
+  expect(JSON.stringify(progress)).toContain('patronictl resume');
+  expectWithinMs(ms, 90_000);
 
   const { code, stderr } = await up();
   expect(code, stderr).toBe(1);

@@ -4,7 +4,7 @@ import { fallbackOnStackError } from '../../base/errors.ts';
 import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
-import { listLastingCauses } from '../../stack/causes/lasting.ts';
+import { listLastingCauses, type Supervision } from '../../stack/causes/lasting.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { OutputError } from './progress.ts';
 import type { AcceptanceCheck } from './readiness.ts';
@@ -25,18 +25,23 @@ async function inspectProject(project: string, openDependencies: ActionDependenc
 /** The root causes that `status` shows, and those of them that waiting will not end. */
 export type Diagnosis = Readonly<Record<'causes' | 'lastingCauses', readonly Finding[]>>;
 
-export const toDiagnosis = (problems: readonly Finding[], { snapshot }: StackState): Diagnosis => ({
+export const toDiagnosis = (
+  problems: readonly Finding[],
+  { snapshot }: StackState,
+  supervision?: Supervision,
+): Diagnosis => ({
   causes: groupByCause(problems).flatMap(({ roots }) => roots),
-  lastingCauses: listLastingCauses(problems, snapshot),
+  lastingCauses: listLastingCauses(problems, snapshot, supervision),
 });
 
 /** Returns null if the stack cannot be read. */
 export async function diagnoseProject(
   project: string,
   openDependencies: ActionDependenciesOpener,
+  supervision?: Supervision,
 ): Promise<Diagnosis | null> {
   const state = await inspectProject(project, openDependencies).catch(fallbackOnStackError(null));
-  return state === null ? null : toDiagnosis(problemsOf(state.report.verdict), state);
+  return state === null ? null : toDiagnosis(problemsOf(state.report.verdict), state, supervision);
 }
 
 /** Returns the lines of a cause, its evidence and its fix. */
@@ -64,6 +69,8 @@ export async function addDiagnosis(
 ): Promise<unknown> {
   // If the engine cannot start a container, it is Compose that fails.
   if (!(error instanceof OutputError)) return error;
+  // The wait for the verdict has named the causes itself.
+  if (error.code === 'precondition.lasting-cause' || error.kind === 'timeout') return error;
 
   const diagnosis = await diagnoseProject(project, openDependencies);
   const causes = (diagnosis?.causes ?? [])

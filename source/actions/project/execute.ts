@@ -7,12 +7,13 @@ import { type ComposeProject, loadComposeProject } from '../../platform/compose/
 import { haveFilesChanged } from '../../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { waitUnlessLasting } from '../stack-healthy.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
 import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
-import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
+import { listStartedMembers, moveLeadersAway, startsWholeCluster, waitForMembers } from './members.ts';
 import { isCovered } from './plan.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
@@ -166,13 +167,20 @@ export async function waitForChange(
   applied: AppliedChange,
   { progress, openDependencies }: Pick<Execution, 'progress' | 'openDependencies'>,
 ): Promise<void> {
-  const acceptance = createAcceptanceCheck(applied.plan.project, openDependencies);
-  await waitForContainers(applied.engine.platform, applied.started, progress, acceptance);
-  if (listStartedMembers(applied).length === 0) return;
+  const { engine, plan, started } = applied;
+  const acceptance = createAcceptanceCheck(plan.project, openDependencies);
+  if (listStartedMembers(applied).length === 0)
+    return waitForContainers(engine.platform, started, progress, acceptance);
 
-  const { dependencies, close } = await openDependencies(applied.plan.project);
-  await waitUnlessFailing(applied.engine.platform, applied.started, acceptance, (ended) => {
-    const signal = AbortSignal.any([ended, progress.signal ?? ended]);
-    return waitForMembers(applied, { dependencies, signal }, progress);
-  }).finally(close);
+  const { signal = new AbortController().signal } = progress;
+  const { dependencies, close } = await openDependencies(plan.project);
+  async function wait(stopped: AbortSignal): Promise<void> {
+    await waitForContainers(engine.platform, started, { ...progress, signal: stopped }, acceptance);
+    await waitUnlessFailing(engine.platform, started, acceptance, (failed) =>
+      waitForMembers(applied, { dependencies, signal: AbortSignal.any([failed, stopped]) }, progress),
+    );
+  }
+  // A health check may take minutes to give up on a member that the verdict has already explained.
+  const waiting = startsWholeCluster(applied) ? waitUnlessLasting({ dependencies, signal }, wait) : wait(signal);
+  await waiting.finally(close);
 }

@@ -9,7 +9,7 @@ import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { recogniseComposeService } from '../../systems/find/recognise.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { listMovableSystems } from '../operable-systems.ts';
-import { waitForStackHealthy } from '../stack-healthy.ts';
+import { waitForOkVerdict } from '../stack-healthy.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
 
@@ -71,6 +71,14 @@ export const listStartedMembers = (change: PreparedChange): readonly MemberServi
     change.plan.changes.some(({ service, outcome }) => service === member.service && outcome === 'runs'),
   );
 
+/** Whether the whole project is asked for, and has a cluster such as Patroni with its etcd, or Redis with its Sentinels. */
+export function startsWholeCluster(change: PreparedChange): boolean {
+  if (change.request.services !== null || change.request.starts !== 'all') return false;
+  const running = listMemberServices(change).filter(({ isRunning }) => isRunning);
+  const systems = [...listStartedMembers(change), ...running].map(({ system }) => system);
+  return systems.some((system) => systemByName(system)?.dependsOn?.some((other) => systems.includes(other)));
+}
+
 const answerTimeoutMs = 30_000;
 
 /** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
@@ -84,14 +92,7 @@ export async function waitForMembers(
 
   const since = Date.now();
   detail(`waiting for ${formatList(started.map(({ service }) => service))}`);
-  const startsWholeProject = change.request.services === null && change.request.starts === 'all';
-  const members = [...started, ...listMemberServices(change).filter(({ isRunning }) => isRunning)];
-  const systems = members.map(({ system }) => system);
-  // Such as Patroni with its etcd, or Redis with its Sentinels.
-  const isHighlyAvailable = systems.some((system) =>
-    systemByName(system)?.dependsOn?.some((other) => systems.includes(other)),
-  );
-  if (startsWholeProject && isHighlyAvailable) return waitForStackHealthy(context, since);
+  if (startsWholeCluster(change)) return waitForOkVerdict(context, since);
 
   const what = `there is an answer from ${formatList(started.map(({ service }) => service))}`;
   const haveAnswered = (state: StackState): boolean =>

@@ -3,9 +3,11 @@
 import { openSync } from 'node:fs';
 import process from 'node:process';
 import { WriteStream } from 'node:tty';
+import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
-import type { ProgressReporter } from '../../actions/project/progress.ts';
+import { OutputError, type ProgressReporter } from '../../actions/project/progress.ts';
+import { scheduleDiagnoses } from '../../actions/project/up/wait.ts';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { isInBackground } from '../../base/process/interactive.ts';
@@ -57,13 +59,21 @@ export async function up(options: UpOptions): Promise<number> {
     await deployer.deploy({ signal, progress, withBuiltImages });
     progress.step('health');
 
+    const project = options.project ?? '';
+    const findLastingCauses = scheduleDiagnoses(() =>
+      diagnoseProject(project, options.openDependencies, 'orchestrator'),
+    );
     let reasons: readonly string[] = [];
 
     async function isReady(): Promise<boolean> {
-      const { done = true, lines = [] } = (await options.ready?.(options.project ?? '')) ?? {};
+      const { done = true, lines = [], isSuspect } = (await options.ready?.(project)) ?? {};
       reasons = lines;
       progress.detail(lines[0] ?? '');
-      return done;
+      if (done) return true;
+
+      const causes = await findLastingCauses(isSuspect);
+      if (causes.length === 0) return false;
+      throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
     }
 
     const isHealthy = await waitUntil(isReady, { intervalMs: 400, timeoutMs: healthTimeoutMs, signal });

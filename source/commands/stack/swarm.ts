@@ -1,5 +1,6 @@
 /** `up --swarm` and `down --swarm`. */
 
+import { diagnoseProject } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
@@ -41,7 +42,8 @@ export function up(options: UpOptions): Promise<number> {
     await deployer.deploy({ signal, progress });
 
     const services = servicesInProfile(project.file, profile);
-    if (!(await waitForHealthyServices({ ...options, ...context, services }))) return 1;
+    const diagnose = () => diagnoseProject(project.name, options.openDependencies, 'orchestrator');
+    if (!(await waitForHealthyServices({ ...options, ...context, services, diagnose }))) return 1;
     options.stderr.write(`${project.name} is up: ${services.length} tasks\n`);
     return 0;
   });

@@ -2,9 +2,11 @@
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
 import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
+import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
 import { assertChangeIsSafe } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
+import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
@@ -152,9 +154,10 @@ export async function startProject(context: Context): Promise<boolean> {
   progress.step('start');
   const promisesVerdict = context.composeFile !== null && request.services === null;
   const waitOptions = { ...context, progress: { note: progress.note, detail: progress.detail, signal } };
-  function wait(applied: AppliedChange): Promise<void> {
+  async function wait(applied: AppliedChange): Promise<void> {
     const jobs = applied.started.filter(({ mustComplete }) => mustComplete);
     if (promisesVerdict) return waitForContainers(context.setup.platform, jobs, waitOptions.progress);
+    await warnOfLastingCauses(context, applied);
     return waitForChange({ ...applied, started: [...applied.started, ...listUnchangedTargets(applied)] }, waitOptions);
   }
 
@@ -170,6 +173,15 @@ export async function startProject(context: Context): Promise<boolean> {
   progress.done(summariseChanges(applied.plan.changes));
   await printResult(context, applied);
   return true;
+}
+
+/** If no member of a cluster is started, its verdict is not awaited. A second `up` must not look like the repair. */
+async function warnOfLastingCauses({ openDependencies, progress }: Context, change: PreparedChange): Promise<void> {
+  if (!startsWholeCluster(change) || listStartedMembers(change).length > 0) return;
+  const causes = (await diagnoseProject(change.plan.project, openDependencies))?.lastingCauses ?? [];
+  if (causes.length === 0) return;
+  progress.note(`warning: ${lastingSummary}`);
+  for (const line of causes.flatMap(describeCause)) progress.note(line);
 }
 
 /** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */

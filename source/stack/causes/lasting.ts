@@ -22,6 +22,8 @@ const lastingCodes: readonly string[] = `
 const abandonedStates: readonly ContainerState[] = ['exited', 'paused', 'dead', 'missing'];
 
 function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
+  // Docker never connects a container to a network again by itself.
+  if (kindOf(finding) === 'disconnected') return true;
   if (kindOf(finding) !== 'stopped' && finding.code !== 'containers.not-running') return false;
   const member = finding.member ?? finding.members?.[0];
   const container = member === undefined ? undefined : findContainer({ ...finding, member }, snapshot);
@@ -33,13 +35,20 @@ function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
   return container.hasController !== true && abandonedStates.includes(container.state);
 }
 
+/** An orchestrator that is deploying the stack will create or replace every container that does not run. */
+export type Supervision = 'none' | 'orchestrator';
+
 /** Returns the root causes of those problems that waiting will not end. */
-export function listLastingCauses(problems: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
+export function listLastingCauses(
+  problems: readonly Finding[],
+  snapshot: Snapshot,
+  supervision: Supervision = 'none',
+): readonly Finding[] {
   // The answer of a member that is still starting may change what its cluster's state means.
   const unsettled = problems.filter(({ code }) => ['member-starting', 'member-not-polled'].includes(conditionOf(code)));
   const isSettled = ({ system }: Finding): boolean => !unsettled.some((other) => other.system === system);
   const isLasting = (finding: Finding): boolean =>
-    isLeftDown(finding, snapshot) ||
+    (supervision === 'none' && isLeftDown(finding, snapshot)) ||
     ((finding.isLasting === true || lastingCodes.includes(finding.code)) && isSettled(finding));
 
   return groupByCause(problems)

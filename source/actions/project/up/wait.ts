@@ -71,7 +71,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
   const { platform, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
   const startedAt = performance.now();
   const hasTimedOut = () => performance.now() - startedAt > timeoutMs;
-  const findLastingCauses = scheduleDiagnoses(options);
+  const findLastingCauses = scheduleDiagnoses(options.diagnose);
   progress.step('health');
 
   for (;;) {
@@ -119,7 +119,9 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
 }
 
 /** Returns a function that diagnoses the stack if that is due, and otherwise finds nothing. */
-function scheduleDiagnoses({ diagnose }: HealthWaitOptions): (isSuspect?: boolean) => Promise<readonly Finding[]> {
+export function scheduleDiagnoses(
+  diagnose: HealthWaitOptions['diagnose'],
+): (isSuspect?: boolean) => Promise<readonly Finding[]> {
   const startedAt = performance.now();
   let diagnosedAt: number | null = null;
   return async (isSuspect) => {
