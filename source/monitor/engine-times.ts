@@ -57,6 +57,8 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
         recordSeries(event);
       }
     },
+    /** Call this when events may be missed. A restarted engine starts the containers again before we reconnect. */
+    forgetSignals: (): void => signalledAt.clear(),
     /** When the project's current series of requested stops began; null if there is none. */
     stoppingSince(project: string, now: number): number | null {
       const series = seriesByProject.get(project);

@@ -252,6 +252,7 @@ class StackMonitor {
       connect: this.#options.connect,
       now: this.#options.now,
       onChange: (events) => {
+        if (this.#watch?.view.state !== 'connected') this.#shutdowns.forgetSignals();
         this.#supervisor.run('follow the containers', () => {
           if (this.#needsDiscovery(events)) this.#rediscover(events);
         });

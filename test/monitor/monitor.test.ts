@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { printLiveStatus } from '../../source/commands/status/status.ts';
+import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
+import type { PollHints } from '../../source/systems/clients/connection.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { answer, names, watch } from './redis-monitor.ts';
 
@@ -125,6 +127,25 @@ test('a lost engine is reported, the last known state is kept, and the monitor r
   await expect.poll(() => monitor.store.get()?.report.engine.state).toBe('connected');
   const texts = monitor.store.get()?.events.filter(({ source }) => source === 'docker' || source === 'paws-top');
   expect(texts?.length).toBeGreaterThanOrEqual(2);
+});
+
+test('a container that runs after a restart of the engine is not taken to be stopping', async () => {
+  const engine = fakeEngine([details('redis1')]);
+  let hints: PollHints = {};
+  const query = (given: PollHints) => {
+    hints = given;
+    return answer('redis1');
+  };
+  const openProbe = (async () => ({ query, close: () => {} })) as unknown as OpenMemberProbe;
+  monitor = watch(engine, answer, { openProbe });
+  monitor.start();
+  await expect.poll(() => reading('redis1')).toBe('ok');
+  engine.emit({ containerId: 'redis1', type: 'signalled', signal: 15, at: Date.now() });
+  await expect.poll(() => hints).toEqual({ wasSignalled: true });
+  engine.lose();
+  await expect.poll(() => monitor.store.get()?.report.engine.state).toBe('reconnecting');
+  engine.restore();
+  await expect.poll(() => hints).toEqual({ wasSignalled: false });
 });
 
 test('nothing is published after stop', async () => {
