@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run manual, npm run bench -- goals]
+        command: [.ci/run manual, npm run bench -- goals, npm run test:shuffled]
     steps:
       - uses: actions/checkout@v6
         with:

@@ -167,6 +167,7 @@ export const filesOutsideGate = [
   'stack/proxies.e2e.test.ts',
   'stack/record-drill.e2e.test.ts',
   'stack/redis-roles.e2e.test.ts',
+  'stack/seen-links.integration.test.ts',
   'stack/start-scripts.integration.test.ts',
   'stack/timeline.e2e.test.ts',
   'systems/etcd/actions/rejoin.integration.test.ts',
