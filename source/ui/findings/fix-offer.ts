@@ -66,12 +66,13 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
     session === ''
       ? (actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [])
       : [`${finding.system}.end-session`];
-  // A container whose error is quoted would fail again.
-  if (ids === startActions && finding.evidence?.length) return null;
-
   const subjects = listSubjects(finding, view);
+  const areSeveralAbsent = countAbsent(view) > 1;
+  // A container whose own error is quoted would fail again.
+  if (ids === startActions && !areSeveralAbsent && quotesOwnError(finding, subjects)) return null;
+
   // Members that return one by one may overwrite each other's data, so several get one plan.
-  const preferred = ids === startActions && countAbsent(view) > 1 ? [startAll, ...ids] : ids;
+  const preferred = ids === startActions && areSeveralAbsent ? [startAll, ...ids] : ids;
   for (const action of preferred.flatMap((id) => actions.list().filter((candidate) => candidate.id === id))) {
     const item = toActionMenuItem(action, subjects, view);
     if (item === null || item.unavailableReason !== null) continue;
@@ -82,6 +83,14 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
     return { label, intent: { ui: 'act', actions: [action.id], on: subjects, input: session } };
   }
   return null;
+}
+
+/** What its peers log about a member's absence, such as a failover that found no replica, is no error of that member. */
+function quotesOwnError({ evidence = [] }: Finding, subjects: readonly ActionTarget[]): boolean {
+  return evidence.some((line) => {
+    const author = /^(\S+) logs: /.exec(line)?.[1];
+    return author === undefined || subjects.some(({ name }) => name === author);
+  });
 }
 
 /** Counts the containers that do not run or are cut off. */

@@ -48,6 +48,22 @@ test('f shows the diagnosis of a failed start, and does not offer another start'
   expect(await screen.until(/CRLF[\s\S]*etcd\.member-down/)).not.toContain('Enter: Start');
 });
 
+test.for([
+  ["a peer's log", 'etcd1 logs: lost the connection', [], 'container.start etcd3'],
+  ['its own log, while another member is down too', 'etcd3 logs: bad flag', [stopped('redis2')], 'stack.up paws'],
+] as const)('f offers a start beside a quote from %s', async ([, quote, changes, expected]) => {
+  const explanations = [{ code: 'etcd.member-down', member: 'etcd3', quote } as const];
+  const evidence = { at: 0, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [], explanations };
+  const start = action({ id: 'container.start', label: 'Start', description: '' });
+  const startAll = action({ id: 'stack.up', label: 'Start all', description: '', scope: 'stack' });
+  const actions = { ...fakeActions(), list: () => [start, startAll] };
+  const screen = await openScreen({ view: viewOf(withChanges({ ...view.snapshot, evidence }, ...changes)), actions });
+  screen.type('f');
+  await screen.until(/etcd. logs: [\s\S]*action +Enter: /);
+  screen.type('\r');
+  await expect.poll(() => actions.calls).toEqual([`preview ${expected}`]);
+});
+
 test.for([60, 120])('before the first inspection, an OK is marked as provisional at %i columns', async (columns) => {
   const screen = await openScreen({ size: [columns, 24], view: { ...viewOf(), awaitsInspection: true } });
   await screen.until(/OK.*still checking/);
