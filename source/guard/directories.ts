@@ -30,7 +30,9 @@ const stores: readonly Store[] = [
   {
     program: /^minio$/,
     image: /^minio$/,
-    findDeclaredDirectory: ({ argv, env }) => findMinioDrive(argv) ?? env.MINIO_VOLUMES ?? null,
+    // The variables beat the arguments (minio/minio, cmd/server-main.go, serverCmdArgs).
+    findDeclaredDirectory: ({ argv, env }) =>
+      env.MINIO_ARGS || env.MINIO_VOLUMES || env.MINIO_ENDPOINTS || findMinioDrive(argv) || null,
   },
   {
     program: /^rabbitmq-server$/,
