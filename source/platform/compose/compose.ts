@@ -225,7 +225,8 @@ export function createComposeRunner(
   const unset = project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
   const placeholders = hasSecrets ? {} : Object.fromEntries(unset.map((name) => [name, 'not-given']));
   const shippedEnv = project.isShipped ? { ...placeholders, PAWS_PROJECT: project.name } : {};
-  const env: Record<string, string> = { ...shippedEnv, ...project.addresses?.saved };
+  // The variable beats `--ansi never`, and its value `always` conflicts with `--progress plain` (Compose 2.26 and 5.5).
+  const env: Record<string, string> = { ...shippedEnv, ...project.addresses?.saved, COMPOSE_ANSI: 'never' };
 
   const envFiles = hasSecrets ? [...project.envFiles, secrets] : project.envFiles;
   const argv = [
