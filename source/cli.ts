@@ -68,8 +68,13 @@ async function main(argv: readonly string[]): Promise<number> {
   const { command, args } = parsed;
   isJsonRequested = parsed.flags.json;
   const flags = await applyFlags(parsed);
+  if (process.stdin.isTTY) {
+    const { askBeforeStart } = await import('./commands/trust/ask-early.ts');
+    await askBeforeStart({ flags, command, args, env, opensScreen: isInteractive && command === null });
+  }
   const isHeadless = command !== null || !isInteractive;
-  const leftoverFaults = command === 'heal' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
+  const leftoverFaults =
+    command === 'heal' || command === 'trust' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
   if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
 
   const run = handlers[command];
@@ -160,7 +165,7 @@ async function up(flags: Flags, [argument]: readonly string[]): Promise<number> 
     resetVariables: flags.resetVariables,
     async ready(project) {
       const { checkStackReadiness } = await import('./actions/project/up/wait.ts');
-      monitor ??= await loadMonitor({ ...flags, project }, { ignoresJournal: true });
+      monitor ??= await loadMonitor({ ...flags, project }, { ignoresJournal: true, ignoresUntrustedFiles: true });
       return checkStackReadiness(monitor);
     },
   })
@@ -261,6 +266,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   logs,
   replay,
   keys: withCommandDependencies(async () => (await import('./commands/keys.ts')).keysCommand),
+  trust: withCommandDependencies(async () => (await import('./commands/trust/trust-command.ts')).trustCommand),
   status,
   drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
   measure: withCommandDependencies(async () => (await import('./commands/measure/measure-command.ts')).measureCommand),

@@ -10,6 +10,7 @@ const layers = [
   'text',
   'config',
   'platform',
+  'trust',
   'model',
   'systems',
   'stack',

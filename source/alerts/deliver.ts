@@ -3,6 +3,7 @@ import { request as requestHttps } from 'node:https';
 import { debug } from '../base/debug.ts';
 import { createProxyAgent, findHttpProxy } from '../base/http-proxy.ts';
 import { signalProcessGroup, startProcess } from '../base/process/supervise.ts';
+import { getSystemContext } from '../base/system-cas.ts';
 import { alertBodyFormatters } from './bodies.ts';
 import { classifyDeliveryResponse, type DeliveryFailure } from './http-failures.ts';
 import type { AlertMessage } from './message.ts';
@@ -40,7 +41,8 @@ async function post(receiver: HttpAlertReceiver, message: AlertMessage, options:
     return { message: `${proxy.variable} is not a valid http:// or https:// URL`, isRetryable: true };
 
   const done = new AbortController();
-  const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, done.signal);
+  const toProxy = proxy?.url.protocol === 'https:' ? { secureContext: getSystemContext(options.env) } : {};
+  const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, { signal: done.signal, ...toProxy });
   const route = proxy === null ? '' : ` through the proxy in ${proxy.variable}`;
   const body = alertBodyFormatters[kind](message);
 
@@ -48,6 +50,7 @@ async function post(receiver: HttpAlertReceiver, message: AlertMessage, options:
     const request = (isTls ? requestHttps : requestHttp)(url, {
       method: 'POST',
       agent,
+      ...(isTls && { secureContext: getSystemContext(options.env) }),
       headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
     });
     let isSent = false;

@@ -1,4 +1,5 @@
 /** Sends requests to the user's application, by HTTP or through a command, and names it without revealing secrets. */
+
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { AppCommand, AppHttpRequest, AppRequest, HealthCheckedApp } from '../base/app.ts';
@@ -11,6 +12,8 @@ import { startCountdown } from '../base/wait.ts';
 import { startupEnvVarNames } from '../config/startup.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { DrillReason } from '../model/drills/report.ts';
+import { appTlsOptions, findServerToCheck } from '../trust/app-certificates.ts';
+import { sendIfTrusted } from '../trust/certificates.ts';
 import { addCurlStatus, chooseShell, curlRefusal, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 
@@ -143,7 +146,7 @@ async function followRedirects(
 
 const maxBodyLength = 65_536;
 
-/** Sends the request on a new connection, like a new client. Skips certificate checks to allow development certificates. */
+/** Sends the request on a new connection, like a new client. */
 function requestUrl(
   app: AppHttpRequest,
   timeoutMs: number,
@@ -153,7 +156,9 @@ function requestUrl(
   const { url, method = 'GET', headers = {}, body } = app;
   return new Promise<AppResponse | AppFailure>((resolve) => {
     const open = url.startsWith('https:') ? requestHttps : requestHttp;
-    const request = open(url, { method, headers, agent: false, rejectUnauthorized: false });
+    const server = findServerToCheck(url);
+    const tlsOptions = server === null ? { rejectUnauthorized: false } : appTlsOptions();
+    const request = open(url, { method, headers, agent: false, ...tlsOptions });
     const giveUp = (): void => end(toFailure('app.timeout', `no answer within ${timeoutMs / 1_000} s`));
     const timer = setTimeout(giveUp, Math.max(0, deadline - performance.now()));
 
@@ -163,8 +168,10 @@ function requestUrl(
       resolve(answer);
     }
 
-    const onError = ({ code, message }: NodeJS.ErrnoException) =>
-      end(toFailure('app.connection-failed', code ?? message, code === 'ECONNREFUSED'));
+    const onError = ({ code, message }: NodeJS.ErrnoException): void => {
+      if (code === 'precondition.untrusted-certificate') end(toFailure('app.untrusted-certificate', message, true));
+      else end(toFailure('app.connection-failed', code ?? message, code === 'ECONNREFUSED'));
+    };
     request.on('error', onError).on('response', (response) => {
       const { statusCode: status = 0 } = response;
       const isExpected = isExpectedStatus(status);
@@ -186,7 +193,9 @@ function requestUrl(
 
     // Node does not set the framing headers for the body of a GET or DELETE request.
     if (body !== undefined) request.setHeader('content-length', Buffer.byteLength(body));
-    request.end(body);
+    // An application that a rehearsal starts cannot be asked about any earlier.
+    if (server === null) request.end(body);
+    else sendIfTrusted(request, server, () => request.end(body), true);
   });
 }
 

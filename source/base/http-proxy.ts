@@ -1,6 +1,8 @@
 /** Chooses an HTTP proxy from the variables that curl reads (curl(1), "Environment"). */
+
 import type { Agent } from 'node:http';
 import { BlockList, isIP } from 'node:net';
+import type { SecureContext } from 'node:tls';
 
 export type HttpProxy = { readonly variable: string; readonly url: URL | null };
 
@@ -25,14 +27,18 @@ export function findHttpProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | 
 }
 
 /** Aborting `signal` closes the connection to the proxy, which the request does not own until a tunnel is established. */
-export async function createProxyAgent(target: URL, proxy: URL, signal: AbortSignal): Promise<Agent> {
+export async function createProxyAgent(
+  target: URL,
+  proxy: URL,
+  options: { readonly signal: AbortSignal; readonly secureContext?: SecureContext },
+): Promise<Agent> {
   if (target.protocol === 'https:') {
     const { HttpsProxyAgent } = await import('https-proxy-agent');
-    return new HttpsProxyAgent(proxy, { signal });
+    return new HttpsProxyAgent(proxy, options);
   }
 
   const { HttpProxyAgent } = await import('http-proxy-agent');
-  return new HttpProxyAgent(proxy, { signal });
+  return new HttpProxyAgent(proxy, options);
 }
 
 const isUsable = ({ protocol, username, password }: URL): boolean =>

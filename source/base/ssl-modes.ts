@@ -4,6 +4,9 @@ import { StackError } from './errors.ts';
 export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 export type SslMode = (typeof sslModes)[number];
 
+/** How a login's source wants its server checked. A CA is binding. With `unless-accepted`, the user may overrule the check. */
+export type LoginVerification = 'off' | 'unless-accepted' | { readonly sslmode: SslMode; readonly sslrootcert: string };
+
 export const tlsVersions = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 /** The methods that libpq's require_auth can name. */
 export const authMethods = ['password', 'md5', 'gss', 'sspi', 'scram-sha-256', 'oauth', 'none'] as const;

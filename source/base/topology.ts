@@ -183,6 +183,8 @@ export type Topology = {
   readonly oneOffs?: readonly Container[];
   readonly project?: ProjectFacts;
   readonly graphs?: DashboardServer;
+  /** The project files whose members were left out, because the user has not trusted them. */
+  readonly untrustedFiles?: readonly string[];
 };
 
 /** How a member is reached: its published port, its container's address, either of them over ssh, an exec in it, or the Kubernetes API. */

@@ -21,6 +21,7 @@ import {
 import { join, normalize } from 'node:path';
 import { build } from 'esbuild';
 import { bundledPackages, checkDeclaredPackages, findPackageFolder } from './bundled-packages.mjs';
+import { formatLauncher } from './launcher.mjs';
 import { formatLicences } from './licences.mjs';
 import { removeRedundantImports } from './redundant-imports.mjs';
 import { replacePlugin } from './replacements.mjs';
@@ -70,30 +71,6 @@ const common = {
   metafile: true,
   logLevel: 'warning',
 };
-
-const launcher = `#!/bin/sh
-':' //; exec node -- "$0" "$@"
-// Without the dashes, Node.js would itself read our --env-file, and obey an application's NODE_OPTIONS in it.
-if (Number(process.versions.node.split('.')[0]) >= 22) {
-  // Added in Node.js 22.1.
-  if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);
-  if (process.argv[2] === 'status') import('./bundle/status-launch.cjs');
-  else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
-    // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
-    v8.setFlagsFromString('--no-maglev --no-turbofan');
-    // process.exit hangs if a background compilation is waiting for a garbage collection (nodejs/node#54918).
-    v8.setFlagsFromString('--no-concurrent-sparkplug');
-    // WebAssembly has its own flags. Without them, V8 optimizes Ink's layout engine after a few minutes, which costs 8 MB.
-    v8.setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up --wasm-wrapper-tiering-budget=1000000000');
-    // Caching V8's compiled code in the temporary directory saves 20 ms per start.
-    if (enableCompileCache) enableCompileCache();
-    return import('./bundle/cli.js');
-  });
-} else {
-  process.stderr.write('paws-top needs Node.js 22 or newer; this is ' + process.version + '\\n');
-  process.exitCode = 1;
-}
-`;
 
 /** Returns the bundled packages and their dependencies, each with its folder and the fields of its package.json. */
 function listBundledPackages(metafiles) {
@@ -194,5 +171,5 @@ cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
 // For each import, Node.js copies and parses the nearest package.json's exports (package_json_reader.js). This has none.
 writeFileSync('dist/bundle/package.json', '{ "type": "module" }\n');
-writeFileSync('dist/cli.js', launcher);
+writeFileSync('dist/cli.js', formatLauncher(process.platform));
 chmodSync('dist/cli.js', 0o755);

@@ -26,6 +26,7 @@ const flagNames = Object.keys(flagTable) as FlagName[];
 const namesBySpelling = new Map<string, FlagName>([
   ...flagNames.map((name) => [`--${toKebabCase(name)}`, name] as const),
   ...flagNames.filter(isSwitch).map((name) => [`--no-${toKebabCase(name)}`, name] as const),
+  ['--vars-file', 'envFile'],
 ]);
 
 /** A single dash and a negative number are words. */

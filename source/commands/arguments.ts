@@ -164,22 +164,22 @@ function parseStackSelection(
   if (flags.patroniConfig !== undefined) starts.push(toFileAddress(flags.patroniConfig));
   const hasStart = starts.length > 0 || hasAddressFile(command, flags);
   if (hasStart && (flags.envFile?.length ?? 0) > 1)
-    throw new StackError('usage.duplicate-flag', '--env-file was given more than once');
+    throw new StackError('usage.duplicate-flag', '--vars-file was given more than once');
   // A rehearsal takes only its request and its settings from the file then.
   if (hasStart && (command === 'rehearse' ? hostFlag : host) !== undefined)
-    throw conflictingFlagsError('cannot use an address, --env-file or --patroni-config with --config or --host');
+    throw conflictingFlagsError('cannot use an address, --vars-file or --patroni-config with --config or --host');
 
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(
     (name) => flags[name] !== undefined,
   );
   if (kubernetesFlag !== undefined && (hasStart || flags.envFile?.length || hostFlag !== undefined))
     throw conflictingFlagsError(
-      `cannot use ${formatFlagName(kubernetesFlag, command)} with an address, --env-file, --patroni-config or --host`,
+      `cannot use ${formatFlagName(kubernetesFlag, command)} with an address, --vars-file, --patroni-config or --host`,
     );
   return { host, startAddresses: hasStart ? starts : null };
 }
 
-/** Whether `--env-file` supplies addresses, as opposed to variables for Compose. */
+/** Whether `--vars-file` supplies addresses, as opposed to variables for Compose. */
 function hasAddressFile(command: string | null, { envFile = [], composeFile, config }: RawFlags): boolean {
   if (envFile.length === 0) return false;
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
@@ -242,6 +242,9 @@ function parseTimeoutMs(command: string | null, tokens: readonly FlagToken[]): n
  * with a scheme counts as an address, so that no error about an unknown command or argument quotes a password.
  */
 function separateAddresses(input: readonly string[]): Record<'addresses' | 'words', readonly string[]> {
+  // `trust` takes a server's address as its argument, of which it needs only the host and the port.
+  if (input[0] === 'trust') return { addresses: [], words: input.map(toHostAndPort) };
+
   const schemeless = input.filter((word) => !word.includes('://'));
   const name = findNameThatLooksLikeAddress(schemeless);
   const isWord = (word: string): boolean =>
@@ -276,6 +279,8 @@ function shortenTargetUrl(input: readonly string[]): readonly string[] {
   const url = isTarget ? URL.parse(target) : null;
   return url?.port ? input.with(2, url.host) : input;
 }
+
+const toHostAndPort = (word: string): string => (word.includes('://') ? (URL.parse(word)?.host ?? '') : word);
 
 const toFileAddress = (path: string): string => pathToFileURL(resolve(path)).href;
 
@@ -338,5 +343,5 @@ function checkFlags(command: string | null, tokens: readonly FlagToken[]): void 
 /** Whether the flag is valid but not listed in the help, such as `--color`, which only restates a default. */
 function isUnlistedFlag(flag: string, commandFlags: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(flag)) return commandFlags.includes('follow');
-  return /^--(heal|client-probes|color|mouse|dead-man|kube-context)$/.test(flag);
+  return /^--(heal|client-probes|color|mouse|dead-man|kube-context|env-file)$/.test(flag);
 }

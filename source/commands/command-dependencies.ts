@@ -9,7 +9,7 @@ export type CommandDependencies = {
   readonly flags: Flags & {
     /** Only for a relay: the addresses as they were given, with their passwords and their drivers' options. */
     readonly typedAddresses?: readonly string[];
-    /** Only for a relay: the application may read the file of `--env-file` too. */
+    /** Only for a relay: the application may read the file of `--vars-file` too. */
     readonly envFileVariables?: NodeJS.ProcessEnv;
   };
   readonly args: readonly string[];

@@ -438,6 +438,19 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     exitCodes: mutatingExitCodes,
     examples: ['paws-top restore stack.sql.gz', 'paws-top restore shop.dump --database shop'],
   },
+  trust: {
+    argsUsage: '[ACTION] [FILE|HOST:PORT]',
+    maxArgs: 2,
+    completion: ['list', 'allow', 'forget'],
+    flags: ['yes', 'json'],
+    flagOverrides: { yes: { description: 'allow it without asking' } },
+    description: 'list, give or withdraw your trust in files and certificates',
+    details: [
+      'ACTION is list (the default), allow or forget. "allow" shows what a project file would contact and run, or the certificate of a server, and asks. "forget" removes a yes or a no. Both default to the project file in this folder. See "paws-top help security".',
+    ],
+    exitCodes: { 0: 'done', 1: 'failed, or not allowed' },
+    examples: ['paws-top trust', 'paws-top trust allow', 'paws-top trust forget cache.example.com:6380'],
+  },
   keys: {
     argsUsage: '',
     maxArgs: 0,
@@ -487,7 +500,7 @@ export const commandGroups: readonly CommandGroup[] = [
   },
   { title: 'Test a failover', names: ['drill', 'measure', 'break', 'rehearse', 'relay', 'heal'] },
   { title: 'Run a stack', names: ['up', 'down', 'profile', 'env', 'backup', 'restore'] },
-  { title: 'Set up and learn', names: ['init', 'completion', 'keys', 'help'] },
+  { title: 'Set up and learn', names: ['init', 'trust', 'completion', 'keys', 'help'] },
 ];
 
 /** The one topic of `paws-top help` that is neither a command nor a page of the manual. */

@@ -44,7 +44,7 @@ const flagsBySpelling = new Map(
     [`--${toKebabCase(name)}`, name],
     [`--no-${toKebabCase(name)}`, name],
   ]),
-);
+).set('--vars-file', 'envFile');
 
 const splitFlagAndValue = (token: string): readonly string[] => /^(--[^=]+)=(.*)$/s.exec(token)?.slice(1) ?? [token];
 

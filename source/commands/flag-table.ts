@@ -45,6 +45,8 @@ export const flagTable = {
   },
   envFile: {
     type: 'string',
+    // Node.js reads --env-file itself, also in a package manager that only passes it on. It remains as a second name.
+    spelling: 'vars-file',
     isMultiple: true,
     placeholder: 'FILE',
     description:

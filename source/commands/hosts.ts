@@ -20,7 +20,7 @@ import { type Flags, findSelectingFile } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
 const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
-const offlineCommands: readonly (string | null)[] = ['replay', 'keys'];
+const offlineCommands: readonly (string | null)[] = ['replay', 'keys', 'trust'];
 
 /** These find a YAML key outside of comments, without loading the YAML parser. */
 const kubernetesKeyPattern = /^[^#\r\n]*\bkubernetes["']?\s*:/m;
@@ -205,9 +205,12 @@ async function readProjectFileHosts(env: NodeJS.ProcessEnv): Promise<string | un
   if (!hostsKeyPattern.test(text)) return undefined;
 
   const { parseProjectFile } = await import('../config/project-file.ts');
-  const { hosts } = parseProjectFile(text, path, env);
+  const file = parseProjectFile(text, path, env);
+  const { hosts } = file;
   if (hosts === undefined) return undefined;
 
+  const { requireTrustedUses } = await import('../trust/found-file.ts');
+  await requireTrustedUses(file, ['hosts'], env);
   env[startupEnvVarNames.hostsFile] = path;
   return joinEngineAddresses(hosts);
 }

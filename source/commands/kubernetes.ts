@@ -6,13 +6,24 @@ import { startupEnvVarNames } from '../config/startup.ts';
 import { readText } from '../config/text-file.ts';
 import { selectNamespace } from '../platform/providers.ts';
 import { selectedEngineEnvVar } from '../platform/state-dir.ts';
+import { requireTrustedUses } from '../trust/found-file.ts';
 import { conflictingFlagsError, type Flags, findSelectingFile } from './flags.ts';
 
 async function readSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
   const path = findSelectingFile(flags);
   if (path === undefined) return undefined;
   const { parseProjectFile } = await import('../config/project-file.ts');
-  return parseProjectFile(await readText(path), resolve(path), env).kubernetes;
+  const file = parseProjectFile(await readText(path), resolve(path), env);
+  if (flags.config === undefined && hasSay(file.kubernetes, flags)) await requireTrustedUses(file, ['kubernetes'], env);
+  return file.kubernetes;
+}
+
+/** Whether the file selects anything that the flags leave open. */
+function hasSay(selection: ProjectFile['kubernetes'], { kubeContext, namespace, kubeconfig }: Flags): boolean {
+  if ((kubeContext ?? namespace ?? kubeconfig) === undefined) return true;
+  if (kubeContext === undefined && selection?.context !== undefined) return true;
+  const isSameContext = (selection?.context ?? kubeContext) === kubeContext;
+  return isSameContext && namespace === undefined && selection?.namespace !== undefined;
 }
 
 /** Selects the namespace that the flags or the project file ask for; null if neither does. @throws StackError `usage` */
@@ -64,6 +75,9 @@ export async function selectKubernetes(
   if (process.stdin.isTTY) await target.logIn().catch(fallbackOnStackError(null));
   const host = target.address;
   env[selectedEngineEnvVar] = host;
-  if (config !== undefined) env[startupEnvVarNames.hostsFile] = resolve(config);
+  if (config !== undefined) {
+    env[startupEnvVarNames.hostsFile] = resolve(config);
+    env[startupEnvVarNames.configFile] = resolve(config);
+  }
   return { ...flags, host, project: target.name, config: undefined };
 }

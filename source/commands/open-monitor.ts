@@ -26,6 +26,8 @@ export type OpenMonitorOptions = {
   readonly keepsPast?: boolean;
   /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
   readonly ignoresJournal?: boolean;
+  /** Leaves an untrusted project file out of the verdict, for callers that only wait for containers. */
+  readonly ignoresUntrustedFiles?: boolean;
   /** Follows a Compose project through `down`, `up` and edits of its files. Otherwise, removed members are missing. */
   readonly followsProject?: boolean;
   /** Answers `status --line`. */
@@ -68,6 +70,7 @@ export function openMonitor({
   mayPollFast = isContinuous,
   keepsPast = false,
   ignoresJournal = false,
+  ignoresUntrustedFiles = false,
   followsProject = false,
   sharesVerdict = false,
   program,
@@ -86,7 +89,7 @@ export function openMonitor({
   const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
   const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat };
-  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject });
+  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject, ignoresUntrustedFiles });
 
   const monitor = createMonitor({
     async connect() {
@@ -147,7 +150,11 @@ export function openMonitor({
 
 function createDiscovery(
   flags: Pick<Flags, 'project'> & Pick<StackScope, 'containers'>,
-  { isContinuous, followsProject }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject'>>,
+  {
+    isContinuous,
+    followsProject,
+    ignoresUntrustedFiles,
+  }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles'>>,
 ) {
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
   let hasFoundStack = false;
@@ -171,7 +178,9 @@ function createDiscovery(
     // `up` must not do that: it waits for a project, whose name a network may have until then.
     const keepsStack = isContinuous || flags.project === undefined;
     if (keepsStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
-    return discovered;
+    return ignoresUntrustedFiles
+      ? { ...discovered, topology: { ...discovered.topology, untrustedFiles: [] } }
+      : discovered;
   };
 
   async function selectStack(env: NodeJS.ProcessEnv, folder: string): Promise<string | null> {

@@ -50,9 +50,6 @@ const warningEvent = { source: 'paws-top', subject: null, level: 'warning', code
 /** Creates the TUI's features other than monitoring. Each loads its modules and connects on first use. */
 export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
   const { flags, env, monitor, version } = options;
-  const { redirectWarnings } = await import('../base/warnings.ts');
-  redirectWarnings((text) => monitor.addEvent({ ...warningEvent, at: Date.now(), text }));
-
   const project = () => projectNameOf(options);
   const drills = flags.readOnly ? null : await createScreenDrills(options);
   let logs: LogPipeline | null = null;
@@ -60,6 +57,11 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
   const hasAlertReceivers = flags.notify.some((channel) => channel !== notify);
   const stopAlerts = hasAlertReceivers ? await startAlerts(options) : null;
+
+  // Loading the receivers may still ask a question. From here on, nothing does.
+  const { redirectWarnings } = await import('../base/warnings.ts');
+  redirectWarnings((text) => monitor.addEvent({ ...warningEvent, at: Date.now(), text }));
+
   schedulePastEventsLoad(options);
   warnIfIncludedStackStandsIn(options);
   if (flags.host === undefined) suggestAddressesIfNothingIsFound(options);

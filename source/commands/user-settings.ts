@@ -1,4 +1,5 @@
 /** The user's own settings for the screen: additional keys, the theme, and defaults for flags. */
+
 import * as z from 'zod';
 import { StackError } from '../base/errors.ts';
 import { isMapping, parseUserYaml } from '../config/files/document.ts';
@@ -6,6 +7,7 @@ import { oneOrManySchema, validateYamlDocument } from '../config/files/validate.
 import { readText } from '../config/text-file.ts';
 import { addUserKeys } from '../keys/user-keys.ts';
 import { ansiColours } from '../text/theme.ts';
+import { trustModes } from '../trust/strictness.ts';
 import type { Flags, ScreenFlags } from './flags.ts';
 
 const colour = z.enum(ansiColours).optional();
@@ -21,6 +23,7 @@ export const userSettingsSchema = z.strictObject({
       color: z.boolean().optional(),
     })
     .nullish(),
+  trust: z.enum(trustModes).optional(),
 });
 
 /**

@@ -2,7 +2,7 @@ import { basename, dirname, resolve } from 'node:path';
 import type * as z from 'zod';
 import type { HealthCheckedApp } from '../base/app.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { SslMode } from '../base/ssl-modes.ts';
+import type { LoginVerification, SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { findAcceptProblem } from './accepted-codes.ts';
@@ -47,6 +47,10 @@ export type ProjectFile = {
   readonly describeService?: (name: string, problem: string) => string;
   /** Returns an alert receiver's settings. Its variables are expanded only on this call. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
+  /** The settings before their variables were expanded, so that they can be shown. `expand` throws StackError `usage`. */
+  readonly written?: { readonly tree: Readonly<Record<string, unknown>>; readonly expand: (text: string) => string };
+  /** The files whose members were left out, because the user has not trusted them. */
+  readonly untrustedFiles?: readonly string[];
 };
 /** How an application logs in to PostgreSQL. `hosts` may include ports. */
 export type DeclaredLogin = {
@@ -73,6 +77,8 @@ export type ConfiguredConnectionSettings = SslSettings & {
   readonly password?: string;
   readonly database?: string;
   readonly postgres?: ConfiguredConnectionSettings;
+  /** What the source of the login says about the server. It applies to the member's own port, if that has TLS. */
+  readonly verification?: LoginVerification;
 };
 /** A null `port` means the system's default port. */
 type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };
@@ -115,7 +121,8 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   const readReceiver = isMapping(notify)
     ? (kind: string) => expandVariables(notify[kind], ['notify', kind], env, document)
     : undefined;
-  return toProjectFile(file, path, document, readReceiver);
+  const written = { tree, expand: (value: string): string => expandText(value, [], env, document) };
+  return { ...toProjectFile(file, path, document, readReceiver), written };
 }
 
 function toProjectFile(
@@ -195,6 +202,7 @@ export const mergeProjectFiles = (base: ProjectFile, override: ProjectFile): Pro
   apps: override.apps.length > 0 ? override.apps : base.apps,
   systems: { ...base.systems, ...override.systems },
   services: { ...base.services, ...override.services },
+  untrustedFiles: [...(base.untrustedFiles ?? []), ...(override.untrustedFiles ?? [])],
   notify: (kind) => override.notify?.(kind) ?? base.notify?.(kind),
   describeService(name, problem) {
     const file = name in override.services ? override : base;

@@ -1,3 +1,5 @@
+import { omitNullish } from '../base/fields.ts';
+import { parseSslMode } from '../base/ssl-modes.ts';
 import { parseSwitch, requireSwitch } from '../base/switch.ts';
 import type { ConnectionString } from './connection-string.ts';
 import { isSecurityOption, unsupportedOptionError } from './libpq-options.ts';
@@ -55,5 +57,25 @@ function translateRedisOptions(options: Options): Options {
   else if (verifiesCertificate) translated.sslmode = checksName || rootCert === 'system' ? 'verify-full' : 'verify-ca';
   else if (isTlsRequested) translated.sslmode = 'require';
   if (rootCert !== undefined) translated.sslrootcert = rootCert;
-  return translated;
+
+  // redis-py 6 checks the host name unless it is told not to (redis/redis-py#3626).
+  const asksForChecks = verifiesCertificate ? !ssl_check_hostname : isTlsRequested && rootCert === undefined;
+  return addChecks(translated, isUnverified, asksForChecks && sslmode === undefined);
+}
+
+/** `sslmode` and `sslrootcert` name the address's state directory, so they stay as released, and other options add to them. */
+function addChecks(options: Options, isUnverified: boolean, isImplied: boolean): Options {
+  if (isUnverified) return { ...options, ssl_cert_reqs: 'none' };
+  return isImplied && options.sslmode !== 'verify-full' ? { ...options, ssl_check_hostname: 'true' } : options;
+}
+
+/** Returns the TLS settings of an address that `translateRedisAddress` has made. @throws StackError `usage` */
+export function readRedisTlsSettings({ query }: ConnectionString) {
+  const { sslmode, sslrootcert, ssl_cert_reqs, ssl_check_hostname } = query;
+  const whenChecked = ssl_check_hostname === undefined ? null : ('unless-accepted' as const);
+  return omitNullish({
+    sslmode: sslmode === undefined ? null : parseSslMode(sslmode, 'sslmode'),
+    sslrootcert,
+    verification: ssl_cert_reqs === undefined ? whenChecked : ('off' as const),
+  });
 }

@@ -4,6 +4,7 @@
  * reconnect and undo a fault. The fragment holds libpq's environment variables.
  */
 
+import type { LoginVerification } from '../base/ssl-modes.ts';
 import { addMissingScheme } from './address-forms.ts';
 import {
   type ConnectionString,
@@ -27,6 +28,8 @@ import { identifyStartAddress, startAddressPrefix, startupEnvVarNames } from './
 export type StartAddress = ConnectionString & {
   /** libpq's variables as they were when the address was given. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** Set only for an address from another program's configuration. It is not stored. */
+  readonly verification?: LoginVerification | undefined;
 };
 
 type Env = Record<string, string | undefined>;

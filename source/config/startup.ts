@@ -25,11 +25,15 @@ export function findUserSettingsFile({ XDG_CONFIG_HOME = '', HOME = '' }: NodeJS
   return paths.find(existsSync) ?? null;
 }
 
-/** Set at startup: an ssh engine's address, the flags for Compose, the project file that listed the hosts, start addresses' passwords. */
+/**
+ * Set at startup: an ssh engine's address, the flags for Compose, the project file that listed the hosts, the file of
+ * `--config`, and start addresses' passwords.
+ */
 export const startupEnvVarNames = {
   remoteEngine: 'PAWS_TOP_FAR_ENGINE',
   composeFlags: 'PAWS_TOP_COMPOSE_FLAGS',
   hostsFile: 'PAWS_TOP_HOSTS_FILE',
+  configFile: 'PAWS_TOP_CONFIG_FILE',
   startPasswords: 'PAWS_TOP_START_PASSWORDS',
 } as const;
 

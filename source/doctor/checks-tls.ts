@@ -9,6 +9,7 @@ import type { Endpoint, Platform } from '../platform/platform.ts';
 import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { UnverifiedConnection } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { joinHostPort } from '../systems/find/ports.ts';
+import { isServerVerified } from '../trust/certificates.ts';
 
 export const unverifiedConnectionCheck: DoctorCheck = {
   id: 'machine.unverified-connection',
@@ -45,6 +46,7 @@ export function findUnverifiedConnections(
 
     for (const { target, endpoint, credentials } of ports) {
       if (endpoint === null || verifiesCertificate(endpoint.ssl?.mode)) continue;
+      if (endpoint.needsTrust && isServerVerified(endpoint)) continue;
       const address = remoteAddress(platform.hosts?.of(id) ?? platform, connection, endpoint);
       const mode = endpoint.ssl?.mode ?? null;
       const hasPassword = credentials.password !== null;

@@ -73,6 +73,8 @@ export type Snapshot = {
   readonly uninspected?: readonly InspectionFailure[];
   /** The running containers of `docker compose run`; absent if there are none. */
   readonly oneOffs?: readonly Container[];
+  /** The project files whose members were left out; absent if there are none. */
+  readonly untrustedFiles?: readonly string[];
   /** Absent unless the stack is a Compose project whose files are on this machine. */
   readonly project?: ProjectFacts;
   /** Every container that still runs has been asked to stop. */

@@ -135,9 +135,13 @@ function asMissing(container: Container): Container {
 /** Returns the fields of a snapshot that only discovery changes. */
 export function describeDiscoveredStack(
   discovered: DiscoveredStack | null,
-): Pick<Snapshot, 'stack' | 'profile' | 'graphs' | 'accepted' | 'project' | 'oneOffs'> {
-  const { stack = '', profile = null, graphs, project, oneOffs } = discovered?.topology ?? {};
-  return { stack, profile, ...omitNullish({ graphs, accepted: discovered?.accepted, project, oneOffs }) };
+): Pick<Snapshot, 'stack' | 'profile' | 'graphs' | 'accepted' | 'project' | 'oneOffs' | 'untrustedFiles'> {
+  const { stack = '', profile = null, graphs, project, oneOffs, untrustedFiles } = discovered?.topology ?? {};
+  return {
+    stack,
+    profile,
+    ...omitNullish({ graphs, accepted: discovered?.accepted, project, oneOffs, untrustedFiles }),
+  };
 }
 
 /** Serializes what a discovery found, so that a result without changes can be recognized. */

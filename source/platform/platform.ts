@@ -30,8 +30,10 @@ export type Endpoint = {
   readonly remote?: Endpoint;
   /** For `port-forward`: the port that it leads to. */
   readonly containerPort?: number;
-  /** If absent, TLS is used when the member supports it, without verification. */
+  /** If absent, TLS is used when the member supports it, and only `needsTrust` verifies it. */
   readonly ssl?: SslPolicy;
+  /** The certificate must be valid for `host`, by the CAs of `ssl` or else the system's, unless the user accepts it. */
+  readonly needsTrust?: true;
 };
 
 export type SslPolicy = {

@@ -1,5 +1,6 @@
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
+import { quoteForShell } from '../base/shell.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { adviceOf, idOf, withFix } from '../model/finding.ts';
@@ -17,6 +18,8 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Finding[]):
   const hasTargets = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, hasTargets);
   if (engine !== null && (!hasTargets || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
+  const untrusted = (snapshot.untrustedFiles ?? []).map(createUntrustedReason);
+  if (!hasTargets && untrusted.length > 0) return { level: 'unknown', reasons: untrusted };
   if (!hasTargets && snapshot.project !== undefined) {
     const notes = listProjectNotes({ ...snapshot, containers: [] });
     return { level: 'unknown', reasons: [createStoppedReason(snapshot), ...notes] };
@@ -28,10 +31,16 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Finding[]):
     return { level: 'unknown', reasons: [createReason('engine.nothing-to-watch', 'unknown', null, text)] };
   }
 
-  const allReasons = engine === null ? reasons : [engine, ...reasons];
+  const allReasons = [...(engine === null ? [] : [engine]), ...untrusted, ...reasons];
   const causes = snapshot.evidence?.causes ?? [];
   const sorted = causes.reduce(addCause, sortReasons(acceptFindings(allReasons, snapshot)));
   return { level: findWorstLevel(sorted), reasons: sorted };
+}
+
+function createUntrustedReason(path: string): Finding {
+  const text = sanitizeLine(`the members in ${path} are not checked, because the file is not trusted`);
+  const fix = sanitizeLine(`See what it would contact, and decide: paws-top trust allow ${quoteForShell(path)}`);
+  return createReason('engine.untrusted-file', 'unknown', null, text, fix);
 }
 
 /** Puts a cause before the problems that it explains, and links them to it. The worst level stays the same. */
@@ -92,6 +101,8 @@ function engineReason(snapshot: Snapshot, hasTargets: boolean): Finding | null {
   if (engine.state === 'connected') {
     if (message === null) return null;
     if (engine.problem?.kind === 'usage') return createReason('engine.invalid-config', 'unknown', null, message);
+    if (engine.problem?.code === 'precondition.untrusted-certificate')
+      return createReason('engine.untrusted-certificate', 'unknown', null, message);
     return createReason('engine.discovery-failed', 'unknown', null, `cannot discover the stack's members: ${message}`);
   }
   if (engine.version === null && !hasTargets)

@@ -150,6 +150,12 @@ function startCli(
     stderr += text;
   });
 
+  // A test sees nothing else of the standard error.
+  createInterface({ input: child.stderr }).on('line', (line) => {
+    if (line.includes('PAWS_TOP_TRUST'))
+      process.emitWarning(line.replace(/^paws-top: warning: /, ''), 'PawsTopWarning');
+  });
+
   const result = new Promise<Result>((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ exitCode: code ?? signal, stdout, stderr }));

@@ -20,7 +20,14 @@ export function maskSpans(text: string, spans: Iterable<Span>, mask: string): st
 }
 
 export function findSecrets(text: string): readonly Span[] {
-  const finders = [findUrlPasswords, findNamedValues, findOptionValues, findRedisPasswords, findTokens];
+  const finders = [
+    findUrlPasswords,
+    findDsnPasswords,
+    findNamedValues,
+    findOptionValues,
+    findRedisPasswords,
+    findTokens,
+  ];
   return finders.flatMap((find) => [...find(text)]);
 }
 
@@ -57,6 +64,18 @@ export function* findUrlPasswords(text: string): Iterable<Span> {
     const colon = address.indexOf(':');
     const at = address.lastIndexOf('@');
     if (colon >= 0 && colon < at) yield { start: index + colon + 1, end: index + at };
+  }
+}
+
+/** Go's MySQL driver writes `USER:PASSWORD@tcp(HOST)/DATABASE`, without a scheme (go-sql-driver/mysql, README). */
+function* findDsnPasswords(text: string): Iterable<Span> {
+  for (const { index: end } of text.matchAll(/@(?:tcp[46]?|unix|cloudsql)\(/g)) {
+    const [word = ''] = text
+      .slice(Math.max(0, end - maxLoginLength), end)
+      .split(/\s/)
+      .slice(-1);
+    const colon = word.indexOf(':');
+    if (colon >= 0) yield { start: end - word.length + colon + 1, end };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Decides which values in a program's environment are secrets. */
-import { findUrlPasswords } from './find-secrets.ts';
+import { findOptionValues, findUrlPasswords } from './find-secrets.ts';
 import { namesSecretValue } from './secret-words.ts';
 
 export type Variables = Readonly<Record<string, string | undefined>>;
@@ -21,7 +21,8 @@ export function isSecretVariable(name: string): boolean {
 export function listVariableSecrets(env: Variables, candidates: readonly string[] = []): readonly string[] {
   const secretVariables = Object.entries(env).filter(([name]) => isSecretVariable(name));
   const values = secretVariables.map(([, value = '']) => value);
-  return omitPublicWords([...values, ...listPasswords(env), ...candidates], env);
+  const inLists = Object.values(env).flatMap((value = '') => [...findKeywordPasswords(value)]);
+  return omitPublicWords([...values, ...listPasswords(env), ...inLists, ...candidates], env);
 }
 
 /**
@@ -48,12 +49,47 @@ function findLoginPassword(name: string, value: string): string | undefined {
   return password === user ? undefined : password;
 }
 
+/** Captures the key, and the value: in double quotes, single quotes, braces as in ODBC, or bare. */
+const keywordPair =
+  /(?<![\w-])([\w-]{1,80})\\?["']?\s{0,8}[=:](?!\/\/)\s{0,8}(?="((?:\\.|[^"\\]){0,999})"|'((?:\\.|[^'\\]){0,999})'|\{([^{}"]{0,999})\}|([^;\n]{0,999}))/g;
+
+/** The next key of libpq, of a query or of a list with commas; the next option; or any space. */
+const bareValueEnds = [/[ &,] ?[\w.-]+ ?=| -/, /[\s}]/];
+
+/** Yields the passwords in `key=value` lists, queries, JSON and YAML. A bare one ends where its syntax says, which is unknown. */
+function* findKeywordPasswords(value: string): Iterable<string> {
+  for (const [, key = '', doubleQuoted, singleQuoted, braced, bare = ''] of value.matchAll(keywordPair)) {
+    if (!/pass(?:word|wd|phrase)?$|pwd$|secret$/i.test(key)) continue;
+    const quoted = doubleQuoted ?? singleQuoted ?? braced;
+    if (quoted !== undefined) yield* [quoted, quoted.replace(/\\(.)/g, '$1')];
+    else yield* bareValueEnds.map((end) => bare.split(end, 1)[0]?.trim() ?? '');
+  }
+}
+
+/** Returns the password of `USER:PASSWORD@ADDRESS` without a scheme, or of Oracle's `USER/PASSWORD@ADDRESS`. */
+function findSchemelessPassword(name: string, value: string): string | undefined {
+  const [, user, password] = /^["']?([\w.@-]*):(?!\/\/)(.+)@(?!sha\d+:)[^@]*$/s.exec(value) ?? [];
+  const isOracle = value.startsWith('jdbc:oracle:') || /dsn|conn|oracle/i.test(name);
+  const [, oracleUser, oraclePassword] = (isOracle && /^(?:jdbc:oracle:\w+:)?(\w+)\/(.+)@[^@]*$/s.exec(value)) || [];
+  if (oraclePassword !== undefined) return oraclePassword === oracleUser ? undefined : oraclePassword;
+  // A scheme may have several parts, as in `jdbc:postgresql://`.
+  return password === user || user === 'mailto' || /^[\w+:]+\/\//.test(password ?? '') ? undefined : password;
+}
+
+/** Yields the passwords that are a part of a variable's value, other than those in a URL's login. */
+function* findEmbeddedPasswords(name: string, value: string): Iterable<string> {
+  const schemeless = findSchemelessPassword(name, value);
+  if (schemeless !== undefined) yield schemeless;
+  for (const { start, end } of findOptionValues(value)) yield value.slice(start, end).replace(/^(["'])(.*)\1$/s, '$2');
+}
+
 /** Yields the secrets that may end up in a connection string. */
 export function* listPasswords(env: Variables): Iterable<string> {
   for (const [name, value = ''] of Object.entries(env)) {
     if (/pass/i.test(name) && namesSecretValue(name)) yield value;
     const loginPassword = findLoginPassword(name, value);
     if (loginPassword !== undefined) yield loginPassword;
+    yield* findEmbeddedPasswords(name, value);
 
     // In a variable with a single URL, a space is a part of the password.
     const isOneUrl = value.indexOf('://') === value.lastIndexOf('://');

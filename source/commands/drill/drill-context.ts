@@ -49,7 +49,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
     if (platform.membersFile !== undefined) return requireDrillIds(platform.membersFile);
     const all = await platform.list(project);
     const stackContainers = all.filter(({ container }) => container.project === project);
-    const projectFile = await loadStackProjectFile(stackContainers, all);
+    const projectFile = await loadStackProjectFile(stackContainers, all, process.cwd(), ['app']);
     return projectFile === null ? [] : requireDrillIds(projectFile);
   };
 

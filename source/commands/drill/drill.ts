@@ -21,6 +21,7 @@ import { formatDrillDuration } from '../../model/drills/format.ts';
 import type { DrillReason, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import type { Drill, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
+import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
 import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';
@@ -51,6 +52,7 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
   const { name, steps, conclude, apps: fileApps = [] } = selected;
   const apps = [...fileApps, ...parseAppFlags(flags)];
   const listedApps = apps.length > 0 ? apps : ((await options.projectApps?.()) ?? []);
+  if (!flags.dryRun) await askAboutAppCertificates(listedApps);
 
   const sequence = new StepRunner(options, { ...selected, apps, listedApps, firstState: state });
   for (const step of steps) {

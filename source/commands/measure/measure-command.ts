@@ -17,6 +17,7 @@ import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { listForStack } from '../../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import { filterConnectionsByCluster, listClientConnections } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../drill/app-flags.ts';
@@ -63,6 +64,7 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
       announceProject(dependencies.stderr, target.context.project);
       await warnIfOtherProject(dependencies, target.context.project);
     }
+    await askAboutAppCertificates(settings.apps);
     const runs = await repeatMeasurement(dependencies, { ...settings, ...target, signal }).finally(target.close);
     const ending = { stopped: signal.aborted, unfinished: signal.aborted && runs.length < flags.repeat };
     const results = { name: measurementId, runs, stepFailures: [], runnable: true, ...ending };

@@ -13,18 +13,12 @@ type NotifyOptions = NotifyContext &
 
 /** Loads the receivers selected with `--notify`. @throws StackError `usage` */
 export function loadSelectedAlertReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
-  let file: Promise<ProjectFile | null> | undefined;
-
-  const fromFile = async (kind: string): Promise<unknown> => {
-    file ??= loadProjectFile(context);
-    return (await file)?.notify?.(kind);
-  };
-
+  const fromFile = async (kind: string): Promise<unknown> => (await loadProjectFile(context, kind))?.notify?.(kind);
   const kinds = alertReceiverKinds.filter((kind) => context.flags.notify.includes(kind));
   return Promise.all(kinds.map((kind) => loadAlertReceiver(kind, context.env, fromFile)));
 }
 
-async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
+async function loadProjectFile({ flags, env }: NotifyContext, kind: string): Promise<ProjectFile | null> {
   const [{ connectPlatform }, { runStackDiscovery }, { loadStackProjectFile }] = await Promise.all([
     import('../../platform/connect.ts'),
     import('../../systems/find/stack-discovery.ts'),
@@ -41,7 +35,7 @@ async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFi
     }
 
     const stackContainers = all.filter(({ container }) => container.project === stack);
-    return await loadStackProjectFile(stackContainers, all);
+    return await loadStackProjectFile(stackContainers, all, process.cwd(), [`notify.${kind}`]);
   } finally {
     platform.close();
   }

@@ -1,10 +1,12 @@
 /** Reads what to rehearse from the flags, and from the project file where they are silent. */
+
 import process from 'node:process';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { RehearsalSettings } from '../../rehearsal/state.ts';
 import { projectFileIn } from '../../systems/find/project-config.ts';
+import { restrictFoundFile } from '../../trust/found-file.ts';
 import { parseAppFlags } from '../drill/app-flags.ts';
 import { type Flags, invalidValueError } from '../flags.ts';
 
@@ -14,7 +16,23 @@ export async function loadRehearsalFile(flags: Flags, env: NodeJS.ProcessEnv): P
   if (path === null) return null;
   const { readText } = await import('../../config/text-file.ts');
   const { parseProjectFile } = await import('../../config/project-file.ts');
-  return parseProjectFile(await readText(path), path, env);
+  const file = parseProjectFile(await readText(path), path, env);
+  if (flags.config !== undefined) return file;
+
+  const { setup, verify } = file.rehearse ?? {};
+  const usesApps = parseAppFlags(flags, 'optional').length === 0;
+  const usesCommands =
+    (setup !== undefined && flags.appSetup === undefined) || (verify !== undefined && flags.appVerify === undefined);
+  if (usesApps && file.apps.length > 0 && flags.attach.length > 0) {
+    // The file's URLs need no consent if they lead to the project's containers.
+    const { noteSelectedStack } = await import('../trust/ask-about-stack.ts');
+    await noteSelectedStack(flags, env, []);
+  }
+  return restrictFoundFile(
+    file,
+    [...(usesApps ? ['app' as const] : []), ...(usesCommands ? ['rehearse' as const] : [])],
+    env,
+  );
 }
 
 function parseDuration(flag: string, text: string): number {

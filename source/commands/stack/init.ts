@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { Topology } from '../../base/topology.ts';
+import { parseProjectFile } from '../../config/project-file.ts';
 import { shippedComposeDir } from '../../platform/compose/shipped.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -13,6 +14,8 @@ import {
   usesProjectFileInCwd,
 } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { remember, toAnswer } from '../../trust/consent.ts';
+import { createFileQuestion } from '../../trust/found-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
@@ -34,6 +37,9 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
       if (cause.code === 'EEXIST') throw new StackError('precondition.file-exists', `${path} already exists`);
       throw new StackError('precondition.cannot-write-file', `cannot write ${path}`, { cause });
     });
+    // Only the selection reaches outside the containers.
+    if (selection !== '')
+      await remember(toAnswer(createFileQuestion(parseProjectFile(selection, path, env), env), true), env);
     await stdout.write(`${path}\n`);
     return 0;
   } finally {

@@ -25,7 +25,7 @@ export function applyComposeFlags(
   if (unusable !== undefined)
     throw new StackError(
       'usage.invalid-env-file',
-      sanitizeLine(`cannot use ${unusable} for --env-file: it does not exist, or is not a regular file`),
+      sanitizeLine(`cannot use ${unusable} for --vars-file: it does not exist, or is not a regular file`),
     );
   // The name of its folder would otherwise select a project. Commands that load the file report this themselves.
   const namesProject = project === undefined && command !== 'heal' && !changesStack.includes(command);

@@ -1,9 +1,11 @@
 /** Attaching, for the screen. */
+import { toProblem } from '../../base/errors.ts';
 import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
 import { planAttachment, planAttachments } from '../../rehearsal/attach/plan.ts';
 import type { AttachController } from '../../rehearsal/attach/types.ts';
 import { listForStack } from '../../systems/find/intended-project.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
+import type { FileUse } from '../../trust/reach.ts';
 import { openAttachContext } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
@@ -14,10 +16,10 @@ export async function openAttachController(
 ): Promise<AttachController> {
   const context = await openAttachContext(options, findProject);
 
-  async function loadProjectFile() {
+  async function loadProjectFile(uses: readonly FileUse[]) {
     const all = await listForStack(context.platform, findProject());
     const inStack = all.filter(({ container }) => container.project === findProject());
-    return loadStackProjectFile(inStack, all);
+    return loadStackProjectFile(inStack, all, process.cwd(), uses);
   }
 
   return {
@@ -26,7 +28,12 @@ export async function openAttachController(
       const target = await planAttachment(context, containerId, 'trace');
       return startLiveTrace(context, target, listener, signal);
     },
-    canRehearse: async () => (await loadProjectFile())?.apps.some((app) => 'write' in app) === true,
+    // If the file is not trusted, the rehearsal itself says so.
+    canRehearse: () =>
+      loadProjectFile(['app']).then(
+        (file) => file?.apps.some((app) => 'write' in app) === true,
+        (error: unknown) => toProblem(error).code === 'usage.untrusted-file' || Promise.reject(error),
+      ),
     async rehearse({ client, containerId }, { onStep, onTrials }, signal) {
       const { rehearseAttached } = await import('../../rehearsal/attach/rehearse.ts');
       const { parseArguments } = await import('../arguments.ts');
@@ -38,7 +45,7 @@ export async function openAttachController(
 
       const targets = await planAttachments(context, [containerId], 'rehearsal');
       return rehearseAttached(context, targets, {
-        settings: parseRehearsalSettings(command.flags, await loadProjectFile()),
+        settings: parseRehearsalSettings(command.flags, await loadProjectFile(['app', 'rehearse'])),
         env: removeInternalVariables(options.env),
         signal,
         print: onStep,

@@ -37,7 +37,11 @@ export function toAddress(settings: ClientSettings, variables: Env): string {
     const name = isIPv6(host) ? `[${host}]` : encode(host);
     return port === null ? name : `${name}:${port}`;
   });
-  const query = Object.entries(options).map(([name, option]) => `${encode(name)}=${encode(option)}`);
+  // A Redis client that uses TLS also verifies the server, whereas sslmode=require would mean "do not check".
+  const isRedisTls = protocol !== 'postgres' && Object.entries(options).join() === 'sslmode,require';
+  const query = Object.entries(isRedisTls ? { ssl: 'true' } : options).map(
+    ([name, option]) => `${encode(name)}=${encode(option)}`,
+  );
   const scheme = protocol === 'sentinel' ? 'redis+sentinel' : protocol;
   const url = `${scheme}://${login}${hosts.join()}/${encode(database)}`;
   return query.length === 0 ? url : `${url}?${query.join('&')}`;

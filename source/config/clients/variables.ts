@@ -1,4 +1,4 @@
-/** The one reader of an application's variables, for containers and for `--env-file`. */
+/** The one reader of an application's variables, for containers and for `--vars-file`. */
 import { parseSwitch } from '../../base/switch.ts';
 import { readLibpqVariables, securityVariables } from '../libpq-options.ts';
 import { type GroupOption, toGroupOption, translateGroupOptions } from './group-options.ts';

@@ -51,7 +51,7 @@ export type RehearsedFault = {
 };
 
 const bypassHint =
-  'export the variables that hold its address or use --env-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there. php artisan serve passes variables on only with --no-reload';
+  'export the variables that hold its address or use --vars-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there. php artisan serve passes variables on only with --no-reload';
 const unseenWorkerText =
   'Writes become readable late, but no worker uses the relay; start it in the same command, or add its --attach';
 const unseenIdText =

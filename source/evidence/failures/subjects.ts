@@ -31,7 +31,7 @@ const namePatterns: readonly (readonly [FileSubject['kind'], RegExp])[] = [
   ],
 ];
 const pathPattern =
-  /(?<![\w:/.@>-])\.{0,2}(?:\/[\w.@+-]*[\w.])+(?<!\w\.)|(?<= ['"‘])[\w.][\w./-]*(?=['"’])|(?<=open |file: )\w[\w./-]*\.\w+/g;
+  /(?<![\w:/.@>)*-])\.{0,2}(?:\/[\w.@+-]*[\w.])+(?<!\w\.)|(?<= ['"‘])[\w.][\w./-]*(?=['"’])|(?<=open |file: )\w[\w./-]*\.\w+/g;
 /** A shell and Ruby begin an error with the script that they run. */
 const speakerPattern = /^[\w./-]+(?:: |:\d+:in .*?': )(?=.*:)/;
 /** These name the request or the importer, and not what has failed. */

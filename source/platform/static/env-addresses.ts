@@ -66,7 +66,7 @@ function warnOfUnusedSystem(path: string, variables: Env): void {
   warnOnce(sanitizeLine(`${path}: no address is taken from ${unused.variable}; to add its server, set ${missing}`));
 }
 
-/** Returns the addresses in the file of `--env-file`, and copies its PG variables into `env`. @throws StackError `usage` */
+/** Returns the addresses in the file of `--vars-file`, and copies its PG variables into `env`. @throws StackError `usage` */
 export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?: Env): Promise<readonly string[]> {
   // The file may be a pipe, which can be read only once.
   const variables = content ?? (await readAddressVariables(path, env));
@@ -104,7 +104,7 @@ export async function suggestAddresses(env: Env): Promise<string> {
   const suggestions = findUrlVariables(env).map((name) => `${name} is set: run paws-top "$${name}"`);
   const server = serverVariables.find((name) => env[name]);
   if (server !== undefined) suggestions.push(`${server} is set: run paws-top postgres://`);
-  if (await hasAddresses('.env', env)) suggestions.push('.env has an address: run paws-top --env-file .env');
+  if (await hasAddresses('.env', env)) suggestions.push('.env has an address: run paws-top --vars-file .env');
 
   const projectFile = projectFileNames.find(existsSync);
   if (projectFile !== undefined && (await listsMembers(projectFile, env)))

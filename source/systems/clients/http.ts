@@ -5,6 +5,7 @@ import { debug } from '../../base/debug.ts';
 import { timeOrNull } from '../../base/fields.ts';
 import type { TlsSetting } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
+import { sendIfTrusted } from '../../trust/certificates.ts';
 import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
 import { reportHandshake } from './handshakes.ts';
 import { memberTlsOptions } from './tls.ts';
@@ -45,7 +46,8 @@ export function openMemberHttpClient(
   subject: string,
   authorization: () => string | null = () => null,
 ): MemberHttpClient {
-  const agentOptions = { keepAlive: true, maxSockets: 4 };
+  const needsTrust = Boolean(tls && endpoint.needsTrust);
+  const agentOptions = { keepAlive: true, maxSockets: 4, ...(needsTrust && { maxCachedSessions: 0 }) };
   const agent = tls ? new TlsAgent({ ...agentOptions, ...memberTlsOptions(tls, endpoint) }) : new Agent(agentOptions);
   const send = tls ? tlsRequest : request;
   const running = new Set<ClientRequest>();
@@ -78,7 +80,8 @@ export function openMemberHttpClient(
         if (isParseError(error)) reject(createProbeError('garbage.not-http', subject, error, 'not HTTP'));
         else reject(toTlsVerificationError(subject, error) ?? error);
       });
-      outgoing.end(body);
+      if (needsTrust) sendIfTrusted(outgoing, endpoint, () => outgoing.end(body));
+      else outgoing.end(body);
     });
 
     debug?.track(

@@ -4,17 +4,23 @@ import tls, {
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
+  type TLSSocket,
 } from 'node:tls';
 import { omitNullish } from '../../base/fields.ts';
-import type { ClientCertificate, TlsSetting } from '../../model/access.ts';
+import { getSystemContext, readSystemCas } from '../../base/system-cas.ts';
+import type { ClientCertificate, MemberAccess, TlsSetting } from '../../model/access.ts';
 import type { Endpoint, SslPolicy } from '../../platform/platform.ts';
+import { deferredCheckOptions, requireTrustedCertificate } from '../../trust/certificates.ts';
+import { previewCertificate } from '../../trust/handshake.ts';
+import { findTerminal } from '../../trust/terminal.ts';
 
 /**
  * Options for every TLS connection to a member. Node aborts a handshake that fails verification before it sends any
  * application data, so a password never reaches a server that was rejected. Without `ssl.ca`, nothing is verified. With
- * it, the certificate chain is, and in `verify-full` mode also the host name.
+ * it, the certificate chain is, and in `verify-full` mode also the host name. Await `checkMemberCertificate` before
+ * the first write.
  */
-export function memberTlsOptions(client: TlsSetting, { host, ssl }: Endpoint): ConnectionOptions {
+export function memberTlsOptions(client: TlsSetting, { host, ssl, needsTrust }: Endpoint): ConnectionOptions {
   const certificate = typeof client === 'object' ? client : null;
   const { serverName, omitsSni, minVersion, maxVersion, crl } = ssl?.libpq ?? {};
   const servername = serverName ?? host;
@@ -22,6 +28,9 @@ export function memberTlsOptions(client: TlsSetting, { host, ssl }: Endpoint): C
   const sni = isIP(servername) === 0 && !omitsSni ? { servername } : {};
 
   const options = { ...keyPair(certificate), ...omitNullish({ minVersion, maxVersion, crl: crl?.slice() }) };
+  // Only a member that is given by address needs trust, and it has none of these options.
+  if (needsTrust && ssl?.ca === undefined)
+    return { ...sni, secureContext: getSystemContext(process.env), ...deferredCheckOptions };
   if (ssl?.ca === undefined) return { ...sni, ...options, rejectUnauthorized: false };
 
   return {
@@ -31,6 +40,20 @@ export function memberTlsOptions(client: TlsSetting, { host, ssl }: Endpoint): C
     checkServerIdentity: (_, peer) =>
       ssl.mode === 'verify-full' ? checkHostNames(serverName ? [serverName] : ssl.hostNames, peer) : undefined,
   };
+}
+
+/** Resolves once data may be sent on a socket that has `memberTlsOptions`. @throws StackError if it may not */
+export async function checkMemberCertificate(socket: TLSSocket, endpoint: Endpoint): Promise<void> {
+  if (endpoint.needsTrust) await requireTrustedCertificate(socket, endpoint);
+}
+
+/** Checks a member on a connection without data, so that the user can be asked before any timeout runs. */
+export async function previewMemberCertificate(
+  { endpoint, tls: client }: MemberAccess,
+  mayAsk: boolean,
+): Promise<void> {
+  if (!endpoint?.needsTrust || findTerminal(process.env) === null) return;
+  await previewCertificate(endpoint, memberTlsOptions(client, endpoint), mayAsk);
 }
 
 const keyPair = (certificate: ClientCertificate | null) =>
@@ -52,12 +75,8 @@ function getSecureContext(ca: NonNullable<SslPolicy['ca']>, options: SecureConte
   return context;
 }
 
-/** Expands `system` to the system's CAs. Before 22.15, Node cannot read them and has only its bundled list. */
-export function expandCa(ca: string): readonly string[] {
-  if (ca !== 'system') return [ca];
-  const systemCertificates = tls.getCACertificates?.('system') ?? [];
-  return [...systemCertificates, ...tls.rootCertificates];
-}
+/** Expands `system` to the system's CAs. */
+export const expandCa = (ca: string): readonly string[] => (ca === 'system' ? readSystemCas(process.env) : [ca]);
 
 function checkHostNames(names: readonly string[], peer: PeerCertificate): Error | undefined {
   // libpq also matches an IP address against the Common Name if the certificate lists no IP (manual, "SSL Support").

@@ -13,6 +13,7 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
   const settings = {
     ...(address.user && { user: address.user }),
     ...(address.password && { password: address.password }),
+    ...(address.verification && { verification: address.verification }),
   };
   const requests = address.servers.map(async (server) => {
     const givenMember = { ...server, name: server.host, tls: address.scheme === 'etcds' };

@@ -74,6 +74,8 @@ export type DiscoveryRules = {
   readonly protocol?: 'http';
   /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
+  /** Given a CA, its own client accepts a certificate for any host. */
+  readonly ignoresCertificateNames?: true;
   /**
    * The member is a PostgreSQL server, so its own port is also `MemberAccess.postgres`. Other systems run such a server
    * too, so a container belongs to this system only if it belongs to no other.

@@ -16,7 +16,7 @@ import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { disambiguateAliases } from './aliases.ts';
 import { credentialsFromSettings, withOwnPostgres } from './discovery-types.ts';
-import { resolveMemberTlsPolicies } from './member-policies.ts';
+import { resolveListedTlsPolicies } from './member-policies.ts';
 import { joinHostPort } from './ports.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
@@ -107,12 +107,17 @@ export async function resolveListedMemberAccess(
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
   const hostNames = [...new Set([host, postgresHost])];
-  const policyInput = { discovery, settings, defaults, hasTls, servers: 'unknown', hostNames } as const;
-  const policies = await resolveMemberTlsPolicies(policyInput);
+  const { needsTrust, ...policies } = await resolveListedTlsPolicies({
+    discovery,
+    settings,
+    defaults,
+    hasTls,
+    hostNames,
+  });
 
   const access: MemberAccess = {
     member: { name, system, container: '', aliases },
-    endpoint: withSslPolicy(endpoint, policies.own),
+    endpoint: withSslPolicy(needsTrust ? { ...endpoint, needsTrust } : endpoint, policies.own),
     credentials: credentialsFromSettings(settings),
     postgres:
       discovery.postgres === undefined

@@ -1,8 +1,9 @@
-import { requiresTls } from '../../base/ssl-modes.ts';
+import process from 'node:process';
+import { parseSslMode, requiresTls, sslEnvVariableNames, verifiesCertificate } from '../../base/ssl-modes.ts';
 import type { ConfiguredConnectionSettings, SslSettings } from '../../config/project-file.ts';
 import type { SslPolicy } from '../../platform/platform.ts';
 import type { DiscoveryRules, ServerTrust } from './discovery-types.ts';
-import { resolveSslPolicy } from './ssl-policy.ts';
+import { resolveSslPolicy, usesTls } from './ssl-policy.ts';
 
 type PolicyInput = {
   readonly discovery: DiscoveryRules;
@@ -13,6 +14,8 @@ type PolicyInput = {
   /** The member's own TLS settings; `unknown` if it has no container. Its PostgreSQL is then assumed to support TLS. */
   readonly servers: ServerTrust | undefined | 'unknown';
   readonly hostNames: readonly string[];
+  /** The settings that came with the login. They do not apply to the member's PostgreSQL. */
+  readonly ofLogin?: SslSettings | undefined;
 };
 
 export type MemberTlsPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
@@ -38,7 +41,13 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
   async function forOwnPort(): Promise<SslPolicy | undefined> {
     // With `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
     const layers = discovery.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
-    const policy = await resolveSslPolicy({ hasTls, ca: trust?.own?.ca, settings: layers, defaults, hostNames });
+    const policy = await resolveSslPolicy({
+      hasTls,
+      ca: trust?.own?.ca,
+      settings: [...layers, input.ofLogin],
+      defaults,
+      hostNames,
+    });
     return policy && requiresTls(policy.mode) && !hasTls ? { ...policy, isTlsAssumed: true } : policy;
   }
 
@@ -47,4 +56,32 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
     postgres:
       discovery.postgres === undefined ? undefined : await forPostgres('postgres', [settings?.postgres, settings]),
   };
+}
+
+/**
+ * Resolves the policies of a member that is given by address. `needsTrust`: its own port is checked as its native client
+ * would, because the user has not said how to. PostgreSQL keeps libpq's rules. @throws StackError `usage`
+ */
+export async function resolveListedTlsPolicies(
+  input: Omit<PolicyInput, 'servers' | 'ofLogin'>,
+): Promise<MemberTlsPolicies & { readonly needsTrust: boolean }> {
+  const { discovery, settings, defaults, hasTls } = input;
+  const { verification } = settings ?? {};
+  const isModeFlagged = Boolean(process.env[sslEnvVariableNames.mode]);
+  const ofLogin = hasTls && typeof verification === 'object' && !isCheckTurnedOff() ? verification : undefined;
+  const policies = await resolveMemberTlsPolicies({ ...input, servers: 'unknown', ofLogin });
+
+  const { own } = policies;
+  const isModeChosen = (settings?.sslmode ?? defaults?.sslmode) !== undefined;
+  // With a CA, redis-cli checks no name, whereas etcdctl and every HTTP client do.
+  const isChecked = !isModeChosen && (own?.ca === undefined || discovery.ignoresCertificateNames !== true);
+  const isWanted = verification === undefined ? isChecked : verification === 'unless-accepted';
+  const isOpen = !discovery.speaksPostgres && !isModeFlagged && own?.mode !== 'verify-full';
+  return { ...policies, needsTrust: isOpen && isWanted && usesTls(own, hasTls) };
+}
+
+/** Whether `--sslmode` says not to check, which overrides the CA and the mode that come with a login. */
+export function isCheckTurnedOff(env: NodeJS.ProcessEnv = process.env): boolean {
+  const flag = env[sslEnvVariableNames.mode];
+  return Boolean(flag) && !verifiesCertificate(parseSslMode(flag ?? '', '--sslmode'));
 }

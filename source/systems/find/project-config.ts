@@ -10,6 +10,7 @@ import { projectFileNames, startupEnvVarNames } from '../../config/startup.ts';
 import type { Credentials, DiscoveredStack } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
+import type { FileUse } from '../../trust/reach.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
 export const [projectFileName] = projectFileNames;
@@ -29,23 +30,28 @@ export const usesProjectFileInCwd = ({ origin }: ContainerDetails): boolean =>
 /**
  * Loads the project file for the stack with these containers. It is read on every discovery, so changes apply at once.
  * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
+ * Of the parts that can reach outside the containers, only the `uses` are returned, and they need the user's consent.
  * @throws StackError `usage`
  */
 export async function loadStackProjectFile(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[] = containers,
   folder: string | null = process.cwd(),
+  uses: readonly FileUse[] = [],
 ): Promise<ProjectFile | null> {
   const hostsFile = process.env[startupEnvVarNames.hostsFile];
   // Compose files on other hosts can't be read from here.
   const paths = hostsFile === undefined ? await findProjectFiles(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
 
-  const [{ readText }, { mergeProjectFiles, parseProjectFile }] = await Promise.all([
+  const [{ readText }, { mergeProjectFiles, parseProjectFile }, { restrictFoundFile }] = await Promise.all([
     import('../../config/text-file.ts'),
     import('../../config/project-file.ts'),
+    import('../../trust/found-file.ts'),
   ]);
-  const files = await Promise.all(paths.map(async (path) => parseProjectFile(await readText(path), path, process.env)));
+  const files: ProjectFile[] = [];
+  for (const path of paths)
+    files.push(await restrictFoundFile(parseProjectFile(await readText(path), path, process.env), uses, process.env));
   const file = files.reduce(mergeProjectFiles);
   return { ...file, isInCurrentFolder: folder !== null && isSamePath(dirname(file.path), folder) };
 }

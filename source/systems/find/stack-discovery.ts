@@ -1,7 +1,7 @@
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { omitNullish } from '../../base/fields.ts';
-import { plainStackName } from '../../base/topology.ts';
+import { plainStackName, type Topology } from '../../base/topology.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import { readComposeFileLabels } from '../../platform/compose/compose-files.ts';
@@ -14,6 +14,8 @@ import type {
 import { selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { isInspected } from '../../platform/platform.ts';
+import { noteOwnContainers } from '../../trust/own-addresses.ts';
+import type { FileUse } from '../../trust/reach.ts';
 import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';
@@ -72,7 +74,7 @@ async function discoverStack(
   listed: readonly ContainerDetails[],
   query: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
-  const { project: requestedProject, skipSlowCompose = false, folder, plainContainers = 'all', watch } = query;
+  const { project: requestedProject, skipSlowCompose = false, plainContainers = 'all', watch } = query;
   const { membersFile } = platform;
   if (membersFile?.startAddresses !== undefined) {
     const { discoverFromAddresses } = await import('./start-address.ts');
@@ -82,7 +84,7 @@ async function discoverStack(
 
   const inspected = await attachProcessLists(platform, listed, requestedProject);
   const { intended, uninspected } = await selectStack(platform, [...inspected, ...(query.uninspected ?? [])], query);
-  const { projectFile, project, ...configured } = await applyProjectFile(inspected, intended, folder);
+  const { projectFile, project, ...configured } = await applyProjectFile(platform, inspected, intended, query);
   const details = keepPlainMembers(configured.details, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
 
@@ -117,7 +119,12 @@ async function discoverStack(
   const result: DiscoveredStack = {
     ...stack,
     ...settingsIn(projectFile),
-    topology: { ...stack.topology, ...dashboard, ...findOneOffs(listed, stack.topology.stack) },
+    topology: {
+      ...stack.topology,
+      ...dashboard,
+      ...findOneOffs(listed, stack.topology.stack),
+      ...untrustedIn(projectFile),
+    },
     ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
     ...(isShipped ? { shipped: true } : {}),
   };
@@ -158,6 +165,17 @@ export async function selectStackName(
   return chooseStack(inspected, await findIntendedProjectOn(platform, inspected, env, folder)).name;
 }
 
+/** Loads the project file of the stack that a discovery would select, without contacting any member. @throws StackError */
+export async function loadSelectedProjectFile(
+  platform: Platform,
+  project: string | null,
+  uses: readonly FileUse[],
+): Promise<ProjectFile | null> {
+  const inspected = await attachProcessLists(platform, await platform.list([]), project);
+  const { intended } = await selectStack(platform, inspected, { project });
+  return (await applyProjectFile(platform, inspected, intended, { uses })).projectFile;
+}
+
 /** Leaves out the members without a project that are not named. */
 function keepPlainMembers(
   all: readonly ContainerDetails[],
@@ -181,15 +199,17 @@ type ConfiguredStack = {
 
 /** Chooses the stack, loads its project file, and labels the members that the file names. */
 async function applyProjectFile(
+  platform: Platform,
   inspected: readonly ContainerDetails[],
   requestedProject: string | null,
-  folder: StackDiscoveryOptions['folder'],
+  { folder, uses = ['members'] }: Pick<StackDiscoveryOptions, 'folder'> & { readonly uses?: readonly FileUse[] },
 ): Promise<ConfiguredStack> {
   const chosen = chooseStack(inspected, requestedProject);
   const monitored = chosen.containers.map((entry) => entry.details);
   // If no stack was recognised, a project file may still define one.
   const candidates = monitored.length > 0 || requestedProject !== null ? monitored : inspected;
-  const projectFile = await loadStackProjectFile(candidates, inspected, folder);
+  noteOwnContainers(platform, monitored);
+  const projectFile = await loadStackProjectFile(candidates, inspected, folder, uses);
   debug?.writeIfNew('discovery', `project file: ${projectFile?.path ?? 'none'}`);
   if (projectFile === null)
     return { projectFile, project: requestedProject, details: inspected, containers: monitored };
@@ -200,6 +220,9 @@ async function applyProjectFile(
   const containers = chooseStack(details, project).containers.map((entry) => entry.details);
   return { projectFile, project, details, containers };
 }
+
+const untrustedIn = (file: ProjectFile | null): Pick<Topology, 'untrustedFiles'> =>
+  file?.untrustedFiles?.length ? { untrustedFiles: file.untrustedFiles } : {};
 
 const settingsIn = (
   file: ProjectFile | null,

@@ -23,6 +23,9 @@ const refreshIntervalMs = 30_000;
 /** Shared by all monitors, drills and actions of this process, so that none of them depends on the first server. */
 const clusters = new Map<string, { cluster: Promise<ListedCluster>; askedAt: number }>();
 
+/** Makes the next discovery start afresh, as it must once the user has accepted a server that it had to skip. */
+export const forgetClusters = (): void => clusters.clear();
+
 /** Discovers the cluster of each address. `project`: the name that the stack must have. @throws StackError */
 export async function discoverFromAddresses(
   addresses: readonly StartAddress[],

@@ -56,6 +56,8 @@ export async function resolveLibpqSettings(given: LibpqSettings, env: Env): Prom
   };
 }
 
+type Superuser = Credentials & { readonly security?: LibpqSettings };
+
 /** The folder of the system-wide file is compiled into libpq; the default here is Debian's. */
 async function readService(service: string, env: Env): Promise<readonly (readonly string[])[]> {
   const system = join(env.PGSYSCONFDIR || '/etc/postgresql-common', 'pg_service.conf');
@@ -172,7 +174,7 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
   function buildLogin(
     defaults: LoginDefaults,
     server: ServerAddress,
-    superuser?: Credentials,
+    superuser?: Superuser,
   ): ConfiguredConnectionSettings {
     const user = given.user ?? defaults.user ?? superuser?.username ?? 'postgres';
     const database = given.dbname ?? defaults.dbname ?? 'postgres';
@@ -199,7 +201,11 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
       debug.hide(password);
       debug.writeIfNew('login', `${server.host}:${server.port}, user "${user}", database "${database}": ${source}`);
     }
-    return { ...omitNullish({ user, password, database, serverName: named.name }), ...security };
+    // Patroni's options go with its password. Only the address overrides them.
+    const isFromPatroni = inAddress === null && user === superuser?.username;
+    const typed = isPostgres ? pickSecurityOptions(toLibpqSettings(address)) : {};
+    const used = isFromPatroni ? resolveSecuritySettings({ ...given, ...superuser.security, ...typed }, env) : security;
+    return { ...omitNullish({ user, password, database, serverName: named.name }), ...used };
   }
 
   // If the user or the database is not given, there may be several defaults, such as the operating system's user and
@@ -215,7 +221,7 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
     chosenDefaults.set(key, await chooseDefaultLogin(candidates, tryLogin));
   }
 
-  const loginTo = (server: ServerAddress, superuser?: Credentials) =>
+  const loginTo = (server: ServerAddress, superuser?: Superuser) =>
     buildLogin(chosenDefaults.get(key) ?? {}, server, superuser);
   return { servers: servers.map(({ host, port }): ServerAddress => ({ host, port })), loginTo };
 }

@@ -55,6 +55,7 @@ export const redisDiscovery: DiscoveryRules = {
   declaredSet: findDeclaredSet,
   instancePort,
   port: 6379,
+  ignoresCertificateNames: true,
   start: { schemes: ['redis', 'rediss'], load: async () => (await import('./start.ts')).findRedisCluster },
   ...tlsFilesFor('REDIS', 'VALKEY'),
   listenConfig(config) {
@@ -253,6 +254,7 @@ export const sentinelDiscovery: DiscoveryRules = {
   declaredSet: findDeclaredMaster,
   instancePort,
   port: 26379,
+  ignoresCertificateNames: true,
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   listenConfig: (config) =>
     redisListenConfig(config, ['REDIS_SENTINEL', 'VALKEY_SENTINEL', 'SENTINEL'], listSentinelLogins(config)),

@@ -8,7 +8,7 @@ import { withMemberTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import { noEndpointError, toSocketError } from '../clients/failures.ts';
-import { memberTlsOptions } from '../clients/tls.ts';
+import { checkMemberCertificate, memberTlsOptions } from '../clients/tls.ts';
 import type { LocalClientContext, LocalClientSetup } from '../contract/actions/console.ts';
 
 const handshakeTimeoutMs = 5_000;
@@ -37,6 +37,7 @@ async function relayOverTls(path: string, { member, tls }: MemberAccess, endpoin
   const trial = connectToMember();
   try {
     await withMemberTimeout(once(trial, 'secureConnect'), handshakeTimeoutMs, member.name);
+    await checkMemberCertificate(trial, endpoint);
   } catch (error) {
     throw toSocketError(member.name, error);
   } finally {
@@ -45,7 +46,13 @@ async function relayOverTls(path: string, { member, tls }: MemberAccess, endpoin
 
   const server = createServer((client) => {
     const secured = connectToMember();
-    pipeline(client, secured, client, () => secured.destroy());
+    const close = (): void => {
+      secured.destroy();
+      client.destroy();
+    };
+    // Until the pipeline starts, nothing else listens for errors.
+    for (const socket of [client, secured]) socket.on('error', close);
+    checkMemberCertificate(secured, endpoint).then(() => pipeline(client, secured, client, close), close);
   });
   await once(server.listen(path), 'listening');
   return () => void server.close();

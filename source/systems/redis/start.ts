@@ -4,10 +4,10 @@ import { arrayOrEmpty, omitNullish, stringOrEmpty } from '../../base/fields.ts';
 import { firstAnswer } from '../../base/first-answer.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { resolveAdvertisedHost } from '../../base/members.ts';
-import { parseSslMode } from '../../base/ssl-modes.ts';
 import { withMemberTimeout } from '../../base/timeout.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ConfiguredConnectionSettings, ListedMember } from '../../config/project-file.ts';
+import { readRedisTlsSettings } from '../../config/redis-address.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ClusterSearch, FindCluster } from '../find/discovery-types.ts';
 import { joinHostPort } from '../find/ports.ts';
@@ -33,12 +33,10 @@ export const findRedisCluster: FindCluster = async (search) => {
   const password = address.password ?? env.REDISCLI_AUTH;
   debug?.writeIfNew('login', `Redis and Sentinel: ${describePasswordSource(address.password, password)}`);
 
-  const { sslmode, sslrootcert } = address.query;
   const settings = omitNullish({
     user: address.user,
     password: password || null,
-    sslmode: sslmode === undefined ? null : parseSslMode(sslmode, 'sslmode'),
-    sslrootcert,
+    ...readRedisTlsSettings(address),
   });
 
   const finder = new RedisMemberFinder(search, settings);

@@ -34,6 +34,7 @@ export const otherCommands: readonly string[] = [
   'trace',
   'doctor',
   'init',
+  'trust',
   'keys',
   'completion',
   'help',

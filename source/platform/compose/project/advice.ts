@@ -24,7 +24,7 @@ function describeFiles(files: ComposeFilePaths, name: string | null): string {
 }
 
 const formatEnvFileFlags = (env: NodeJS.ProcessEnv): readonly string[] =>
-  (readComposeFlags(env).envFiles ?? []).map((path) => `--env-file ${formatPath(path)}`);
+  (readComposeFlags(env).envFiles ?? []).map((path) => `--vars-file ${formatPath(path)}`);
 
 /** Says where a selection differs from what Compose would do in the folder. */
 export async function listNotices(selection: Selection, { env, folder }: SelectionQuery): Promise<readonly string[]> {

@@ -36,7 +36,7 @@ export function rejectEnvFiles(env: NodeJS.ProcessEnv): void {
   if (readComposeFlags(env).envFiles === undefined) return;
   throw new StackError(
     'usage.unexpected-argument',
-    '--env-file is for your own project; select that with its folder or --compose-file',
+    '--vars-file is for your own project; select that with its folder or --compose-file',
   );
 }
 

@@ -1,42 +1,16 @@
 /** Proxies and trusted CAs, as kubectl chooses them. */
-import { readdirSync } from 'node:fs';
 import { type Agent, type ClientRequest, Agent as HttpAgent, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
-import { delimiter, join } from 'node:path';
-import tls, { type SecureContextOptions } from 'node:tls';
-import { logIgnoredError } from '../../../base/debug.ts';
+import type { SecureContextOptions } from 'node:tls';
 import { findHttpProxy, isValidPercentEncoding } from '../../../base/http-proxy.ts';
-import { readTextOrNull } from '../../address.ts';
+import { readSystemCas } from '../../../base/system-cas.ts';
 import { type Env, invalidKubeconfigError } from './kubeconfig.ts';
-
-/** Where Linux distributions keep their bundle (Go, crypto/x509/root_linux.go). */
-const systemBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/cert.pem'];
 
 /** Without a CA of its own, kubectl trusts the system's. Go trusts every certificate in its pool, even an intermediate one. */
 export const trustOptions = (ca: string | undefined, env: Env): SecureContextOptions => ({
   ca: ca ?? readSystemCas(env),
   allowPartialTrustChain: true,
 });
-
-function readSystemCas({ SSL_CERT_FILE: file, SSL_CERT_DIR: folders = '' }: Env): string[] {
-  const inFolders = folders.split(delimiter).filter(Boolean).flatMap(listFiles);
-  const bundles = file ? [file] : systemBundles;
-  const texts = [...bundles, ...inFolders].map((path) => readTextOrNull(path) ?? '');
-  // Node.js 22.15 added the function that reads the keychain of macOS, and NODE_EXTRA_CA_CERTS.
-  const nodeCas = tls.getCACertificates
-    ? [...tls.getCACertificates(), ...tls.getCACertificates('system')]
-    : tls.rootCertificates;
-  return [...new Set([...texts.filter((text) => text.includes('BEGIN CERTIFICATE')), ...nodeCas])];
-}
-
-function listFiles(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder).map((name) => join(folder, name));
-  } catch (error) {
-    logIgnoredError('list a folder of certificates', error);
-    return []; // Go ignores a folder that it cannot read
-  }
-}
 
 /** Follows kubectl: `proxy-url` comes first. The variables may name a SOCKS proxy, and never apply to the loopback. */
 export function findProxy(server: URL, env: Env, configured?: string): URL | null {

@@ -4,7 +4,7 @@ import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
 import type { TlsSetting } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import { memberTlsOptions } from '../../clients/tls.ts';
+import { checkMemberCertificate, memberTlsOptions } from '../../clients/tls.ts';
 
 export type ManagedGrpcChannel = {
   readonly channel: Channel;
@@ -80,7 +80,12 @@ function handshake(
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const options = { socket: plain, ALPNProtocols: ['h2'], ...memberTlsOptions(tls, endpoint) };
-    const socket = connectTls(options, () => resolve(socket));
+    const socket = connectTls(options, () => {
+      checkMemberCertificate(socket, endpoint).then(
+        () => resolve(socket),
+        (error: Error) => socket.destroy(error),
+      );
+    });
     track(socket);
     socket.once('error', reject);
     socket.once('close', () => reject(new Error('connection closed during the TLS handshake')));

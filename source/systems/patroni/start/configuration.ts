@@ -1,20 +1,26 @@
+import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { hostOfAddress } from '../../../base/members.ts';
+import type { LoginVerification } from '../../../base/ssl-modes.ts';
+import { parseSwitch } from '../../../base/switch.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import { parseServers } from '../../../config/connection-string.ts';
 import { parseUserYaml } from '../../../config/files/document.ts';
+import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { ListedMember } from '../../../config/project-file.ts';
 import type { StartAddress } from '../../../config/start-address.ts';
 import { readText } from '../../../config/text-file.ts';
 import type { Credentials } from '../../../model/access.ts';
 import { parseYamlConfig, stringAtPath, stringsAtPath } from '../../find/config.ts';
 import type { ClusterSearch, ConfiguredStore, DiscoveryRules, MemberConfig } from '../../find/discovery-types.ts';
+import { isCheckTurnedOff } from '../../find/member-policies.ts';
 import { readPatroniConfig } from '../discovery-files.ts';
 
 type Env = ClusterSearch['env'];
+type PatroniSuperuser = Credentials & { readonly security: LibpqSettings };
 
 /** What a Patroni configuration file on this machine says about its cluster. */
 export type LocalConfiguration = {
@@ -25,7 +31,8 @@ export type LocalConfiguration = {
   /** Null in a file for patronictl alone. */
   readonly api: ListedMember | null;
   readonly apiCredentials: Credentials | undefined;
-  readonly superuser: Credentials | undefined;
+  readonly apiVerification: LoginVerification | undefined;
+  readonly superuser: PatroniSuperuser | undefined;
   readonly etcd: StartAddress | null;
   /** The store that holds the leader key, if it is not etcd. */
   readonly otherDcs: ConfiguredStore | null;
@@ -56,10 +63,12 @@ export async function readLocalConfiguration(
 
   const isEtcd = store?.kind === 'etcd' && store.addresses.length > 0;
   const readEtcdSetting = (name: string) => readSetting('etcd3', name) ?? readSetting('etcd', name);
-  const etcdUrls = ['url', 'hosts'].flatMap((name) =>
-    ['etcd3', 'etcd'].flatMap((key) => stringsAtPath(config.file, key, name)),
-  );
+  const etcdUrls = ['url', 'proxy', 'hosts'].flatMap((name) => [
+    readEtcdSetting(name) ?? '',
+    ...['etcd3', 'etcd'].flatMap((key) => stringsAtPath(config.file, key, name)),
+  ]);
   const isEtcdTls = readEtcdSetting('protocol') === 'https' || etcdUrls.some((url) => url.startsWith('https:'));
+  const superuser = rules.postgres?.(config).credentials;
 
   return {
     // With Citus, the cluster's name is `SCOPE/GROUP`.
@@ -68,12 +77,55 @@ export async function readLocalConfiguration(
     group: readSetting('citus', 'group'),
     api: host ? { name: host, host, port, tls: listen?.tls === true } : null,
     apiCredentials: listen?.credentials,
-    superuser: rules.postgres?.(config).credentials,
+    apiVerification: readApiVerification(readSetting),
+    superuser: superuser && {
+      ...superuser,
+      security: isCheckTurnedOff(env) ? {} : readSuperuserSecurity(config, env.PGSSLMODE || undefined),
+    },
     etcd: isEtcd
-      ? etcdAddress(store.addresses, isEtcdTls, readEtcdSetting('username'), readEtcdSetting('password'))
+      ? {
+          ...etcdAddress(store.addresses, isEtcdTls, readEtcdSetting('username'), readEtcdSetting('password')),
+          verification: verifyWith(readEtcdSetting('cacert')),
+        }
       : null,
     otherDcs: store !== undefined && store.kind !== 'etcd' ? store : null,
   };
+}
+
+/** Patroni and etcdctl check the host name too, and take a relative path from the current directory. */
+const verifyWith = (ca: string | null | undefined): LoginVerification | undefined =>
+  ca ? { sslmode: 'verify-full', sslrootcert: resolve(ca) } : undefined;
+
+/** Follows patronictl (Patroni's manual, "YAML Configuration Settings", section "CTL"). */
+function readApiVerification(
+  readSetting: (section: string, name: string) => string | null,
+): LoginVerification | undefined {
+  if (parseSwitch(readSetting('ctl', 'insecure') ?? 'false') === true) return 'off';
+  return verifyWith(readSetting('ctl', 'cacert') || readSetting('restapi', 'cafile'));
+}
+
+/** The options with which libpq decides whether a server gets the password. */
+const superuserOptions = [
+  'sslmode',
+  'sslrootcert',
+  'sslcrl',
+  'sslcrldir',
+  'sslnegotiation',
+  'channel_binding',
+  'gssencmode',
+];
+
+function readSuperuserSecurity({ env, file }: MemberConfig, pgSslMode: string | undefined): LibpqSettings {
+  const options = superuserOptions.map((name) => [
+    name,
+    env[`PATRONI_SUPERUSER_${name.toUpperCase()}`] ??
+      stringAtPath(file, 'postgresql', 'authentication', 'superuser', name),
+  ]);
+  const { sslrootcert, ...others }: LibpqSettings = Object.fromEntries(options.filter(([, value]) => value));
+  // In its weaker modes, libpq ignores a CA file that does not exist (PostgreSQL manual, "SSL Support").
+  const isUsed = sslrootcert === 'system' || others.sslmode?.startsWith('verify-') || existsSync(sslrootcert ?? '');
+  if (sslrootcert === undefined || !isUsed) return others;
+  return { sslmode: sslrootcert === 'system' ? 'verify-full' : (pgSslMode ?? 'prefer'), ...others, sslrootcert };
 }
 
 async function readTree(path: string): Promise<MemberConfig['file']> {
@@ -106,9 +158,17 @@ export function readEtcdctlAddress(env: Env): StartAddress | null {
 
   const [user, passwordInUser] = env.ETCDCTL_PASSWORD ? [env.ETCDCTL_USER] : (env.ETCDCTL_USER?.split(/:(.*)/s) ?? []);
   const servers = endpoints.map((endpoint) => endpoint.trim().replace(/^\w+:\/\/|\/$/g, ''));
-  const isTls = endpoints.some((endpoint) => endpoint.startsWith('https:'));
+  // These are the true values of Go's strconv.ParseBool.
+  const isInsecure = /^(1|t|true)$/i.test(env.ETCDCTL_INSECURE_SKIP_TLS_VERIFY ?? '');
+  const verification = isInsecure ? 'off' : verifyWith(env.ETCDCTL_CACERT);
+  // With a CA, etcdctl uses TLS also for an endpoint without a scheme.
+  const schemePattern = env.ETCDCTL_CACERT ? /^(?!http:)/ : /^https:/;
+  const isTls = endpoints.some((endpoint) => schemePattern.test(endpoint.trim()));
   try {
-    return etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || passwordInUser || null);
+    return {
+      ...etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || passwordInUser || null),
+      verification,
+    };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     warnOnce('ETCDCTL_ENDPOINTS is ignored: it must be a list of HOST:PORT or of http(s) URLs');

@@ -3,6 +3,7 @@
  * member's REST API, which lists all members. Then the logins are added, and etcd if its address is known.
  */
 
+import type { LoginVerification } from '../../../base/ssl-modes.ts';
 import { debug } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import {
@@ -49,9 +50,13 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const fileConfig = path ? await (await loadConfigurationReader()).readLocalConfiguration(path, env, rules) : null;
   const { servers: postgresServers, loginTo } = await resolveStartLogins(address, env, search.accessOf);
 
+  // Until a member has named its cluster, patronictl's CA may be that of another.
+  const ofKnown = known?.systems.patroni?.settings.verification;
+  const askingSettings = omitNullish({ verification: isFile ? fileConfig?.apiVerification : ofKnown });
+
   async function findListing(): Promise<Listing | null> {
     const fileScope = isFile ? fileConfig?.scope : null;
-    const ask = (member: ListedMember) => askMember(member, search, known?.name ?? fileScope);
+    const ask = (member: ListedMember) => askMember(member, search, askingSettings, known?.name ?? fileScope);
     // `known` is the result of an earlier search. Its members are asked instead of the address.
     if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
     if (isPostgres) return firstAnswer(postgresServers.map((server) => askPostgres(server, loginTo(server), search)));
@@ -84,7 +89,7 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
       const { host = member.host, port = 5_432 } = member.postgres ?? {};
       return { ...member, postgres: { host, port, ...loginTo({ host, port }, local?.superuser) } };
     }),
-    settings: omitNullish({ user: username, password }),
+    settings: omitNullish({ user: username, password, verification: chooseVerification(local, isPostgres && !password) }),
     ...(local?.otherDcs && { store: local.otherDcs }),
   };
 
@@ -97,6 +102,10 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   if (isCitus) warnOfOtherGroups(scope, members);
   return { name: scope, systems: { ...stores, patroni } };
 }
+
+/** Beside a PostgreSQL, the API is a guess, for which plain HTTP is tried too. It is checked only if it may get a login. */
+const chooseVerification = (local: LocalConfiguration | null, isGuessWithoutLogin: boolean): LoginVerification | null =>
+  local?.apiVerification ?? (isGuessWithoutLogin ? 'off' : null);
 
 /** Each group of a Citus cluster has its own leader, and `/cluster` lists one group (patroni/api.py, do_GET_cluster). */
 function warnOfOtherGroups(scope: string, members: readonly ListedMember[]): void {
@@ -115,10 +124,11 @@ async function readKeysIn({ etcd }: ListedCluster['systems'], local: LocalConfig
 async function askMember(
   member: ListedMember,
   { accessOf }: ClusterSearch,
+  settings: ConfiguredConnectionSettings,
   expectedScope?: string | null,
 ): Promise<Listing> {
   const { fetchPatroniJson } = await import('../actions/rest.ts');
-  const access = await accessOf('patroni', member, {});
+  const access = await accessOf('patroni', member, settings);
   const subject = joinHostPort(member.host, access.endpoint?.port ?? null);
   const [status, cluster] = await Promise.all(['/patroni', '/cluster'].map((path) => fetchPatroniJson(access, path)));
   const scope = stringOrEmpty(recordOrEmpty(status?.patroni).scope);
@@ -176,7 +186,7 @@ async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSe
   const hosts = [...new Set([givenHost, resolveAdvertisedHost(stringOrNull(host) ?? givenHost, givenHost)])];
   const apis = hosts.flatMap((apiHost) => [false, true].map((tls) => ({ ...member, host: apiHost, tls })));
   const requests = apis.map(async (api) => {
-    const listing = await askMember(api, search);
+    const listing = await askMember(api, search, { verification: 'off' });
     if (listing.systemId !== id) throw new StackError('usage.other-cluster', 'the system identifier differs');
     return listing;
   });
@@ -193,7 +203,12 @@ async function findEtcd(
   if (etcd === null || known !== null) return {};
   const tls = etcd.scheme === 'etcds';
   const members = etcd.servers.map(({ host, port }) => ({ name: joinHostPort(host, port ?? 2_379), host, port, tls }));
-  const configured = { etcd: { members, settings: omitNullish({ user: etcd.user, password: etcd.password }) } };
+  const configured = {
+    etcd: {
+      members,
+      settings: omitNullish({ user: etcd.user, password: etcd.password, verification: etcd.verification }),
+    },
+  };
   const cluster = await findOther(etcd).catch(fallbackOnStackError(null));
   return cluster?.systems ?? configured;
 }

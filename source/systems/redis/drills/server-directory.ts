@@ -1,7 +1,7 @@
 import { omitNullish, stringOrEmpty } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress, resolveAdvertisedHost } from '../../../base/members.ts';
-import { parseSslMode } from '../../../base/ssl-modes.ts';
+import { readRedisTlsSettings } from '../../../config/redis-address.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ClientRouteSource } from '../../contract/drills/client-route.ts';
 import { requireLedgerMemberAccess } from '../../contract/drills/ledger-store.ts';
@@ -41,12 +41,10 @@ export function createMemberDirectory(members: readonly MemberAccess[]): ServerD
 /** Every server that the address leads to gets the same credentials. */
 export function createAddressDirectory(source: Exclude<ClientRouteSource, { members: unknown }>): ServerDirectory {
   const { address, env, accessOf } = source;
-  const { sslmode, sslrootcert } = address.query;
   const settings = omitNullish({
     user: address.user,
     password: (address.password ?? env.REDISCLI_AUTH) || null,
-    sslmode: sslmode === undefined ? null : parseSslMode(sslmode, 'sslmode'),
-    sslrootcert,
+    ...readRedisTlsSettings(address),
   });
   const accessLoaders = new Map<string, () => Promise<MemberAccess>>();
 

@@ -20,7 +20,7 @@ import {
   toSocketError,
 } from '../../clients/failures.ts';
 import { reportHandshake } from '../../clients/handshakes.ts';
-import { memberTlsOptions } from '../../clients/tls.ts';
+import { checkMemberCertificate, memberTlsOptions } from '../../clients/tls.ts';
 import { loginOwnerOf, trackLogin } from '../../find/login-backoff.ts';
 import { countOwnError } from './error-counts.ts';
 import { countOwnCommand } from './own-commands.ts';
@@ -134,8 +134,14 @@ export function openRedisClient(
     return results.map(([error, reply]) => error ?? reply);
   };
 
+  function closeAndThrow(error: unknown): never {
+    slot.close();
+    throw error;
+  }
+
   // Send AUTH and SETNAME ourselves: ioredis sets the name too early, and prints a warning if no password is needed.
   const handshake = async () => {
+    if (tls) await checkMemberCertificate(redis.stream as TLSSocket, endpoint).catch(closeAndThrow);
     if (tls) reportHandshake(endpoint, redis.stream as TLSSocket);
     // If the server has rejected this login recently, that error is thrown again without a new attempt.
     const rejection = backoff.pendingRejection();

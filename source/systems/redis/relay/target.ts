@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import { StackError } from '../../../base/errors.ts';
 import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { noEndpointError, toSocketError } from '../../clients/failures.ts';
-import { memberTlsOptions } from '../../clients/tls.ts';
+import { checkMemberCertificate, memberTlsOptions, previewMemberCertificate } from '../../clients/tls.ts';
 import type { RelaySource, RelayTarget } from '../../contract/relay/types.ts';
 import { formatUrlLogin, redirectUrl } from '../../contract/relay/urls.ts';
 import { openRedisMemberClient } from '../drills/ledger.ts';
@@ -33,6 +33,7 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
 
+  await previewMemberCertificate(access, true);
   const [info, commands] = await ask(access, [['info', 'server'], ['command']]);
   const mode = /^(?:redis|server)_mode:(\w+)/m.exec(String(info))?.[1] ?? (await probeMode(access));
   if (mode === 'sentinel') throw redirectingServerError(`the Sentinel ${member.name}`);
@@ -48,6 +49,7 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
       const socket = tls ? connectTls({ ...address, ...memberTlsOptions(true, endpoint) }) : connect(address);
       onSocket(socket);
       await once(socket, tls ? 'secureConnect' : 'connect');
+      if (socket instanceof TLSSocket) await checkMemberCertificate(socket, endpoint);
       return socket.setNoDelay();
     },
     startSession: (link) => new RedisRelaySession(link, isWrite),

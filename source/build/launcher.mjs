@@ -1,0 +1,31 @@
+/**
+ * npm's shims for Windows call the program in the first line, and Windows has no /bin/sh (npm/cmd-shim#152). No line
+ * suits both: Linux passes `node --` as one word, and BusyBox's env cannot split it. An installation from git is built
+ * on the machine that runs it.
+ */
+const firstLines = (platform) =>
+  platform === 'win32' ? '#!/usr/bin/env node --' : `#!/bin/sh\n':' //; exec node -- "$0" "$@"`;
+
+/** Returns the text of dist/cli.js. */
+export const formatLauncher = (platform) => `${firstLines(platform)}
+// Without the dashes, Node.js would itself read our --env-file, and obey an application's NODE_OPTIONS in it.
+if (Number(process.versions.node.split('.')[0]) >= 22) {
+  // Added in Node.js 22.1.
+  if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);
+  if (process.argv[2] === 'status') import('./bundle/status-launch.cjs');
+  else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
+    // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
+    v8.setFlagsFromString('--no-maglev --no-turbofan');
+    // process.exit hangs if a background compilation is waiting for a garbage collection (nodejs/node#54918).
+    v8.setFlagsFromString('--no-concurrent-sparkplug');
+    // WebAssembly has its own flags. Without them, V8 optimizes Ink's layout engine after a few minutes, which costs 8 MB.
+    v8.setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up --wasm-wrapper-tiering-budget=1000000000');
+    // Caching V8's compiled code in the temporary directory saves 20 ms per start.
+    if (enableCompileCache) enableCompileCache();
+    return import('./bundle/cli.js');
+  });
+} else {
+  process.stderr.write('paws-top needs Node.js 22 or newer; this is ' + process.version + '\\n');
+  process.exitCode = 1;
+}
+`;

@@ -1,0 +1,62 @@
+/**
+ * Asks the questions about trust before a command starts, while no screen is open and no timeout runs. This file only
+ * finds out, cheaply, whether there can be any. It decides nothing: what it misses is asked later, or refused.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import process from 'node:process';
+import { fallbackOnStackError } from '../../base/errors.ts';
+import { projectFileNames, startAddressPrefix, startAddressSeparator } from '../../config/startup.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import type { StartContext } from './ask-about-stack.ts';
+
+/** These look for no members, or ask by themselves. */
+const withoutEarlyQuestions: readonly (string | null)[] = ['replay', 'keys', 'trust', 'heal', 'logs', 'down'];
+/** A relay must refuse a remote address before it is contacted. */
+const relayCommands: readonly (string | null)[] = ['relay', 'rehearse'];
+
+async function mentions(path: string, pattern: RegExp): Promise<boolean> {
+  const { readText } = await import('../../config/text-file.ts');
+  // The code that loads the file reports a read error.
+  return pattern.test(await readText(path).catch(fallbackOnStackError('')));
+}
+
+/** Patroni and etcd may list members with TLS whatever their own scheme. PostgreSQL has libpq's rules. */
+function mayCheckCertificates(address: string, env: NodeJS.ProcessEnv): boolean {
+  if (address.startsWith(`${startAddressPrefix}redis:`)) return address.includes('ssl');
+  if (!address.startsWith(`${startAddressPrefix}postgres`)) return true;
+  return Boolean(env.PATRONICTL_CONFIG_FILE || env.ETCDCTL_ENDPOINTS);
+}
+
+/** Returns the nearest project file, in a folder or above it. */
+function findNearestFile(folder: string): string | undefined {
+  const path = projectFileNames.map((name) => join(folder, name)).find(existsSync);
+  return path ?? (dirname(folder) === folder ? undefined : findNearestFile(dirname(folder)));
+}
+
+function findTargetFolder({ flags, command, args: [target = ''] }: StartContext): string {
+  if (flags.composeFile !== undefined) return dirname(resolve(flags.composeFile));
+  return command === 'up' && existsSync(target) && statSync(target).isDirectory() ? resolve(target) : process.cwd();
+}
+
+export async function askBeforeStart(context: StartContext): Promise<void> {
+  const { flags, command, env, opensScreen } = context;
+  const isOffline = flags.from !== undefined || flags.history || withoutEarlyQuestions.includes(command);
+  if (isOffline) return;
+
+  const load = () => import('./ask-about-stack.ts');
+  if (flags.host?.startsWith(startAddressPrefix)) {
+    const hasTls = flags.host.split(startAddressSeparator).some((address) => mayCheckCertificates(address, env));
+    if (hasTls && !relayCommands.includes(command)) await (await load()).askAboutAddresses(context);
+    return;
+  }
+  if (flags.config !== undefined) {
+    if (await mentions(flags.config, /tls|ssl|https:|rediss:|\$/)) await (await load()).askAboutAddresses(context);
+    return;
+  }
+
+  const path = findNearestFile(findTargetFolder(context));
+  const keys = [...systemNames, ...(opensScreen ? ['app', 'rehearse'] : [])];
+  const keyPattern = new RegExp(`(^|[{,]\\s*)["']?(${keys.join('|')})["']?\\s*:`, 'm');
+  if (path !== undefined && (await mentions(path, keyPattern))) await (await load()).askAboutFoundFile(path, context);
+}

@@ -1,0 +1,129 @@
+/**
+ * Checks a server's certificate where a release did not. The check runs on each connection, after its handshake and
+ * before its first byte of data. Such a connection must not resume a TLS session, which would show no certificate.
+ */
+import { once } from 'node:events';
+import type { ClientRequest } from 'node:http';
+import process from 'node:process';
+import { checkServerIdentity, type TLSSocket } from 'node:tls';
+import { StackError } from '../base/errors.ts';
+import { ask, formatAllowCommand, previewConsent, type Question, remember, seekConsent, toAnswer } from './consent.ts';
+import { formatServer, type Server } from './own-addresses.ts';
+import { showControls } from './terminal.ts';
+
+/** Node's codes (manual, "X509 certificate error codes"). */
+const problemsByCode: Readonly<Record<string, string>> = {
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'it is self-signed',
+  SELF_SIGNED_CERT_IN_CHAIN: 'its CA is unknown',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its CA is unknown',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its CA is unknown',
+  CERT_HAS_EXPIRED: 'it has expired',
+  CERT_NOT_YET_VALID: 'it is not valid yet',
+};
+
+/** Leaves the verdict on the handshake to `requireTrustedCertificate`. */
+export const deferredCheckOptions = { rejectUnauthorized: false, checkServerIdentity: () => undefined } as const;
+
+/** `problem` is null if a trusted CA vouches for the certificate, and for this host. */
+type CertificateQuestion = Question & { readonly problem: string | null };
+
+/** The handshake must be complete. @throws StackError if the socket has closed */
+export function describeCertificate(socket: TLSSocket, server: Server): CertificateQuestion {
+  const name = formatServer(server);
+  const peer = socket.getPeerCertificate();
+  if (peer?.fingerprint256 === undefined) throw new StackError('closed', `${name} closed the connection unexpectedly`);
+
+  const code = String(socket.authorizationError);
+  const nameProblem = checkServerIdentity(server.host, peer) === undefined ? null : 'it is for another host';
+  const problem = socket.authorized ? nameProblem : (problemsByCode[code] ?? code);
+  const facts = [
+    `issued to  ${peer.subjectaltname ?? peer.subject?.CN}`,
+    `issued by  ${peer.issuer?.CN ?? peer.issuer?.O}`,
+    `expires    ${peer.valid_to}`,
+    `SHA-256    ${peer.fingerprint256}`,
+  ];
+  return {
+    kind: 'certificate',
+    name,
+    problem,
+    digests: [peer.fingerprint256],
+    summary: [`SHA-256 ${peer.fingerprint256}`],
+    details: [
+      `The certificate of ${name} ${problem === null ? 'is valid' : `cannot be verified: ${problem}`}.`,
+      ...facts.map((line) => `  ${line}`),
+      'If this is not your server, it would receive your login.',
+    ],
+  };
+}
+
+/** The certificates that were refused since the last `askAboutRefusedCertificates`, by server. */
+const refused = new Map<string, CertificateQuestion>();
+const verifiedServers = new Set<string>();
+const checkedSockets = new WeakSet<TLSSocket>();
+const checkedServers = new Set<string>();
+
+/** Whether the last connection to this server was verified, by a CA or by the user. */
+export const isServerVerified = (server: Server): boolean => verifiedServers.has(formatServer(server));
+
+/**
+ * Resolves once data may be sent. With `mayAsk`, a process's first connection to the server can ask the user.
+ * @throws StackError `precondition` if the certificate is refused; or the error of the handshake
+ */
+export async function requireTrustedCertificate(socket: TLSSocket, server: Server, mayAsk = false): Promise<void> {
+  if (checkedSockets.has(socket)) return;
+  if (!socket.authorized && !socket.authorizationError) await once(socket, 'secureConnect');
+  const question = describeCertificate(socket, server);
+  const { name, problem, digests } = question;
+  const isFirst = !checkedServers.has(name);
+  checkedServers.add(name);
+
+  const risk = `the certificate of ${name} cannot be verified: ${problem}`;
+  const decision =
+    problem === null ? 'allow' : await seekConsent({ question, digests, mayAsk: mayAsk && isFirst, risk });
+  if (decision === 'allow') verifiedServers.add(name);
+  else verifiedServers.delete(name);
+
+  if (decision === 'refuse') {
+    refused.set(name, question);
+    const hint = `give its CA with --sslrootcert, or check it with: ${formatAllowCommand(question)}`;
+    throw new StackError('precondition.untrusted-certificate', showControls(`${risk}; ${hint}`));
+  }
+  checkedSockets.add(socket);
+}
+
+/** Calls `send` once the request's own socket has passed the check. Node sends no header before the first write. */
+export function sendIfTrusted(request: ClientRequest, server: Server, send: () => void, mayAsk = false): void {
+  request.once('socket', (socket: TLSSocket) => {
+    requireTrustedCertificate(socket, server, mayAsk).then(
+      () => request.destroyed || send(),
+      (error: Error) => request.destroy(error),
+    );
+  });
+}
+
+const askedAlready = new Set<string>();
+
+/** Asks once for all servers that share a certificate. Returns whether the user has accepted any. */
+export async function askAboutRefusedCertificates(env: NodeJS.ProcessEnv = process.env): Promise<boolean> {
+  const open: CertificateQuestion[] = [];
+  for (const question of [...refused.values()]) {
+    // A server behind a balancer may alternate between certificates.
+    const key = `${question.name} ${question.digests}`;
+    const decision = await previewConsent({ question, digests: question.digests, mayAsk: !askedAlready.has(key) }, env);
+    askedAlready.add(key);
+    if (decision === 'ask') open.push(question);
+  }
+  refused.clear();
+
+  let hasAccepted = false;
+  for (const [first, ...others] of Map.groupBy(open, ({ digests }) => digests.join()).values()) {
+    if (first === undefined) continue;
+    const sharers = others.map(({ name, problem }) => `${name} has the same certificate: ${problem}.`);
+    const isAllowed = await ask({ ...first, details: [...first.details, ...sharers] }, env);
+    if (isAllowed === null) return false;
+
+    for (const question of [first, ...others]) await remember(toAnswer(question, isAllowed), env);
+    hasAccepted ||= isAllowed;
+  }
+  return hasAccepted;
+}

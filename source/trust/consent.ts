@@ -1,0 +1,98 @@
+/** Gathers the facts for `decideTrust`, and carries out its decision. */
+import process from 'node:process';
+import { debug } from '../base/debug.ts';
+import { StackError } from '../base/errors.ts';
+import { quoteForShell } from '../base/shell.ts';
+import { areWarningsRedirected, warnOnce } from '../base/warnings.ts';
+import { type Answer, answerPath, readAnswer, type Subject, saveAnswer } from './answers.ts';
+import { decideTrust, type TrustDecision, type TrustFacts } from './decide.ts';
+import { isTrustStrict, trustVariable } from './strictness.ts';
+import { askYesOrNo, findTerminal, showControls } from './terminal.ts';
+
+/** All that the user is shown about a subject, and that their answer then covers. */
+export type Question = Subject & Pick<Answer, 'digests' | 'summary'> & { readonly details: readonly string[] };
+
+export type ConsentRequest = {
+  readonly question: Question;
+  /** Those of the question's digests that are needed now, and for which nothing vouches. */
+  readonly digests: readonly string[];
+  readonly mayAsk: boolean;
+  /** What is about to happen, for the warning in a script. It has no secrets, because CI keeps its logs. */
+  readonly risk: string;
+};
+
+/** The answers that could not be stored hold until this process ends. By the path that they should have. */
+const unsaved = new Map<string, Answer>();
+/** Requests wait for each other, so that two questions never share the terminal. */
+let lastRequest: Promise<unknown> = Promise.resolve();
+
+export const toAnswer = ({ kind, name, digests, summary }: Question, isAllowed: boolean): Answer => ({
+  kind,
+  name,
+  isAllowed,
+  digests,
+  at: Date.now(),
+  summary,
+});
+
+async function recall(subject: Subject, env: NodeJS.ProcessEnv): Promise<TrustFacts['answer']> {
+  const answer = unsaved.get(answerPath(env, subject)) ?? (await readAnswer(env, subject));
+  if (answer === null || !('problem' in answer)) return answer;
+
+  const problem = answer.problem === 'newer' ? 'is from a newer paws-top' : 'is damaged';
+  warnOnce(showControls(`the answer about ${subject.name} in ${answer.path} ${problem}, so it allows nothing`));
+  return 'unreadable';
+}
+
+/** Stores an answer. If that fails, it warns, and the answer holds for this process. */
+export async function remember(answer: Answer, env: NodeJS.ProcessEnv): Promise<void> {
+  await saveAnswer(env, answer).catch((error: unknown) => {
+    if (!(error instanceof StackError)) throw error;
+    unsaved.set(answerPath(env, answer), answer);
+    warnOnce(`the answer holds only for this run: ${error.message}`);
+  });
+}
+
+/** Returns null if the user gave no answer, or if there is no terminal. */
+export async function ask({ kind, details }: Question, env: NodeJS.ProcessEnv): Promise<boolean | null> {
+  const terminal = findTerminal(env);
+  return terminal && askYesOrNo(terminal, details, `Trust this ${kind}?`);
+}
+
+/** Returns the decision, without acting on it. */
+export async function previewConsent(
+  { question, digests, mayAsk }: Omit<ConsentRequest, 'risk'>,
+  env: NodeJS.ProcessEnv = process.env,
+): Promise<TrustDecision> {
+  // Warnings are redirected while the screen has the terminal.
+  const presence = mayAsk && !areWarningsRedirected() ? 'ready' : 'busy';
+  const user = findTerminal(env) === null ? 'absent' : presence;
+  const answer = digests.length === 0 ? null : await recall(question, env);
+  const isStrict = digests.length > 0 && user === 'absent' && (await isTrustStrict(env));
+  return decideTrust({ digests, answer, user, isStrict });
+}
+
+async function resolveRequest(request: ConsentRequest, env: NodeJS.ProcessEnv): Promise<TrustDecision> {
+  const { question, risk } = request;
+  const decision = await previewConsent(request, env);
+  debug?.writeIfNew('login', `trust in the ${question.kind} ${question.name}: ${decision}`);
+  if (decision === 'warn') {
+    const choices = `Check it with "${formatAllowCommand(question)}", or set ${trustVariable}=strict to refuse it`;
+    warnOnce(showControls(`${risk}; continuing, because there is no terminal to ask on. ${choices}`));
+  }
+  if (decision !== 'ask') return decision;
+
+  const isAllowed = await ask(question, env);
+  if (isAllowed !== null) await remember(toAnswer(question, isAllowed), env);
+  return isAllowed ? 'allow' : 'refuse';
+}
+
+/** Asks, warns or remembers, as `decideTrust` says. Never returns `ask`. */
+export function seekConsent(request: ConsentRequest, env: NodeJS.ProcessEnv = process.env): Promise<TrustDecision> {
+  const resolve = (): Promise<TrustDecision> => resolveRequest(request, env);
+  const decision = lastRequest.then(resolve, resolve);
+  lastRequest = decision;
+  return decision;
+}
+
+export const formatAllowCommand = ({ name }: Subject): string => `paws-top trust allow ${quoteForShell(name)}`;

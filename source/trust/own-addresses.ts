@@ -1,0 +1,42 @@
+/** Knows the addresses that lead into the project's own containers, about which paws-top asks no question. */
+import { isWildcardAddress } from '../platform/address.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+
+export type Server = { readonly host: string; readonly port: number };
+
+/** Addresses are only added, because a drill checks an application also while its container is down. */
+const ownAddresses = new Set<string>();
+
+const loopbackNames = ['localhost', '127.0.0.1', '::1'];
+
+export const formatServer = ({ host, port }: Server): string =>
+  `${host.includes(':') ? `[${host}]` : host}:${port}`.toLowerCase();
+
+export function serverOfUrl({ hostname, port, protocol }: URL): Server {
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };
+}
+
+function listAddresses(platform: Platform, { container, ports, networks }: ContainerDetails): readonly Server[] {
+  const { machine, local, rootless } = platform.hosts?.of(container.id) ?? platform;
+  const localNames = local || machine.forwardsPorts ? loopbackNames : [];
+  const containerAddresses = local && !rootless ? networks.map(({ address }) => address) : [];
+
+  function listHosts(hostIp: string | null): readonly string[] {
+    if (!hostIp || isWildcardAddress(hostIp)) return [...localNames, machine.name, ...machine.addresses];
+    return loopbackNames.includes(hostIp) ? localNames : [hostIp];
+  }
+
+  return ports.flatMap(({ port, hostIp, hostPort }) => [
+    ...containerAddresses.filter((host) => host !== null).map((host) => ({ host, port })),
+    ...(hostPort === null ? [] : listHosts(hostIp).map((host) => ({ host, port: hostPort }))),
+  ]);
+}
+
+/** Discovery calls this with the containers of the stack that it has chosen. */
+export function noteOwnContainers(platform: Platform, containers: readonly ContainerDetails[]): void {
+  for (const details of containers)
+    for (const server of listAddresses(platform, details)) ownAddresses.add(formatServer(server));
+}
+
+export const isOwnAddress = (server: Server): boolean => ownAddresses.has(formatServer(server));

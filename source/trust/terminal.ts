@@ -1,0 +1,43 @@
+import process from 'node:process';
+
+/** Returns where a person would see a question; null in a script. Some CI services give their jobs a terminal. */
+export function findTerminal(env: NodeJS.ProcessEnv): NodeJS.WriteStream | null {
+  const isCi = Boolean(env.CI) && !/^(false|0)$/i.test(env.CI ?? '');
+  if (isCi || !process.stdin.isTTY) return null;
+  return [process.stderr, process.stdout].find(({ isTTY }) => isTTY) ?? null;
+}
+
+/** Spells out what a terminal would hide or obey. Removing it could hide a part of a command. */
+export const showControls = (text: string): string =>
+  text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (character) =>
+    character === '\n' ? '\\n' : `\\u{${character.codePointAt(0)?.toString(16)}}`,
+  );
+
+/** Asks until the reply is yes or no. Returns null if the input ends, or on Ctrl+C. */
+export async function askYesOrNo(
+  output: NodeJS.WriteStream,
+  details: readonly string[],
+  question: string,
+): Promise<boolean | null> {
+  const { createInterface } = await import('node:readline');
+  output.write(details.map((line) => `${showControls(line)}\n`).join(''));
+  const lines = createInterface({ input: process.stdin, output, prompt: `${question} [y/N] ` });
+  // While readline is active, Ctrl+C arrives as a key press.
+  lines.once('SIGINT', () => {
+    lines.close();
+    output.write('\n');
+    process.kill(process.pid, 'SIGINT');
+  });
+
+  try {
+    lines.prompt();
+    for await (const line of lines) {
+      if (/^y(es)?$/i.test(line.trim())) return true;
+      if (/^(no?)?$/i.test(line.trim())) return false;
+      lines.prompt();
+    }
+    return null;
+  } finally {
+    lines.close();
+  }
+}
