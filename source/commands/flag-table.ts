@@ -50,7 +50,7 @@ export const flagTable = {
     isMultiple: true,
     placeholder: 'FILE',
     description:
-      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
+      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable; also --env-file)',
     completion: 'file',
   },
   patroniConfig: {

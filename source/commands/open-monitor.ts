@@ -1,4 +1,5 @@
 import { debug, ignoreError } from '../base/debug.ts';
+import type { Topology } from '../base/topology.ts';
 import { readComposeFlags } from '../config/startup.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import type { CleanupOrigin } from '../journal/cleanups.ts';
@@ -173,6 +174,7 @@ function createDiscovery(
     const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
     const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose: isContinuous, watch };
     const discovered = await runStackDiscovery(platform, details, { ...options, uninspected });
+    await maskPasswordsOf(discovered.topology, details);
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
     // Plain containers keep their first name, even if the network that they are named after is removed.
     // `up` must not do that: it waits for a project, whose name a network may have until then.
@@ -188,6 +190,15 @@ function createDiscovery(
     return latest && selectStackName(latest.platform, latest.details, env, folder);
   }
   return { discover, selectStack };
+}
+
+async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
+  const { setStackSecrets } = await import('../base/redact/log-redactor.ts');
+  const { listSharedPasswords } = await import('../base/redact/variable-secrets.ts');
+  const ids = new Set(containers.map(({ id }) => id));
+  setStackSecrets(() =>
+    listSharedPasswords(all.filter(({ container }) => ids.has(container.id)).map(({ env }) => env)),
+  );
 }
 
 /** The texts of the reasons change with every poll, so only their codes count as a change. */

@@ -86,6 +86,10 @@ const suites: Readonly<Record<string, Suite>> = {
     tests: ['systems/'],
     sources: [...systemSources, 'systems/repmgr/'],
   },
+  trust: {
+    tests: ['trust/'],
+    sources: [...systemSources, 'application/', 'alerts/'],
+  },
   versions: {
     tests: ['systems/versions/'],
     sources: [...systemSources, 'doctor/', 'sessions/'],
@@ -189,6 +193,8 @@ export const filesOutsideGate = [
   'systems/tls/patroni.integration.test.ts',
   'systems/tls/servers.integration.test.ts',
   'systems/versions/node.e2e.test.ts',
+  'trust/certificates.integration.test.ts',
+  'trust/secrets.integration.test.ts',
   'ui/activity/activity.integration.test.ts',
   'ui/overview/project.integration.test.ts',
   'ui/terminal/actions.e2e.test.ts',

@@ -90,6 +90,7 @@ export const commandRows: readonly Row[] = [
     },
   }),
   command('env'),
+  command('trust', { coverage: 'once' }),
   command('init', { prepare: removeFile('.paws-top.yaml'), afterExit: removeFile('.paws-top.yaml') }),
   command('trace web --yes', { ...endless, onlyRoute: 'direct', shown: /Ctrl\+C/ }),
   command('drill', {

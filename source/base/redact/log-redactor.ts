@@ -1,10 +1,21 @@
 /** Redacts lines of logs and of programs' output. */
-import { findSecrets, maskSpans } from './find-secrets.ts';
+import { findSecrets, maskSpans, type Span } from './find-secrets.ts';
 import { createSecretFinder } from './printed-secrets.ts';
 import { redactSql } from './sql.ts';
 import type { Variables } from './variable-secrets.ts';
 
 const mask = '***';
+
+let findStackSecrets: (line: string) => readonly Span[] = () => [];
+
+/** Makes every redactor mask these too, because a container may print the password of another. `list` runs on first use. */
+export function setStackSecrets(list: () => Iterable<string>): void {
+  let find: typeof findStackSecrets | undefined;
+  findStackSecrets = (line) => {
+    find ??= createSecretFinder({}, list());
+    return find(line);
+  };
+}
 
 /**
  * Returns a function that prepares a line for a report. It first redacts logged SQL. It then masks the secrets in `env`,
@@ -15,7 +26,7 @@ export function createLogRedactor(env: Variables, knownSecrets: Iterable<string>
   return (line) => {
     const text = redactLoggedSql(line);
     // All searches see the same text, because masking one secret could hide the name that gives away another.
-    return maskSpans(text, [...findKnownSecrets(text), ...findSecrets(text)], mask);
+    return maskSpans(text, [...findKnownSecrets(text), ...findStackSecrets(text), ...findSecrets(text)], mask);
   };
 }
 

@@ -21,9 +21,16 @@ export function isSecretVariable(name: string): boolean {
 export function listVariableSecrets(env: Variables, candidates: readonly string[] = []): readonly string[] {
   const secretVariables = Object.entries(env).filter(([name]) => isSecretVariable(name));
   const values = secretVariables.map(([, value = '']) => value);
-  const inLists = Object.values(env).flatMap((value = '') => [...findKeywordPasswords(value)]);
-  return omitPublicWords([...values, ...listPasswords(env), ...inLists, ...candidates], env);
+  return omitPublicWords([...values, ...listAllPasswords(env), ...candidates], env);
 }
+
+function listAllPasswords(env: Variables): readonly string[] {
+  return [...listPasswords(env), ...Object.values(env).flatMap((value = '') => [...findKeywordPasswords(value)])];
+}
+
+/** Returns the passwords of several programs, except for the words that any of them shows anyway. */
+export const listSharedPasswords = (envs: readonly Variables[]): readonly string[] =>
+  envs.reduce<readonly string[]>(omitPublicWords, envs.flatMap(listAllPasswords));
 
 /**
  * Leaves out the texts that are shown anyway, such as a user's name. Masking one would give it away:

@@ -3,7 +3,6 @@
  * member's REST API, which lists all members. Then the logins are added, and etcd if its address is known.
  */
 
-import type { LoginVerification } from '../../../base/ssl-modes.ts';
 import { debug } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import {
@@ -17,6 +16,7 @@ import {
 import { firstAnswer } from '../../../base/first-answer.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { hostOfAddress, networkHostOf, resolveAdvertisedHost } from '../../../base/members.ts';
+import type { LoginVerification } from '../../../base/ssl-modes.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../config/project-file.ts';
 import type { StartAddress } from '../../../config/start-address.ts';
@@ -89,7 +89,11 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
       const { host = member.host, port = 5_432 } = member.postgres ?? {};
       return { ...member, postgres: { host, port, ...loginTo({ host, port }, local?.superuser) } };
     }),
-    settings: omitNullish({ user: username, password, verification: chooseVerification(local, isPostgres && !password) }),
+    settings: omitNullish({
+      user: username,
+      password,
+      verification: chooseVerification(local, isPostgres && !password),
+    }),
     ...(local?.otherDcs && { store: local.otherDcs }),
   };
 
