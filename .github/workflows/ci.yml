@@ -42,6 +42,7 @@ jobs:
           - screen
           - swarm
           - systems
+          - trust
           - versions
           - witness
     steps:

@@ -169,7 +169,7 @@ function requestUrl(
     }
 
     const onError = ({ code, message }: NodeJS.ErrnoException): void => {
-      if (code === 'precondition.untrusted-certificate') end(toFailure('app.untrusted-certificate', message, true));
+      if (code === 'precondition.tls-not-accepted') end(toFailure('app.untrusted-certificate', message, true));
       else end(toFailure('app.connection-failed', code ?? message, code === 'ECONNREFUSED'));
     };
     request.on('error', onError).on('response', (response) => {

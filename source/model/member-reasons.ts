@@ -4,6 +4,7 @@ import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
+import { describeCode } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';
 import type { Snapshot } from './snapshot.ts';
 
@@ -139,6 +140,7 @@ export function proxyProblemReasons<M extends AnyMember>(
 function adviseOnRejection({ name, reading: { problem } }: AnyMember): string | undefined {
   if (problem?.code === 'rejected.protected-mode')
     return `Start ${name} with --requirepass PASSWORD and give that to its clients.`;
+  if (problem?.code === 'precondition.tls-not-accepted') return describeCode('engine.untrusted-certificate').fix;
   if (problem?.kind === 'unauthorized' && problem.cause?.includes('pg_hba.conf'))
     return `Allow this address and user in the pg_hba.conf of ${name}, and reload. Other clients may be unaffected.`;
   return undefined;

@@ -101,7 +101,7 @@ function engineReason(snapshot: Snapshot, hasTargets: boolean): Finding | null {
   if (engine.state === 'connected') {
     if (message === null) return null;
     if (engine.problem?.kind === 'usage') return createReason('engine.invalid-config', 'unknown', null, message);
-    if (engine.problem?.code === 'precondition.untrusted-certificate')
+    if (engine.problem?.code === 'precondition.tls-not-accepted')
       return createReason('engine.untrusted-certificate', 'unknown', null, message);
     return createReason('engine.discovery-failed', 'unknown', null, `cannot discover the stack's members: ${message}`);
   }

@@ -86,7 +86,7 @@ export async function requireTrustedCertificate(socket: TLSSocket, server: Serve
   if (decision === 'refuse') {
     refused.set(name, question);
     const hint = `give its CA with --sslrootcert, or check it with: ${formatAllowCommand(question)}`;
-    throw new StackError('precondition.untrusted-certificate', showControls(`${risk}; ${hint}`));
+    throw new StackError('precondition.tls-not-accepted', showControls(`${risk}; ${hint}`));
   }
   checkedSockets.add(socket);
 }

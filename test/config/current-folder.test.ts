@@ -50,8 +50,9 @@ describe('.paws-top.yaml in the current directory', () => {
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
     expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);
-    expect((await loadStackProjectFile([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
     expect(warnings).toEqual([]);
+    const file = await loadStackProjectFile([shipped()], undefined, undefined, ['app']);
+    expect(file?.apps).toEqual([{ url: 'http://old/' }]);
   });
 
   test.each([

@@ -77,10 +77,10 @@ test('security options reach the watchdog and heal, and leave the name of the st
 });
 
 test.each([
-  ['redis://a?ssl=true', { sslmode: 'require' }],
-  ['rediss://a?ssl_cert_reqs=none&socket_timeout=5', {}],
+  ['redis://a?ssl=true', { sslmode: 'require', ssl_check_hostname: 'true' }],
+  ['rediss://a?ssl_cert_reqs=none&socket_timeout=5', { ssl_cert_reqs: 'none' }],
   ['rediss://a?ssl_cert_reqs=required', { sslmode: 'verify-full', sslrootcert: 'system' }],
-  ['rediss://a?ssl_ca_certs=/ca', { sslmode: 'verify-ca', sslrootcert: '/ca' }],
+  ['rediss://a?ssl_ca_certs=/ca', { sslmode: 'verify-ca', sslrootcert: '/ca', ssl_check_hostname: 'true' }],
   ['rediss://a?ssl_ca_certs=/ca&ssl_check_hostname=true', { sslmode: 'verify-full', sslrootcert: '/ca' }],
 ])('the TLS options of %s are kept', (text, query) => {
   expect(restoreStartAddress(registerStartAddress(text, {}), {}).query).toEqual(query);

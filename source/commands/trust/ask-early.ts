@@ -21,12 +21,19 @@ async function mentions(path: string, pattern: RegExp): Promise<boolean> {
   return pattern.test(await readText(path).catch(fallbackOnStackError('')));
 }
 
-/** Patroni and etcd may list members with TLS whatever their own scheme. PostgreSQL has libpq's rules. */
-function mayCheckCertificates(address: string, env: NodeJS.ProcessEnv): boolean {
-  if (address.startsWith(`${startAddressPrefix}redis:`)) return address.includes('ssl');
-  if (!address.startsWith(`${startAddressPrefix}postgres`)) return true;
-  return Boolean(env.PATRONICTL_CONFIG_FILE || env.ETCDCTL_ENDPOINTS);
+/** Whether an address, or a configuration that is read with it, asks for TLS. PostgreSQL has libpq's rules. */
+async function mayCheckCertificates(address: string, env: NodeJS.ProcessEnv): Promise<boolean> {
+  const uri = address.slice(startAddressPrefix.length);
+  if (/^(rediss:|etcds:|https:|redis:.*ssl)/.test(uri)) return true;
+  if (/^(redis|etcd):/.test(uri)) return false;
+
+  const hasVariables = Object.keys(env).some((name) => /^(PATRONI|ETCDCTL_)/.test(name));
+  if (hasVariables || !uri.startsWith('file:')) return hasVariables;
+  const path = decodeURIComponent(uri.slice('file://'.length).replace(/#.*/, ''));
+  return isFolder(path) || mentions(path, /https|cert/);
 }
+
+const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
 /** Returns the nearest project file, in a folder or above it. */
 function findNearestFile(folder: string): string | undefined {
@@ -36,7 +43,7 @@ function findNearestFile(folder: string): string | undefined {
 
 function findTargetFolder({ flags, command, args: [target = ''] }: StartContext): string {
   if (flags.composeFile !== undefined) return dirname(resolve(flags.composeFile));
-  return command === 'up' && existsSync(target) && statSync(target).isDirectory() ? resolve(target) : process.cwd();
+  return command === 'up' && isFolder(target) ? resolve(target) : process.cwd();
 }
 
 export async function askBeforeStart(context: StartContext): Promise<void> {
@@ -46,7 +53,8 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
 
   const load = () => import('./ask-about-stack.ts');
   if (flags.host?.startsWith(startAddressPrefix)) {
-    const hasTls = flags.host.split(startAddressSeparator).some((address) => mayCheckCertificates(address, env));
+    const addresses = flags.host.split(startAddressSeparator);
+    const hasTls = (await Promise.all(addresses.map((address) => mayCheckCertificates(address, env)))).includes(true);
     if (hasTls && !relayCommands.includes(command)) await (await load()).askAboutAddresses(context);
     return;
   }

@@ -40,11 +40,11 @@ test.each([
 test.each([
   [{ REDIS_HOST: 'cache', REDIS_PASSWORD: 'null' }, 'redis://cache/'],
   [{ BROKER: 'rediss://:pw@cache/1?ssl_cert_reqs=required' }, 'rediss://:pw@cache/1?ssl_cert_reqs=required'],
-  [{ ConnectionStrings__Redis: 'cache:6380,password=pw,ssl=true' }, 'redis://:pw@cache:6380/?sslmode=require'],
+  [{ ConnectionStrings__Redis: 'cache:6380,password=pw,ssl=true' }, 'redis://:pw@cache:6380/?ssl=true'],
   [{ REDIS_SENTINEL_NODES: 'a:1,b:2', REDIS_SENTINEL_MASTER: 'main' }, 'redis+sentinel://a:1,b:2/main'],
   [{ REDIS_HOST: 'a', REDIS_INSECURE_SKIP_TLS_VERIFY: 'false' }, 'redis://a/'],
   [{ REDIS_HOST: 'a', REDIS_AUTH: 'pw', REDIS_TLS_ENABLED: 'false', REDIS_TLS_CA: '/ca' }, 'redis://:pw@a/'],
-  [{ REDIS_HOST: 'a', REDIS_AUTH: 'false', REDIS_USE_TLS: 'true', REDIS_SSL: 'no' }, 'redis://a/?sslmode=require'],
+  [{ REDIS_HOST: 'a', REDIS_AUTH: 'false', REDIS_USE_TLS: 'true', REDIS_SSL: 'no' }, 'redis://a/?ssl=true'],
   [{ REDIS_HOST: 'a', REDIS_CACHE_HOST: 'a', REDIS_CACHE_SSL: 'true' }, 'redis://a/'],
   [{ REDIS_HOST: 'a', REDIS_HOST_PORT: '7', REDIS_HOST_PASSWORD: 'pw' }, 'redis://:pw@a:7/'],
   [{ REDIS_URL: 'redis://default@a', REDIS_PASSWORD: 'p$&' }, 'redis://default:p%24%26@a'],

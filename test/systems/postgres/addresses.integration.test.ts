@@ -105,7 +105,7 @@ test('PostgreSQL and Redis are watched together, from addresses or from --env-fi
   await startRedis(servers, { title: 'Redis', build: { from: 'conda-forge', version: '8.8' } }, port, ['save ""']);
   const urls = [`postgres://app:hunter2@127.0.0.1:${server.port}/app`, `redis://:${redisPassword}@127.0.0.1:${port}/0`];
   const files = { '.env': `DATABASE_URL=${urls[0]}\nREDIS_URL=${urls[1]}\n` };
-  for (const args of [urls, ['--env-file', '.env']]) {
+  for (const args of [urls, ['--env-file', '.env'], ['--vars-file', '.env']]) {
     const { role, report, output } = await runPawsTop(server, { address: '', files }, ['status', ...args]);
     expect([role, report?.redis?.master], output).toEqual(['app', `127.0.0.1:${port}`]);
   }
@@ -120,7 +120,7 @@ test('without an engine, the addresses that the user has are named, and none is 
   const input = fillIn({ address: '', files, env: { DATABASE_URL: url, PGHOST: '127.0.0.1', PGPORT: 'PORT' } });
   const { report, log, output } = await runPawsTop(server, input, ['status']);
   const [reason] = report?.verdict.reasons ?? [];
-  for (const hint of ['"$DATABASE_URL"', 'PGHOST', '--env-file .env', '--config .paws-top.yaml', 'replay demo'])
+  for (const hint of ['"$DATABASE_URL"', 'PGHOST', '--vars-file .env', '--config .paws-top.yaml', 'replay demo'])
     expect(reason?.text).toContain(hint);
   expect(output).not.toContain('hunter2');
   expect(log).not.toContain('connection received');

@@ -134,7 +134,8 @@ export function openRedisClient(
     return results.map(([error, reply]) => error ?? reply);
   };
 
-  function closeAndThrow(error: unknown): never {
+  function closeAndThrow(error: Error): never {
+    firstConnectionError ??= error;
     slot.close();
     throw error;
   }
