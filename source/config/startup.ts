@@ -27,13 +27,14 @@ export function findUserSettingsFile({ XDG_CONFIG_HOME = '', HOME = '' }: NodeJS
 
 /**
  * Set at startup: an ssh engine's address, the flags for Compose, the project file that listed the hosts, the file of
- * `--config`, and start addresses' passwords.
+ * `--config`, whether a person is at the terminal, and start addresses' passwords.
  */
 export const startupEnvVarNames = {
   remoteEngine: 'PAWS_TOP_FAR_ENGINE',
   composeFlags: 'PAWS_TOP_COMPOSE_FLAGS',
   hostsFile: 'PAWS_TOP_HOSTS_FILE',
   configFile: 'PAWS_TOP_CONFIG_FILE',
+  hasUser: 'PAWS_TOP_HAS_USER',
   startPasswords: 'PAWS_TOP_START_PASSWORDS',
 } as const;
 

@@ -1,9 +1,11 @@
 /** Gathers the facts for `decideTrust`, and carries out its decision. */
+
 import process from 'node:process';
 import { debug } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { quoteForShell } from '../base/shell.ts';
 import { areWarningsRedirected, warnOnce } from '../base/warnings.ts';
+import { startupEnvVarNames } from '../config/startup.ts';
 import { type Answer, answerPath, readAnswer, type Subject, saveAnswer } from './answers.ts';
 import { decideTrust, type TrustDecision, type TrustFacts } from './decide.ts';
 import { isTrustStrict, trustVariable } from './strictness.ts';
@@ -66,7 +68,9 @@ export async function previewConsent(
 ): Promise<TrustDecision> {
   // Warnings are redirected while the screen has the terminal.
   const presence = mayAsk && !areWarningsRedirected() ? 'ready' : 'busy';
-  const user = findTerminal(env) === null ? 'absent' : presence;
+  // A watchdog has no terminal, but must not go on where the process that started it would refuse.
+  const withoutTerminal = env[startupEnvVarNames.hasUser] ? 'busy' : 'absent';
+  const user = findTerminal(env) === null ? withoutTerminal : presence;
   const answer = digests.length === 0 ? null : await recall(question, env);
   const isStrict = digests.length > 0 && user === 'absent' && (await isTrustStrict(env));
   return decideTrust({ digests, answer, user, isStrict });

@@ -124,6 +124,11 @@ test('a script goes on with a warning, until the user says no; an edit or anothe
   expect(await allows(redis)).toBe(true);
 });
 
+test('a background process that a person has started is no script', async () => {
+  env = { ...env, PAWS_TOP_TRUST: 'warn', PAWS_TOP_HAS_USER: '1' };
+  expect(await allows(redis)).toBe(false);
+});
+
 test.each([
   ['', 'damaged'],
   ['{"version":1,"isAllowed":true}', 'damaged'],

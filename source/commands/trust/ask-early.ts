@@ -2,12 +2,19 @@
  * Asks the questions about trust before a command starts, while no screen is open and no timeout runs. This file only
  * finds out, cheaply, whether there can be any. It decides nothing: what it misses is asked later, or refused.
  */
+
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import { projectFileNames, startAddressPrefix, startAddressSeparator } from '../../config/startup.ts';
+import {
+  projectFileNames,
+  startAddressPrefix,
+  startAddressSeparator,
+  startupEnvVarNames,
+} from '../../config/startup.ts';
 import { systemNames } from '../../systems/by-system.ts';
+import { findTerminal } from '../../trust/terminal.ts';
 import type { StartContext } from './ask-about-stack.ts';
 
 /** These look for no members, or ask by themselves. */
@@ -48,6 +55,9 @@ function findTargetFolder({ flags, command, args: [target = ''] }: StartContext)
 
 export async function askBeforeStart(context: StartContext): Promise<void> {
   const { flags, command, env, opensScreen } = context;
+  if (findTerminal(env) === null) return;
+  env[startupEnvVarNames.hasUser] = '1';
+
   const isOffline = flags.from !== undefined || flags.history || withoutEarlyQuestions.includes(command);
   if (isOffline) return;
 

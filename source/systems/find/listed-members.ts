@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { debug, ignoreError } from '../../base/debug.ts';
 import { findMemberByAddress, hostOfAddress, isLoopback, networkHostOf } from '../../base/members.ts';
+import { getSystemContext } from '../../base/system-cas.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type {
   ConfiguredConnectionSettings,
@@ -114,6 +115,9 @@ export async function resolveListedMemberAccess(
     hasTls,
     hostNames,
   });
+
+  // Parsing the system's CAs takes 0.2 s, which must not count against a probe's timeout.
+  if (needsTrust && policies.own?.ca === undefined) getSystemContext(process.env);
 
   const access: MemberAccess = {
     member: { name, system, container: '', aliases },
