@@ -45,10 +45,12 @@ export const flagTable = {
   },
   envFile: {
     type: 'string',
+    // Node.js reads --env-file itself, also in a package manager that only passes it on. It remains as a second name.
+    spelling: 'vars-file',
     isMultiple: true,
     placeholder: 'FILE',
     description:
-      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
+      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable; also --env-file)',
     completion: 'file',
   },
   patroniConfig: {

@@ -1,4 +1,5 @@
 import { debug, ignoreError } from '../base/debug.ts';
+import type { Topology } from '../base/topology.ts';
 import { readComposeFlags } from '../config/startup.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import type { CleanupOrigin } from '../journal/cleanups.ts';
@@ -26,6 +27,8 @@ export type OpenMonitorOptions = {
   readonly keepsPast?: boolean;
   /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
   readonly ignoresJournal?: boolean;
+  /** Leaves an untrusted project file out of the verdict, for callers that only wait for containers. */
+  readonly ignoresUntrustedFiles?: boolean;
   /** Follows a Compose project through `down`, `up` and edits of its files. Otherwise, removed members are missing. */
   readonly followsProject?: boolean;
   /** Answers `status --line`. */
@@ -68,6 +71,7 @@ export function openMonitor({
   mayPollFast = isContinuous,
   keepsPast = false,
   ignoresJournal = false,
+  ignoresUntrustedFiles = false,
   followsProject = false,
   sharesVerdict = false,
   program,
@@ -86,7 +90,7 @@ export function openMonitor({
   const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
   const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat };
-  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject });
+  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject, ignoresUntrustedFiles });
 
   const monitor = createMonitor({
     async connect() {
@@ -151,7 +155,11 @@ export function openMonitor({
 
 function createDiscovery(
   flags: Pick<Flags, 'project'> & Pick<StackScope, 'containers'>,
-  { isContinuous, followsProject }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject'>>,
+  {
+    isContinuous,
+    followsProject,
+    ignoresUntrustedFiles,
+  }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles'>>,
 ) {
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
   let hasFoundStack = false;
@@ -170,12 +178,15 @@ function createDiscovery(
     const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
     const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose: isContinuous, watch };
     const discovered = await runStackDiscovery(platform, details, { ...options, uninspected });
+    await maskPasswordsOf(discovered.topology, details);
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
     // Plain containers keep their first name, even if the network that they are named after is removed.
     // `up` must not do that: it waits for a project, whose name a network may have until then.
     const keepsStack = isContinuous || flags.project === undefined;
     if (keepsStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
-    return discovered;
+    return ignoresUntrustedFiles
+      ? { ...discovered, topology: { ...discovered.topology, untrustedFiles: [] } }
+      : discovered;
   };
 
   async function selectStack(env: NodeJS.ProcessEnv, folder: string): Promise<string | null> {
@@ -183,6 +194,15 @@ function createDiscovery(
     return latest && selectStackName(latest.platform, latest.details, env, folder);
   }
   return { discover, selectStack };
+}
+
+async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
+  const { setStackSecrets } = await import('../base/redact/log-redactor.ts');
+  const { listSharedPasswords } = await import('../base/redact/variable-secrets.ts');
+  const ids = new Set(containers.map(({ id }) => id));
+  setStackSecrets(() =>
+    listSharedPasswords(all.filter(({ container }) => ids.has(container.id)).map(({ env }) => env)),
+  );
 }
 
 /** The texts of the reasons change with every poll, so only their codes count as a change. */

@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { debug, ignoreError } from '../../base/debug.ts';
 import { findMemberByAddress, hostOfAddress, isLoopback, networkHostOf } from '../../base/members.ts';
+import { getSystemContext } from '../../base/system-cas.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type {
   ConfiguredConnectionSettings,
@@ -16,7 +17,7 @@ import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { disambiguateAliases } from './aliases.ts';
 import { credentialsFromSettings, withOwnPostgres } from './discovery-types.ts';
-import { resolveMemberTlsPolicies } from './member-policies.ts';
+import { resolveListedTlsPolicies } from './member-policies.ts';
 import { joinHostPort } from './ports.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
@@ -107,12 +108,20 @@ export async function resolveListedMemberAccess(
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
   const hostNames = [...new Set([host, postgresHost])];
-  const policyInput = { discovery, settings, defaults, hasTls, servers: 'unknown', hostNames } as const;
-  const policies = await resolveMemberTlsPolicies(policyInput);
+  const { needsTrust, ...policies } = await resolveListedTlsPolicies({
+    discovery,
+    settings,
+    defaults,
+    hasTls,
+    hostNames,
+  });
+
+  // Parsing the system's CAs takes 0.2 s, which must not count against a probe's timeout.
+  if (needsTrust && policies.own?.ca === undefined) getSystemContext(process.env);
 
   const access: MemberAccess = {
     member: { name, system, container: '', aliases },
-    endpoint: withSslPolicy(endpoint, policies.own),
+    endpoint: withSslPolicy(needsTrust ? { ...endpoint, needsTrust } : endpoint, policies.own),
     credentials: credentialsFromSettings(settings),
     postgres:
       discovery.postgres === undefined
