@@ -20,11 +20,13 @@ function readOr<T>(fallback: T, read: () => T): T {
 }
 
 /** Returns PEM texts. */
-export function readSystemCas({ SSL_CERT_FILE: file, SSL_CERT_DIR: folders = '' }: Env): string[] {
+export function readSystemCas(env: Env): string[] {
+  const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders = '', NODE_EXTRA_CA_CERTS: extraFile } = env;
   const listFiles = (folder: string) => readOr([], () => readdirSync(folder)).map((name) => join(folder, name));
   const paths = [...(file ? [file] : systemBundles), ...folders.split(delimiter).filter(Boolean).flatMap(listFiles)];
+  if (extraFile) paths.push(extraFile);
   const texts = paths.map((path) => readOr('', () => readFileSync(path, 'utf8')));
-  // Node.js 22.15 added the function that reads the keychain of macOS, and NODE_EXTRA_CA_CERTS.
+  // Node.js 22.15 added the function that reads the keychain of macOS.
   const nodeCas = tls.getCACertificates
     ? [...tls.getCACertificates(), ...tls.getCACertificates('system')]
     : tls.rootCertificates;

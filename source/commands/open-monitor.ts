@@ -197,12 +197,9 @@ function createDiscovery(
 }
 
 async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
-  const { setStackSecrets } = await import('../base/redact/log-redactor.ts');
-  const { listSharedPasswords } = await import('../base/redact/variable-secrets.ts');
+  const { setStackVariables } = await import('../base/redact/log-redactor.ts');
   const ids = new Set(containers.map(({ id }) => id));
-  setStackSecrets(() =>
-    listSharedPasswords(all.filter(({ container }) => ids.has(container.id)).map(({ env }) => env)),
-  );
+  setStackVariables(all.filter(({ container }) => ids.has(container.id)).map(({ env }) => env));
 }
 
 /** The texts of the reasons change with every poll, so only their codes count as a change. */

@@ -9,7 +9,7 @@ import { startupEnvVarNames } from '../config/startup.ts';
 import { type Answer, answerPath, readAnswer, type Subject, saveAnswer } from './answers.ts';
 import { decideTrust, type TrustDecision, type TrustFacts } from './decide.ts';
 import { isTrustStrict, trustVariable } from './strictness.ts';
-import { askYesOrNo, findTerminal, showControls } from './terminal.ts';
+import { askYesOrNo, findTerminal, mayAskNow, showControls } from './terminal.ts';
 
 /** All that the user is shown about a subject, and that their answer then covers. */
 export type Question = Subject & Pick<Answer, 'digests' | 'summary'> & { readonly details: readonly string[] };
@@ -67,7 +67,7 @@ export async function previewConsent(
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<TrustDecision> {
   // Warnings are redirected while the screen has the terminal.
-  const presence = mayAsk && !areWarningsRedirected() ? 'ready' : 'busy';
+  const presence = mayAsk && mayAskNow() && !areWarningsRedirected() ? 'ready' : 'busy';
   // A watchdog has no terminal, but must not go on where the process that started it would refuse.
   const withoutTerminal = env[startupEnvVarNames.hasUser] ? 'busy' : 'absent';
   const user = findTerminal(env) === null ? withoutTerminal : presence;

@@ -20,11 +20,14 @@ export function serverOfUrl({ hostname, port, protocol }: URL): Server {
 function listAddresses(platform: Platform, { container, ports, networks }: ContainerDetails): readonly Server[] {
   const { machine, local, rootless } = platform.hosts?.of(container.id) ?? platform;
   const localNames = local || machine.forwardsPorts ? loopbackNames : [];
-  const containerAddresses = local && !rootless ? networks.map(({ address }) => address) : [];
+  // A container that does not run may ask for any address, even one that the engine could never give it.
+  const isUp = container.state === 'running' || container.state === 'paused';
+  const containerAddresses = isUp && local && !rootless ? networks.map(({ address }) => address) : [];
 
   function listHosts(hostIp: string | null): readonly string[] {
     if (!hostIp || isWildcardAddress(hostIp)) return [...localNames, machine.name, ...machine.addresses];
-    return loopbackNames.includes(hostIp) ? localNames : [hostIp];
+    if (loopbackNames.includes(hostIp)) return localNames;
+    return isUp || machine.addresses.includes(hostIp) ? [hostIp] : [];
   }
 
   return ports.flatMap(({ port, hostIp, hostPort }) => [

@@ -63,6 +63,13 @@ function listEngines({ written: { tree }, hosts, kubernetes }: WrittenFile): rea
   return [...engines, { use: 'kubernetes', setting: 'kubernetes', kind: 'address', text, variables }];
 }
 
+/** A file that turns TLS or its check off sends the secrets to whoever is on the way, so that needs a new answer. */
+function describeChecks(section: unknown, owner: string): readonly string[] {
+  const settings = recordOrEmpty(section);
+  const names = ['tls', 'sslmode', 'sslrootcert'].filter((name) => settings[name] !== undefined);
+  return names.map((name) => `${owner}${name} ${settings[name]}`);
+}
+
 function listMembers({ written: { tree }, systems }: WrittenFile): readonly Destination[] {
   return Object.entries(systems).flatMap(([setting, { members, settings }]) => {
     const section = tree[setting];
@@ -71,12 +78,19 @@ function listMembers({ written: { tree }, systems }: WrittenFile): readonly Dest
     const variables = listVariables(section, tree.logins);
     const postgresPort = recordOrEmpty(postgres).port;
 
-    return members.map(({ host, port: ownPort }, index): Destination => {
+    const options = [
+      ...(port ? [`port ${port}`] : []),
+      ...(postgresPort ? [`PostgreSQL on port ${postgresPort}`] : []),
+      ...describeChecks(tree, ''),
+      ...describeChecks(section, ''),
+      ...describeChecks(postgres, "PostgreSQL's "),
+    ];
+
+    return members.map(({ host, port: ownPort, tls }, index): Destination => {
       const written = texts[index] ?? '';
       const literal = ownPort === null ? host : formatServer({ host, port: ownPort });
-      let text = written.includes('$') ? written : literal;
-      if (port) text += `, port ${port}`;
-      if (postgresPort) text += `, PostgreSQL on port ${postgresPort}`;
+      const address = written.includes('$') ? written : literal;
+      const text = [tls ? `${address} with TLS` : address, ...options].join(', ');
 
       const usedPort = ownPort ?? settings.port;
       const server = usedPort === undefined || postgres !== undefined ? undefined : { host, port: usedPort };

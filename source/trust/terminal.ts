@@ -1,4 +1,5 @@
 import process from 'node:process';
+import { createInterface } from 'node:readline';
 
 /** Returns where a person would see a question; null in a script. Some CI services give their jobs a terminal. */
 export function findTerminal(env: NodeJS.ProcessEnv): NodeJS.WriteStream | null {
@@ -6,6 +7,15 @@ export function findTerminal(env: NodeJS.ProcessEnv): NodeJS.WriteStream | null 
   if (isCi || !process.stdin.isTTY) return null;
   return [process.stderr, process.stdout].find(({ isTTY }) => isTTY) ?? null;
 }
+
+let areQuestionsHeld = false;
+
+/** For a command that must never wait for an answer, as in a shell's prompt. What would be asked is refused. */
+export function holdQuestions(): void {
+  areQuestionsHeld = true;
+}
+
+export const mayAskNow = (): boolean => !areQuestionsHeld;
 
 /** Spells out what a terminal would hide or obey. Removing it could hide a part of a command. */
 export const showControls = (text: string): string =>
@@ -19,7 +29,6 @@ export async function askYesOrNo(
   details: readonly string[],
   question: string,
 ): Promise<boolean | null> {
-  const { createInterface } = await import('node:readline');
   output.write(details.map((line) => `${showControls(line)}\n`).join(''));
   const lines = createInterface({ input: process.stdin, output, prompt: `${question} [y/N] ` });
   // While readline is active, Ctrl+C arrives as a key press.

@@ -182,7 +182,12 @@ test.each<[string, string, Server, Partial<Server>]>([
   ['an unrelated option', 'safe', mysql, { command: '--port=1' }],
   ['another volume', 'danger', mysql, { mount: 'new:/var/lib/mysql' }],
   ['another drive', 'danger', { ...minio, mount: 's3:/export' }, { command: 'server /export/new' }],
-  ['a variable that beats the drive', 'danger', { ...minio, mount: 's3:/export' }, { env: { MINIO_VOLUMES: '/export/b' } }],
+  [
+    'a variable that beats the drive',
+    'danger',
+    { ...minio, mount: 's3:/export' },
+    { env: { MINIO_VOLUMES: '/export/b' } },
+  ],
   ['an empty variable', 'safe', { ...minio, mount: 's3:/export' }, { env: { MINIO_VOLUMES: '' } }],
   ['a first volume', 'warning', minio, { mount: 's3:/export' }],
   [

@@ -83,6 +83,23 @@ test('refused members are left out and named, and any other refused part is an e
   await expect(restrictFoundFile(file, ['app'], env)).rejects.toMatchObject({ code: 'usage.untrusted-file' });
 });
 
+test.each([
+  'redis: { members: ["redis://a.invalid:1"], password: $TOKEN }',
+  'redis: { members: ["rediss://a.invalid:1"], password: $TOKEN, tls: false }',
+  'redis: { members: ["rediss://a.invalid:1"], password: $TOKEN, sslmode: require }',
+  'redis: { members: ["rediss://a.invalid:1"], password: $TOKEN }\nsslmode: require',
+  'redis: { members: ["rediss://a.invalid:1"], password: $TOKEN }\nsslrootcert: other.crt',
+])('a weaker TLS setting needs a new answer: %s', async (text) => {
+  await answer('redis: { members: ["rediss://a.invalid:1"], password: $TOKEN }', true);
+  expect(await allows(text)).toBe(false);
+});
+
+test('a container that does not run cannot claim the address of another machine', async () => {
+  const ports = [{ port: 80, hostIp: '203.0.113.5', hostPort: 18_978 }];
+  noteOwnContainers(await fakeEngine([]).connect(), [{ ...details('web', 'created'), ports }]);
+  expect(await allows('redis: { members: ["203.0.113.5:18978"], password: $TOKEN }')).toBe(false);
+});
+
 test("only the published ports of the project's containers count as its own", async () => {
   const platform = { ...(await fakeEngine([]).connect()), local: true };
   noteOwnContainers(platform, [{ ...details('web'), ports: [{ port: 80, hostIp: '127.0.0.1', hostPort: 18_977 }] }]);

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogRedactor, setStackSecrets } from '../../source/base/redact/log-redactor.ts';
+import { createLogRedactor, setStackVariables } from '../../source/base/redact/log-redactor.ts';
 import { listSharedPasswords } from '../../source/base/redact/variable-secrets.ts';
 import { listSubjects } from '../../source/evidence/failures/subjects.ts';
 
@@ -34,9 +34,9 @@ test.each([
 ])('%s has no password', (value) => expect(listSharedPasswords([{ SETTING: value }])).toEqual([]));
 
 test("a container's quote loses the password of another", () => {
-  onTestFinished(() => setStackSecrets(() => []));
+  onTestFinished(() => setStackVariables([]));
   const envs = [{ POSTGRES_PASSWORD: 'Example99' }, { MYSQL_PASSWORD: 'shop' }, { DB_USER: 'shop' }];
-  setStackSecrets(() => listSharedPasswords(envs));
+  setStackVariables(envs);
   expect(createLogRedactor({})('shop tried Example99')).toBe('shop tried ***');
 });
 

@@ -2,17 +2,17 @@
 import { findSecrets, maskSpans, type Span } from './find-secrets.ts';
 import { createSecretFinder } from './printed-secrets.ts';
 import { redactSql } from './sql.ts';
-import type { Variables } from './variable-secrets.ts';
+import { listSharedPasswords, type Variables } from './variable-secrets.ts';
 
 const mask = '***';
 
 let findStackSecrets: (line: string) => readonly Span[] = () => [];
 
-/** Makes every redactor mask these too, because a container may print the password of another. `list` runs on first use. */
-export function setStackSecrets(list: () => Iterable<string>): void {
+/** Makes every redactor mask the passwords in these variables too, because a container may print that of another. */
+export function setStackVariables(envs: readonly Variables[]): void {
   let find: typeof findStackSecrets | undefined;
   findStackSecrets = (line) => {
-    find ??= createSecretFinder({}, list());
+    find ??= createSecretFinder({}, listSharedPasswords(envs));
     return find(line);
   };
 }

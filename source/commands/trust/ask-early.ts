@@ -14,13 +14,15 @@ import {
   startupEnvVarNames,
 } from '../../config/startup.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { findTerminal } from '../../trust/terminal.ts';
+import { findTerminal, holdQuestions } from '../../trust/terminal.ts';
 import type { StartContext } from './ask-about-stack.ts';
 
 /** These look for no members, or ask by themselves. */
 const withoutEarlyQuestions: readonly (string | null)[] = ['replay', 'keys', 'trust', 'heal', 'logs', 'down'];
 /** A relay must refuse a remote address before it is contacted. */
 const relayCommands: readonly (string | null)[] = ['relay', 'rehearse'];
+/** These wait for the stack only for a limited time, which an open question must not use up. */
+const timedCommands: readonly (string | null)[] = ['drill', 'break', 'measure', 'rehearse', 'trace'];
 
 async function mentions(path: string, pattern: RegExp): Promise<boolean> {
   const { readText } = await import('../../config/text-file.ts');
@@ -57,6 +59,7 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
   const { flags, command, env, opensScreen } = context;
   if (findTerminal(env) === null) return;
   env[startupEnvVarNames.hasUser] = '1';
+  if (flags.line) return holdQuestions();
 
   const isOffline = flags.from !== undefined || flags.history || withoutEarlyQuestions.includes(command);
   if (isOffline) return;
@@ -77,4 +80,6 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
   const keys = [...systemNames, ...(opensScreen ? ['app', 'rehearse'] : [])];
   const keyPattern = new RegExp(`(^|[{,]\\s*)["']?(${keys.join('|')})["']?\\s*:`, 'm');
   if (path !== undefined && (await mentions(path, keyPattern))) await (await load()).askAboutFoundFile(path, context);
+  // The selected stack may have its file in another folder.
+  else if (timedCommands.includes(command)) await (await load()).noteSelectedStack(flags, env, ['members']);
 }

@@ -12,6 +12,7 @@ import type {
 } from '../../config/project-file.ts';
 import type { DiscoveredStack, MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
+import { isOwnAddress } from '../../trust/own-addresses.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -108,13 +109,14 @@ export async function resolveListedMemberAccess(
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
   const hostNames = [...new Set([host, postgresHost])];
-  const { needsTrust, ...policies } = await resolveListedTlsPolicies({
+  const { needsTrust: isUnchosen, ...policies } = await resolveListedTlsPolicies({
     discovery,
     settings,
     defaults,
     hasTls,
     hostNames,
   });
+  const needsTrust = isUnchosen && !isOwnAddress({ host, port });
 
   // Parsing the system's CAs takes 0.2 s, which must not count against a probe's timeout.
   if (needsTrust && policies.own?.ca === undefined) getSystemContext(process.env);

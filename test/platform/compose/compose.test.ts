@@ -181,7 +181,11 @@ test('without secrets, required variables get placeholders so that `down` works,
   const { run, calls } = recordingRun();
   const env = { XDG_STATE_HOME: join(folder, 'state') };
   await createComposeRunner(run, { command: ['c'], project: await open({}), env, profiles: [] })(['down']);
-  expect(calls[0]?.options.env).toEqual({ PAWS_REDIS_PASSWORD: 'not-given', PAWS_PROJECT: 'paws', COMPOSE_ANSI: 'never' });
+  expect(calls[0]?.options.env).toEqual({
+    PAWS_REDIS_PASSWORD: 'not-given',
+    PAWS_PROJECT: 'paws',
+    COMPOSE_ANSI: 'never',
+  });
   const theirs = await open({ composeFile: put('theirs.yaml', stack) });
   await createComposeRunner(run, { command: ['c'], project: theirs, env, profiles: [] })(['down']);
   expect(calls[1]?.options.env).toEqual({ COMPOSE_ANSI: 'never' });

@@ -53,7 +53,15 @@ test.for([
   ['its own log, while another member is down too', 'etcd3 logs: bad flag', [stopped('redis2')], 'stack.up paws'],
 ] as const)('f offers a start beside a quote from %s', async ([, quote, changes, expected]) => {
   const explanations = [{ code: 'etcd.member-down', member: 'etcd3', quote } as const];
-  const evidence = { at: 0, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [], explanations };
+  const evidence = {
+    at: 0,
+    entryPoints: [],
+    limits: [],
+    recurringLogLines: [],
+    unchecked: [],
+    reasons: [],
+    explanations,
+  };
   const start = action({ id: 'container.start', label: 'Start', description: '' });
   const startAll = action({ id: 'stack.up', label: 'Start all', description: '', scope: 'stack' });
   const actions = { ...fakeActions(), list: () => [start, startAll] };
