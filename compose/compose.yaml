@@ -13,8 +13,8 @@
 #   - etcd: two of the three members. A member that lost its volume rejoins them.
 #   - Patroni: the last leader or its synchronous standby. Any other member waits forever ("not the healthiest node");
 #     also start the members named in the /sync key in etcd, or all of them.
-#   - Redis: the last master, or all three nodes if it lost its volume. Otherwise a replica plus the Sentinels: it takes
-#     over after 30 s, unless they saw the master outlive it. REPLICAOF NO ONE makes a waiting replica take over at once.
+#   - Redis: all three nodes, the last master and two Sentinels, or redis1 alone if it was the last master. Any other node
+#     waits, and logs the command that makes it take over.
 #
 # A service may depend only on services that are in all of its profiles. Compose hashes depends_on, and would otherwise
 # recreate the container on every profile change.

@@ -3,8 +3,12 @@
 While etcd has the cluster's keys, Patroni is safe by itself. Without them, the first member to start would lead: an
 empty one runs initdb, and one with old data makes the others rewind. So the members compare their data directories
 first, and the one with the newest goes ahead.
+
+Time never shows that an absent member is gone. A member that goes ahead without one therefore leaves its position in
+etcd, and the latecomer does not start if its own data is newer.
 """
 import base64
+import functools
 import http.client
 import json
 import os
@@ -16,9 +20,11 @@ import time
 from pathlib import Path
 
 DATA = Path('/var/lib/postgresql/data')
+GO_AHEAD = Path('/tmp/go-ahead')  # the user creates it to give up on the absent members
+PREFIX = f"/service/{os.environ['PATRONI_SCOPE']}/"
 POSITION_PORT = 8007  # a waiting member sends its position to whoever connects
 EMPTY = []
-# Seconds without a member coming or going, after which this one stops waiting for the absent ones.
+# Seconds without a member coming or going, after which an empty member or a former primary goes ahead.
 ALONE_SECONDS = 5  # for a former primary that is started alone
 ABSENT_SECONDS = 30
 
@@ -36,23 +42,39 @@ def log(text):
     last_log = text
 
 
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def call_etcd(method, name, **fields):
+    """Sends a request about one of the cluster's keys until a member with a quorum answers.
+
+    Returns the answer, or None if etcd demands a login, which a new cluster does not.
+    """
+    body = json.dumps({'key': encode(PREFIX + name), **fields})
+    began = time.monotonic()
+    while True:
+        for address in os.environ['PATRONI_ETCD3_HOSTS'].split(','):
+            connection = http.client.HTTPConnection(address, timeout=2)
+            try:
+                connection.request('POST', f'/v3/kv/{method}', body)
+                response = connection.getresponse()
+                if response.status == 200:
+                    return json.load(response)
+                if response.status < 500:
+                    return None
+            except (OSError, http.client.HTTPException):
+                continue
+            finally:
+                connection.close()
+        if time.monotonic() - began > 10:
+            log('waiting for etcd: no member with a quorum answers')
+        time.sleep(0.1)
+
+
 def has_key(name):
-    """Returns whether etcd has one of the cluster's keys, or None if no member with a quorum answers."""
-    key = base64.b64encode(f"/service/{os.environ['PATRONI_SCOPE']}/{name}".encode()).decode()
-    for address in os.environ['PATRONI_ETCD3_HOSTS'].split(','):
-        connection = http.client.HTTPConnection(address, timeout=2)
-        try:
-            connection.request('POST', '/v3/kv/range', json.dumps({'key': key}))
-            response = connection.getresponse()
-            if response.status == 200:
-                return 'kvs' in json.load(response)
-            if response.status < 500:
-                return True  # etcd demands a login, which a new cluster does not
-        except (OSError, http.client.HTTPException):
-            continue
-        finally:
-            connection.close()
-    return None
+    answer = call_etcd('range', name)
+    return answer is None or 'kvs' in answer
 
 
 def parse_lsn(text):
@@ -60,6 +82,7 @@ def parse_lsn(text):
     return int(high, 16) << 32 | int(low, 16)
 
 
+@functools.cache
 def read_position():
     """Returns the timeline, the last WAL record, and whether this was a primary. A larger list is newer."""
     if not (DATA / 'global/pg_control').exists():
@@ -78,6 +101,11 @@ def read_position():
     last = re.search(r'error in WAL record at (\w+/\w+)', subprocess.run(dump, capture_output=True, text=True).stderr)
     was_primary = 'recovery' not in control['Database cluster state']
     return [timeline, max(parse_lsn(start), parse_lsn(last[1]) if last else 0), was_primary]
+
+
+@functools.cache
+def publish_position():
+    threading.Thread(target=serve, args=[read_position()], daemon=True).start()
 
 
 def serve(position):
@@ -117,30 +145,26 @@ def find_obstacle(position, states, quiet_seconds):
             return f'{peer} goes first, because its data is at least as new'
 
     absent = [peer for peer, state in states.items() if state == 'absent']
-    patience = ABSENT_SECONDS if absent else 0
+    if not absent or GO_AHEAD.exists():
+        return None
+    if position != EMPTY and not position[-1]:
+        return (f"{' and '.join(absent)} may have newer data than this standby. If that data is gone for good, "
+                f'run this in this container: touch {GO_AHEAD}')
+
+    patience = ABSENT_SECONDS
     if len(absent) == len(states):
-        if position == EMPTY and me == members[0]:
-            patience = 0
-        elif position != EMPTY and position[-1]:
+        if position != EMPTY:
             patience = ALONE_SECONDS
+        elif me == members[0]:
+            patience = 0
     if quiet_seconds < patience:
         return f"{' and '.join(absent)} may have newer data, and can start within {patience} s"
     return None
 
 
-def wait_for_etcd():
-    """Returns whether etcd knows the cluster."""
-    began = time.monotonic()
-    while (is_known := has_key('initialize')) is None:
-        if time.monotonic() - began > 10:
-            log('waiting for etcd: no member with a quorum answers')
-        time.sleep(0.1)
-    return is_known
-
-
 def wait_for_turn():
     position = read_position()
-    threading.Thread(target=serve, args=[position], daemon=True).start()
+    publish_position()
     states, changed_at = None, None
     # Patroni never runs initdb once `initialize` exists. That key appears before the first member has won the election.
     while not has_key('initialize' if position == EMPTY else 'leader'):
@@ -148,12 +172,40 @@ def wait_for_turn():
             states, changed_at = dict(peers), time.monotonic()
         obstacle = find_obstacle(position, states, time.monotonic() - changed_at)
         if obstacle is None:
+            for peer, state in states.items():
+                if state == 'absent':
+                    call_etcd('put', f'started-without/{peer}', value=encode(json.dumps(position)))
             return
         log(f'waiting: etcd does not know this cluster, and {obstacle}')
         time.sleep(0.2)
 
 
+def would_lose_data():
+    """Returns whether the cluster was started without this member, from older data or from none."""
+    name = f'started-without/{me}'
+    entries = (call_etcd('range', name) or {}).get('kvs')
+    if not entries:
+        return False
+    if read_position()[:2] > json.loads(base64.b64decode(entries[0]['value']))[:2]:
+        return True
+    call_etcd('deleterange', name)
+    return False
+
+
+def wait_until_safe():
+    while True:
+        if not has_key('initialize'):
+            wait_for_turn()
+        if not would_lose_data():
+            return
+        log('refusing to start: the cluster was started without the data of this member. Back up the volumes. '
+            'To keep this data, remove the containers and volumes of the members that run PostgreSQL, run '
+            f'"etcdctl del --prefix {PREFIX}" in an etcd container, and start all members. '
+            'To discard it, remove the container and volume of this member')
+        time.sleep(1)
+
+
 for member in peers:
     threading.Thread(target=watch, args=[member], daemon=True).start()
-if not wait_for_etcd():
-    wait_for_turn()
+wait_until_safe()
+GO_AHEAD.unlink(missing_ok=True)

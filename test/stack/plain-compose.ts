@@ -34,11 +34,11 @@ export function openPlainCompose(block: AddressBlock) {
       await docker('rm', '--force', ...services.map(containerOf));
       await docker('volume', 'rm', ...services.map((service) => `${block.project}_${service}`));
     },
-    /** Waits until the start script of the service's current run has logged a matching line. */
-    async waitForLog(service: string, pattern: RegExp): Promise<void> {
+    /** Waits until the start script of the service's current run has logged a matching line, and returns the match. */
+    async waitForLog(service: string, pattern: RegExp): Promise<RegExpExecArray> {
       const startedAt = await docker('inspect', '--format', '{{.State.StartedAt}}', containerOf(service));
       const readLog = () => docker('logs', '--since', startedAt, containerOf(service));
-      await eventually(async () => pattern.test(await readLog()) || null, 90_000);
+      return eventually(async () => pattern.exec(await readLog()), 90_000);
     },
   };
 }

@@ -101,11 +101,42 @@ describe('Redis', { timeout }, () => {
     await expectMasterWithNewData(stack, 'redis2');
   });
 
-  test('a replica takes over in the end from a master that stays away', async () => {
+  test('a replica takes over from a master that stays away only by the logged command', async () => {
     const stack = await startWithData();
     await stack.compose('kill');
     await stack.up('redis2', ...sentinels);
+    const [, command = ''] = await stack.waitForLog('redis2', /start: waiting.*in this container: (.*)/);
+    expect(await stack.exec('redis2', 'redis-cli', 'role')).toMatch(/^slave/);
+    await stack.exec('redis2', 'sh', '-c', command);
+    await write(stack, 'redis2', 'new', []);
+    await eventually(async () => {
+      const answer = await stack.exec('sentinel1', 'redis-cli', '-p', '26379', 'sentinel', 'master', 'paws');
+      expect(answer).toContain(addressOf('redis2'));
+    }, withinMs);
+    await expectMasterWithNewData(stack, 'redis2');
+  });
+
+  test('a former master that ran alone and its successor keep their writes until the user chooses', async () => {
+    const stack = await startWithData();
+    await stack.compose('stop', 'redis3');
+    await stack.compose('kill', 'redis1');
     await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
+    await stack.compose('kill');
+    await stack.up('redis1');
+    await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
+    await stack.up('redis2');
+    await stack.waitForLog('redis2', /start: refusing/);
+
+    // The Sentinels name redis2, so the conflict is found from the other side too.
+    await stack.compose('kill');
+    await stack.up(...sentinels, 'redis2');
+    await eventually(async () => expect(await stack.exec('redis2', 'redis-cli', 'role')).toMatch(/^master/), withinMs);
+    await stack.up('redis1');
+    await stack.waitForLog('redis1', /start: refusing/);
+    expect(await read(stack, 'redis2')).toBe('new');
+    expect(await stack.exec('redis1', 'grep', '-rl', 'alone', '/data/appendonlydir')).not.toBe('');
+
+    await stack.deleteVolumes('redis1');
     await expectMasterWithNewData(stack, 'redis2');
   });
 });
@@ -118,7 +149,8 @@ describe('etcd', { timeout }, () => {
     await stack.up(...members);
     await eventually(() => stack.exec('etcd1', 'etcdctl', 'put', 'key', 'kept'), withinMs);
     await expectDataOnAll(stack);
-    await stack.compose('stop');
+    // After a crash, the last write is beyond the commit index in the log.
+    await stack.compose('kill');
     return stack;
   }
 
@@ -136,43 +168,101 @@ describe('etcd', { timeout }, () => {
     await expectDataOnAll(stack);
   });
 
-  test('two empty members found no cluster, and join the one that is rebuilt from the third', async () => {
+  test('two empty members found no cluster, and the third regains its quorum with its last write', async () => {
     const stack = await startWithData();
     await stack.deleteVolumes('etcd1', 'etcd2');
     await stack.up('etcd1', 'etcd2');
     await stack.waitForLog('etcd1', /start: waiting/);
     await stack.waitForLog('etcd2', /start: waiting/);
-    const forced = await stack.compose('run', '--detach', '--env', 'ETCD_FORCE_NEW_CLUSTER=true', 'etcd3');
-    try {
-      await stack.waitForLog('etcd1', /start: .*joining/);
-      await stack.waitForLog('etcd2', /start: .*joining/);
-    } finally {
-      await stack.docker('rm', '--force', forced);
-    }
     await stack.up('etcd3');
+    await stack.waitForLog('etcd2', /start: waiting.*cannot add it yet/);
+
+    await stack.compose('stop', 'etcd1');
+    const joiner = await stack.compose('run', '--detach', '--env', 'ETCD_INITIAL_CLUSTER_STATE=existing', 'etcd1');
+    try {
+      await eventually(() => stack.exec('etcd3', 'etcdctl', 'endpoint', 'health'), withinMs);
+    } finally {
+      await stack.docker('stop', joiner);
+      await stack.docker('rm', joiner);
+    }
+    await stack.up('etcd1');
     await expectDataOnAll(stack);
   });
 });
 
-test('without the keys in etcd, the Patroni member with the newest data leads', { timeout }, async () => {
-  const stack = openPlainCompose(block);
+describe('Patroni without its keys in etcd', { timeout }, () => {
   const store = membersOf('etcd');
   const members = membersOf('patroni');
-  const sql = (member: string, text: string) => stack.exec(member, 'psql', '--no-psqlrc', '-Atc', text);
-  const expectOn = (member: string, query: string, value: string) =>
-    eventually(async () => expect(await sql(member, query)).toBe(value), withinMs);
+  const sql = (stack: PlainCompose, member: string, text: string) =>
+    stack.exec(member, 'psql', '--no-psqlrc', '-Atc', text);
+  const expectOn = (stack: PlainCompose, member: string, query: string, value: string) =>
+    eventually(async () => expect(await sql(stack, member, query)).toBe(value), withinMs);
 
-  await stack.up(...store, ...members);
-  await expectOn('patroni1', `select count(*) from pg_stat_replication where state = 'streaming'`, '2');
-  await stack.compose('stop', 'patroni2');
-  await sql('patroni1', `create table kept as select 'new' as value`);
-  await expectOn('patroni3', 'table kept', 'new');
-  await stack.compose('kill');
-  await stack.deleteVolumes(...store, 'patroni1');
+  async function startCluster(): Promise<PlainCompose> {
+    const stack = openPlainCompose(block);
+    await stack.up(...store, ...members);
+    await expectOn(stack, 'patroni1', `select count(*) from pg_stat_replication where state = 'streaming'`, '2');
+    return stack;
+  }
 
-  await stack.up(...store, 'patroni1', 'patroni2');
-  await stack.waitForLog('patroni2', /start: waiting/);
-  await stack.up('patroni3');
-  for (const member of members) await expectOn(member, 'table kept', 'new');
-  expect(await sql('patroni3', 'select pg_is_in_recovery()')).toBe('f');
+  /** Starts patroni1 alone, and follows the way back that the member with the table logs after that. */
+  async function expectWayBack(stack: PlainCompose, holder: string): Promise<void> {
+    await stack.up(...store, 'patroni1');
+    await expectOn(stack, 'patroni1', 'select pg_is_in_recovery()', 'f');
+    await stack.up(holder);
+    const [, command = ''] = await stack.waitForLog(holder, /start: refusing.*"(etcdctl .*)"/);
+    await stack.deleteVolumes('patroni1');
+    await stack.exec('etcd1', 'sh', '-c', command);
+  }
+
+  async function expectTableOnAll(stack: PlainCompose, leader: string): Promise<void> {
+    await stack.up(...members);
+    for (const member of members) await expectOn(stack, member, 'table kept', 'new');
+    expect(await sql(stack, leader, 'select pg_is_in_recovery()')).toBe('f');
+  }
+
+  test('a standby keeps its data from a new cluster, and leads if it is the newest of all', async () => {
+    const stack = await startCluster();
+    await stack.compose('stop', 'patroni2');
+    await sql(stack, 'patroni1', `create table kept as select 'new' as value`);
+    await expectOn(stack, 'patroni3', 'table kept', 'new');
+    await stack.compose('kill');
+    await stack.deleteVolumes(...store, 'patroni1');
+
+    await expectWayBack(stack, 'patroni3');
+    await stack.waitForLog('patroni3', /start: waiting.*in this container/);
+    await expectTableOnAll(stack, 'patroni3');
+  });
+
+  test('a former primary that starts alone does not rewind its successor', async () => {
+    const stack = await startCluster();
+    await stack.compose('stop', 'patroni3');
+    await expectOn(
+      stack,
+      'patroni1',
+      `select application_name from pg_stat_replication where sync_state = 'sync'`,
+      'patroni2',
+    );
+    await eventually(
+      async () => expect(await stack.exec('patroni1', 'patronictl', 'list')).toMatch(/patroni2.*Sync/),
+      withinMs,
+    );
+    await stack.compose('kill', 'patroni1');
+    await eventually(() => sql(stack, 'patroni2', `create table kept as select 'new' as value`), withinMs);
+    await stack.compose('kill');
+    await stack.deleteVolumes(...store);
+
+    await expectWayBack(stack, 'patroni2');
+    await expectTableOnAll(stack, 'patroni2');
+  });
+
+  test('a standby goes on without the others by the logged command', async () => {
+    const stack = await startCluster();
+    await stack.compose('kill');
+    await stack.deleteVolumes(...store);
+    await stack.up(...store, 'patroni2');
+    const [, command = ''] = await stack.waitForLog('patroni2', /start: waiting.*in this container: (.*)/);
+    await stack.exec('patroni2', 'sh', '-c', command);
+    await expectOn(stack, 'patroni2', 'select pg_is_in_recovery()', 'f');
+  });
 });

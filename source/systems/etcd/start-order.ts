@@ -48,8 +48,7 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
   const needed = majorityOf(cluster.length);
   if (survivors.length < needed && !(await hasLeader(survivor))) {
     const problem = `${empty.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
-    const fix = `restore the volumes, or rebuild the cluster from ${survivor.name} as paws-top help troubleshooting describes`;
-    return refuseStart(`${problem}; ${fix}`);
+    return refuseStart(`${problem}; restore the volumes, or ${describeWayBack(survivor, founders)}`);
   }
 
   const containers = survivors.map(({ container }) => container);
@@ -60,6 +59,21 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
     stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
     ...describeEmptyMembers(empty, `It starts after ${names}, and must rejoin them.`),
   };
+}
+
+/**
+ * An empty member that joins an existing cluster takes the id of its peer URL, without needing a quorum (etcd,
+ * membership/cluster.go, ValidateClusterAndAssignIDs). It then elects the survivor, which commits its whole log.
+ * `--force-new-cluster` would discard the entries after the stored commit index (etcdserver/raft.go,
+ * restartAsStandaloneNode), and after a crash these include acknowledged writes.
+ */
+function describeWayBack({ name, startup }: StoredMember, empty: readonly StoredMember[]): string {
+  // Outdated keys could make Patroni promote a stale member.
+  if (startup.origin.isShipped)
+    return "start with a new etcd as paws-top help troubleshooting describes; that keeps PostgreSQL's data, but not your own keys or your changes to Patroni's configuration";
+
+  const names = formatList(empty.map((member) => member.name));
+  return `start ${name}, set initial-cluster-state to existing for ${names}, and try again; that keeps every write that ${name} received, but none that it missed`;
 }
 
 /** The cluster may have been made smaller than its members' settings say. @throws StackError */

@@ -88,12 +88,11 @@ export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
   const names = formatList(first.map(({ name }) => name));
   const empty = nodes.filter(({ data }) => data === 'missing').map(({ member }) => member);
   const { effects, losses } = describeEmptyMembers(empty, 'It starts last, and copies the leader.');
+  // The included stack's members compare their data themselves, and a standby waits until all have started.
+  const task = first.every(({ startup }) => startup.origin.isShipped) ? undefined : waitForLeader(first);
   return {
     ...anyOrder,
-    stages: [
-      { containers: listStartedContainers(first), task: waitForLeader(first) },
-      { containers: listStartedContainers(later) },
-    ],
+    stages: [{ containers: listStartedContainers(first), task }, { containers: listStartedContainers(later) }],
     effects: [`etcd has no data, so Patroni does not know its leader. The cluster starts from ${names}.`, ...effects],
     losses,
   };

@@ -46,7 +46,9 @@ export async function orderPlannedStart(project: Project, leader: string | null)
     service.containers.some(({ container }) => container.state !== 'running'),
   );
   const canRead = engine.platform.openFiles !== undefined;
-  if (services.length < 2 || changes.length === 0 || !(isAnyDown || isAnyStopped) || !canRead) return anyOrder;
+  // A member that waits for the user's choice runs already.
+  const needsOrder = leader !== null || (changes.length > 0 && (isAnyDown || isAnyStopped));
+  if (services.length < 2 || !needsOrder || !canRead) return anyOrder;
 
   // A volume is read through its service's image. The plan is made again once that has been pulled or built.
   const lacksImage = services.some(({ containers, image }) => containers.length === 0 && image === null);

@@ -24,6 +24,10 @@ export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isS
   readonly livePosition?: ReplicationPosition | null;
   /** Its start script waits for the master that it was declared with, so it cannot start before that one. */
   readonly needsDeclaredMaster?: boolean;
+  /** What the included stack's start script has noted: it refuses to copy a master, or no replica has its writes. */
+  readonly marker?: 'diverged' | 'unconfirmed' | null;
+  /** If `data` is unknown: the files in the places where images usually keep them. */
+  readonly likelyData?: StoredData | null;
   /** `volatile`: it saves nothing, by design. `unknown`: its settings do not show where it saves. */
   readonly data: StoredData | 'missing' | 'volatile' | 'unknown';
 };
@@ -49,10 +53,10 @@ const ledOf = ({ history }: NodeFacts) => (history?.kind === 'led' ? history : n
 const undecided = (nodes: readonly NodeFacts[]): NewestData => ({ kind: 'undecided', nodes });
 
 /** It has copied a master in its present run, so its memory is ahead of its snapshot. */
-const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
+export const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
   state !== 'stopped' && history?.kind === 'copied' && history.at >= (run?.startedAt ?? 0);
 
-const holdsKeys = (node: NodeFacts): boolean => {
+export const holdsKeys = (node: NodeFacts): boolean => {
   const files = filesOf(node);
   return files?.isAppendOnly ? files.hasKeys : isLiveCopy(node) || files?.hasKeys === true || node.data === 'unknown';
 };
@@ -93,6 +97,30 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   if (ahead !== undefined) return pickNewestCopy(ahead, lastMaster);
   if (doubtful !== undefined) return undecided([lastMaster, ...doubtful]);
   return { kind: 'found', node: lastMaster, lastMaster };
+}
+
+/**
+ * For nodes of which none is known to have led: lists those with data if a start in the declared roles may overwrite
+ * some of it. `mayHaveFailedOver`: something could have promoted a replica.
+ */
+export function listDisputedNodes(unknown: readonly NodeFacts[], mayHaveFailedOver: boolean): readonly NodeFacts[] {
+  const nodes = unknown.map((node) => ({ ...node, data: node.likelyData ?? node.data }));
+  // A new container has no data outside its mounts, and none was found in the usual ones.
+  const holders = nodes.filter((node) => (node.data === 'unknown' ? node.run !== null : holdsKeys(node)));
+  const masters = nodes.filter(({ startsAsMaster }) => startsAsMaster !== false);
+  if (masters.some(({ missingVolume }) => missingVolume !== null)) return holders;
+  if (!mayHaveFailedOver || holders.length < 2) return [];
+
+  function mayBeOverwritten(copy: NodeFacts, master: NodeFacts): boolean {
+    const stored = filesOf(master);
+    if (stored === null || !stored.hasKeys || copy.data === 'unknown') return true;
+    // If the roles are not declared, the node that is further in the stream is simply the master.
+    return masters.length > 1 ? wasWrittenLater(copy, stored) : isAhead(copy, master, false) !== 'no';
+  }
+  const isDisputed = masters.some((master) =>
+    holders.some((copy) => copy !== master && mayBeOverwritten(copy, master)),
+  );
+  return isDisputed ? holders : [];
 }
 
 /** Returns null if nothing is known but the roles that the nodes were given at first. */
@@ -139,7 +167,7 @@ const positionOf = (node: NodeFacts): ReplicationPosition | null | undefined =>
   node.state === 'stopped' ? filesOf(node)?.position : node.livePosition;
 
 /** Returns by how many bytes `a` is ahead; null unless both have a position in the same stream. */
-function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
+export function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
   const first = positionOf(a);
   const second = positionOf(b);
   return first && second && first.id === second.id ? first.offset - second.offset : null;

@@ -18,7 +18,17 @@ import {
   type StoredMember,
 } from '../../contract/actions/start-order.ts';
 import { mergeOverlappingGroups } from '../../contract/clusters.ts';
-import { findNewestData, hasLostData, type NewestData, type NodeFacts, type SavedMaster } from './newest.ts';
+import {
+  comparePositions,
+  findNewestData,
+  hasLostData,
+  holdsKeys,
+  isLiveCopy,
+  listDisputedNodes,
+  type NewestData,
+  type NodeFacts,
+  type SavedMaster,
+} from './newest.ts';
 import { type MonitoredMaster, type NodeSetup, readGroup, readMonitoredMasters, readNodeSetup } from './read.ts';
 import { RoleKeeper } from './roles.ts';
 
@@ -43,7 +53,7 @@ export const orderRedisStart: OrderStart = async (members, leader) => {
   const nodes = members.filter(({ system }) => system === 'redis');
   const sentinels = members.filter(({ system }) => system === 'sentinel');
   const all = [...nodes, ...sentinels];
-  if (nodes.length < 2 || !all.some(({ isStarted }) => isStarted)) return anyOrder;
+  if (nodes.length < 2 || (leader === null && !all.some(({ isStarted }) => isStarted))) return anyOrder;
 
   const isIncluded = nodes.every(({ startup }) => startup.origin.isShipped);
   // The rules of a profile decide whether its only node may run without the others (last-master.ts).
@@ -107,31 +117,74 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
   return { node, epoch: newest?.epoch ?? 0, isComplete: saved.length === sentinels.length };
 }
 
-const isRunningMaster = ({ state, history }: NodeFacts): boolean =>
-  state === 'running' && history?.kind === 'led' && history.isMaster;
+/** A node that refuses to copy its master runs no server, so its log is that of an earlier run. */
+const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
+  state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
 /** Pure, apart from the tasks that it returns. */
 export function orderGroup(group: GroupFacts, leader: string | null): StartOrder {
-  const { nodes, sentinels } = group;
-  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
-
+  const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
-  const newest: NewestData =
-    chosen === undefined
-      ? findNewestData(nodes, findSavedMaster(group))
-      : { kind: 'found', node: chosen, lastMaster: null };
-  if (newest.kind === 'nothing') return anyOrder;
-  if (newest.kind === 'found') return orderAfter(newest.node, newest.lastMaster, group);
+  if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
+  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
+  if (chosen !== undefined) return orderAfter(chosen, null, group);
 
-  const started = nodes.filter(({ isStarted }) => isStarted);
-  if (started.length === 0) return anyOrder;
-  if (newest.kind === 'unknown') {
-    const why = 'neither files nor logs show which node was the last master';
-    return nodes.some(isRunningMaster) ? anyOrder : { ...anyOrder, doubts: [{ name: formatNames(nodes), why }] };
-  }
-  // Masters that all run already are a split brain, which the verdict reports.
-  return newest.nodes.every(isRunningMaster) ? anyOrder : refuseUndecided(newest.nodes);
+  const order = orderByEvidence(group);
+  // The included stack's nodes never give up data by themselves, so an accepted loss needs a master too.
+  const heir = isIncluded && order.dangers.length > 0 ? findHeir(group) : undefined;
+  return heir === undefined ? order : { ...order, stages: listStages(heir, group, 'chosen') };
 }
+
+function orderByEvidence(group: GroupFacts): StartOrder {
+  const { nodes, sentinels } = group;
+  const newest = findNewestData(nodes, findSavedMaster(group));
+  const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
+  if (isAnyStarted && hasMarkedConflict(nodes, newest)) return refuseUndecided(nodes.filter(holdsKeys));
+  if (newest.kind === 'found') return orderAfter(newest.node, newest.lastMaster, group);
+  if (newest.kind === 'nothing' || !isAnyStarted) return anyOrder;
+  // Masters that all run already are a split brain, which the verdict reports.
+  if (newest.kind === 'undecided')
+    return newest.nodes.every(isRunningMaster) ? anyOrder : refuseUndecided(newest.nodes);
+  if (nodes.some(isRunningMaster)) return anyOrder;
+
+  const disputed = listDisputedNodes(nodes, sentinels.length > 0);
+  if (disputed.length > 0) return refuseUndecided(disputed);
+  const why = 'neither files nor logs show which node was the last master';
+  return { ...anyOrder, doubts: [{ name: formatNames(nodes), why }] };
+}
+
+/** Whether the start scripts have noted data that the newest node may lack. */
+function hasMarkedConflict(nodes: readonly NodeFacts[], newest: NewestData): boolean {
+  const source = newest.kind === 'found' ? newest.node : null;
+  const isMarked = (node: NodeFacts): boolean =>
+    node.marker === 'diverged' || (node.marker === 'unconfirmed' && node !== source);
+  return nodes.some(isMarked) && nodes.filter(holdsKeys).length > 1;
+}
+
+/** Returns the best master among the nodes that will run. */
+function findHeir(group: GroupFacts): NodeFacts | undefined {
+  const nodes = group.nodes.filter(isActive);
+  const newest = findNewestData(nodes, findSavedMaster({ ...group, nodes }));
+  return nodes.find(isRunningMaster) ?? (newest.kind === 'found' ? newest.node : (nodes.find(holdsKeys) ?? nodes[0]));
+}
+
+/** The included stack's nodes may refuse a master or wait for one while their containers run, so nothing need start. */
+function orderAfterChoice(chosen: NodeFacts, group: GroupFacts): StartOrder {
+  // The Sentinels would promote a running replica in place of its master.
+  const rivals = group.nodes.filter(
+    (node) => node !== chosen && (isRunningMaster(node) || (mayBePromoted(node) && !isRunningMaster(chosen))),
+  );
+  if (rivals.length > 0) {
+    const problem = `cannot make ${chosen.name} the master while ${formatNames(rivals)} can accept writes or be promoted`;
+    const containers = rivals.map(({ container }) => quoteForShell(container)).join(' ');
+    return refuseStart(`${problem}; run docker stop ${containers}, and then try again`);
+  }
+  const effects = [`Makes ${chosen.name} the Redis master. The other nodes replace their data with a copy of it.`];
+  return { ...anyOrder, stages: listStages(chosen, group, 'chosen'), effects };
+}
+
+/** The included stack's start script keeps the priority at 0 until the node has copied a master. */
+const mayBePromoted = (node: NodeFacts): boolean => node.state === 'running' && isLiveCopy(node);
 
 function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {
   const times = nodes.map(({ name, data }) =>
@@ -168,7 +221,7 @@ function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: Grou
   const reason = source === lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
-  const stages = listStages(source, group, isRoutine);
+  const stages = listStages(source, group, isRoutine ? 'routine' : 'newest');
   if (isRoutine) return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
 
   if (!group.isIncluded) effects.push(describeRoles(source, group));
@@ -200,16 +253,20 @@ function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
 /** The source cannot start first, which does no harm if the declared master has everything that it has. */
 function judgeDeclaredOrder(source: NodeFacts, others: readonly NodeFacts[]): StartOrder {
   const declared = others.filter(({ isStarted, needsDeclaredMaster }) => isStarted && !needsDeclaredMaster);
-  const isInStep = ({ history, run }: NodeFacts): boolean =>
-    history?.kind === 'copied' && (run?.endedAt ?? 0) >= (source.run?.endedAt ?? Infinity) - shutdownMs;
-  if (declared.every(isInStep)) return anyOrder;
+  const doubtful = declared.filter((node) => (comparePositions(node, source) ?? -1) < 0);
+  if (doubtful.length === 0) return anyOrder;
 
-  const problem = `${source.name} has the newest data, but is declared as a replica of ${formatNames(declared)}, which would overwrite it`;
-  return refuseStart(`${problem}; declare ${source.name} as the master and the others as its replicas, and try again`);
+  const names = formatNames(doubtful);
+  const problem = `${source.name} has the newest data, but is declared as a replica of ${names}, which would overwrite it`;
+  const fix = `declare ${source.name} as the master and the others as its replicas, and try again`;
+  // Only snapshots have a position, so the user may know better.
+  const copy = doubtful.find(({ history }) => history?.kind === 'copied' || history === null);
+  if (copy === undefined || !holdsKeys(copy)) return refuseStart(`${problem}; ${fix}`);
+  const choice = `if you know that ${copy.name} had copied all writes, add --leader ${copy.name} to paws-top up instead`;
+  return { ...refuseStart(`${problem}; ${fix}; ${choice}`), candidates: [copy.name] };
 }
 
-/** `docker compose stop` gives each container this long. */
-const shutdownMs = 10_000;
+const includedSentinelMajority = 2;
 
 function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
   const heir = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';
@@ -226,8 +283,14 @@ function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { is
  * Sentinels return after the nodes, when every node has the newest data, and every name resolves. They return with the
  * source if some of them run already, because those may need the others' votes to accept it.
  */
-function listStages(source: NodeFacts, group: GroupFacts, isRoutine: boolean): readonly StartStage[] {
+function listStages(
+  source: NodeFacts,
+  group: GroupFacts,
+  basis: 'routine' | 'newest' | 'chosen',
+): readonly StartStage[] {
   const { nodes, sentinels, isIncluded } = group;
+  const isRoutine = basis === 'routine';
+  const informed = sentinels.filter((sentinel) => isActive(sentinel) && sentinel.master !== null);
   const others = nodes.filter((node) => node !== source);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
   const roles = new RoleKeeper({
@@ -235,11 +298,13 @@ function listStages(source: NodeFacts, group: GroupFacts, isRoutine: boolean): r
     sentinels: sentinels.map(({ container }) => container),
     source,
     successors: others
-      .filter(({ state, history }) => state === 'running' && history?.kind !== 'led')
+      .filter((node) => (isIncluded ? mayBePromoted(node) : node.state === 'running' && node.history?.kind !== 'led'))
       .map(({ container }) => container),
     declaredMaster: declaredMaster?.container ?? null,
     isRoutine,
+    isChosen: basis === 'chosen',
     findsOwnRoles: isIncluded,
+    canSentinelsDecide: informed.length >= includedSentinelMajority,
   });
 
   const areSentinelsEarly = isIncluded || sentinels.some(({ state }) => state === 'running');

@@ -1,6 +1,7 @@
 /** Reads what the nodes and Sentinels have left in their files and logs. Every function throws StackError. */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import type { FileEntry } from '../../../platform/files.ts';
 import type { StoredMember } from '../../contract/actions/start-order.ts';
 import type { DataSetup, ReadDataFiles } from '../../contract/data-rules.ts';
 import { extractCommands } from '../../find/command.ts';
@@ -26,6 +27,12 @@ export type MonitoredMaster = {
 
 /** The included stack's start script hides this command (compose/redis/start). */
 const includedCommand = ['redis-server', '/data/redis.conf'];
+/** Its start script writes these files. */
+const markerNames = ['diverged', 'unconfirmed'];
+/** Those of the official images and of Bitnami's (docker-library/redis, Dockerfile; bitnami/containers, README.md). */
+const usualDirectories = ['/data', '/bitnami/redis/data', '/bitnami/valkey/data'];
+/** The defaults in redis.conf. */
+const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb' };
 
 export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
   const { argv, env, origin } = member.startup;
@@ -38,11 +45,12 @@ export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
 
 async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
   const { name, container, state, isStarted, run, missingVolume } = member;
-  const [history, data, isRoleSaved] = await Promise.all([
+  const [history, { data, marker }, isRoleSaved] = await Promise.all([
     readNodeHistory(member),
     readNodeData(member, setup),
     readIsRoleSaved(member, setup),
   ]);
+  const likelyData = data === 'unknown' && history === null ? await readLikelyData(member, setup) : null;
   const startsAsMaster = findFirstRole({ member, setup, master });
   // Bitnami's script waits for that master's port (bitnami/containers, libredis.sh, redis_configure_replication).
   const needsDeclaredMaster = master !== null && setup.master === undefined;
@@ -57,6 +65,8 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
     needsDeclaredMaster,
     isRoleSaved,
     history,
+    marker: marker ?? null,
+    likelyData,
     data,
   };
 }
@@ -115,24 +125,55 @@ export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly 
   return nodes.map((node, index) => ({ ...node, livePosition: positions[index] ?? null }));
 }
 
-async function readNodeData(member: StoredMember, setup: DataSetup): Promise<NodeFacts['data']> {
-  const { directory, files, isCertain } = setup;
-  if (isCertain && files?.length === 0) return 'volatile';
-  if (member.missingVolume !== null) return 'missing';
-
-  const { workingDirectory, origin } = member.startup;
-  const read: ReadDataFiles = (names) =>
-    member.readFiles(names.map((name) => posix.resolve(workingDirectory || '/', directory ?? '.', name)));
-  const stored = await readStoredData(setup, read);
-  // The included stack's settings are unknown only if the volume with their file is empty.
-  return stored ?? (isCertain || origin.isShipped ? 'missing' : 'unknown');
+function openDirectory({ startup, readFiles }: StoredMember, directory: string): ReadDataFiles {
+  return (names) => readFiles(names.map((name) => posix.resolve(startup.workingDirectory || '/', directory, name)));
 }
 
-/** Returns null if the file that the server loads does not exist. */
-async function readStoredData({ loads, snapshot }: DataSetup, read: ReadDataFiles): Promise<StoredData | null> {
+async function readNodeData(member: StoredMember, setup: DataSetup): Promise<Pick<NodeFacts, 'data' | 'marker'>> {
+  const { directory, files, isCertain } = setup;
+  if (isCertain && files?.length === 0) return { data: 'volatile' };
+  if (member.missingVolume !== null) return { data: 'missing' };
+
+  const { isShipped } = member.startup.origin;
+  const read = openDirectory(member, directory ?? '.');
+  // A look into a volume takes a container, so the markers are read along with the data.
+  const names = listDataNames(setup);
+  const entries = await read([...names, ...(isShipped ? markerNames : [])]);
+  const stored = await readStoredData(setup, entries.slice(0, names.length), read);
+  // The included stack's settings are unknown only if the volume with their file is empty.
+  if (stored === null) return { data: isCertain || isShipped ? 'missing' : 'unknown' };
+
+  const [diverged, unconfirmed] = entries.slice(names.length);
+  if (diverged) return { data: stored, marker: 'diverged' };
+  const hasOwnWrites = unconfirmed && (stored.loggedAt ?? 0) >= unconfirmed.modifiedAt;
+  return { data: stored, marker: hasOwnWrites ? 'unconfirmed' : null };
+}
+
+async function readLikelyData(member: StoredMember, setup: DataSetup): Promise<StoredData | null> {
+  const declared = setup.directory ?? member.startup.env.REDIS_DATA_DIR ?? '.';
+  for (const directory of new Set([declared, ...usualDirectories])) {
+    const read = openDirectory(member, directory);
+    const stored = await readStoredData(usualFiles, await read(listDataNames(usualFiles)), read);
+    if (stored !== null) return stored;
+  }
+  return null;
+}
+
+type DataFiles = Pick<DataSetup, 'loads' | 'snapshot'>;
+
+function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
+  if (loads === undefined || snapshot === undefined) return [];
+  return loads === snapshot ? [snapshot] : [snapshot, ...listLogNames(loads)];
+}
+
+/** Takes the entries of `listDataNames`. Returns null if the file that the server loads does not exist. */
+async function readStoredData(
+  { loads, snapshot }: DataFiles,
+  [saved, ...entries]: readonly (FileEntry | null)[],
+  read: ReadDataFiles,
+): Promise<StoredData | null> {
   if (loads === undefined || snapshot === undefined) return null;
   const isAppendOnly = loads !== snapshot;
-  const [saved, ...entries] = await read([snapshot, ...(isAppendOnly ? listLogNames(loads) : [])]);
   const log = isAppendOnly ? (await readLog(loads, entries, read)).filter((file) => file !== null) : [];
   const files = [saved, ...log].filter((file) => file != null);
   if (files.length === 0) return null;

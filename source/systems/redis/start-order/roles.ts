@@ -26,8 +26,12 @@ export type StartedGroup = {
   readonly declaredMaster: string | null;
   /** The source starts as the master, and no other node would, so no command is expected to be needed. */
   readonly isRoutine: boolean;
+  /** The user has accepted that the other nodes lose what the source lacks. */
+  readonly isChosen: boolean;
   /** The members' start scripts find the master by themselves. */
   readonly findsOwnRoles: boolean;
+  /** With such scripts: most Sentinels will run with a saved state, so they can confirm a master or replace it. */
+  readonly canSentinelsDecide: boolean;
 };
 
 /** What a Sentinel says about the group. */
@@ -131,6 +135,8 @@ export class RoleKeeper {
       await this.#send(context, node, ['replicaof', 'no', 'one']);
       context.log(`promoted ${node.name}`);
     }
+    if (isMaster && this.#group.isChosen && !(await announceChoice(context, node)))
+      return `the start script of ${node.name} has not finished`;
     if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
     return isMaster ? this.#findObjection(view, node) : `${node.name} has not been promoted`;
   }
@@ -145,7 +151,8 @@ export class RoleKeeper {
 
   /** Our start script keeps the Sentinels from promoting its node, and tells them if something else does. */
   #mayPromote(view: GroupView, node: Node, silentSentinels: readonly string[]): boolean {
-    const { successors, isRoutine, findsOwnRoles } = this.#group;
+    const { successors, isRoutine, findsOwnRoles, canSentinelsDecide } = this.#group;
+    if (findsOwnRoles && !canSentinelsDecide) return true;
     if (findsOwnRoles && isRoutine) return false;
     if (findsOwnRoles && successors.length === 0) return true;
     return silentSentinels.length === 0 && !view.needsFailover(node);
@@ -272,6 +279,19 @@ async function withNode<Result>(
 
 /** A busy node needs longer for a change of role and a rewrite of its file than for a poll. */
 const commandTimeoutMs = 10_000;
+
+/**
+ * Lets the included stack's nodes copy this master although they have other data (compose/redis/survey). Returns false
+ * while its own start script has yet to write the same setting.
+ */
+const announceChoice = (context: StartContext, master: Node): Promise<boolean> =>
+  withNode(context, master, async ({ session }) => {
+    const setting = 'cluster-announce-hostname';
+    const [reply] = await session.send(['config', 'get', setting]);
+    if (String(arrayOrEmpty(reply)[1]).startsWith('waiting.')) return false;
+    await session.send(['config', 'set', setting, 'chosen']);
+    return true;
+  });
 
 /** A node that was declared as the master may have no login with which to replicate. */
 async function lendLogin(context: StartContext, node: Node, master: Node): Promise<void> {

@@ -32,6 +32,7 @@ function order(
   changes: Record<string, Partial<NodeFacts>>,
   sentinels: Partial<SentinelFacts>[] = [{}, {}, {}],
   leader = '',
+  isIncluded = false,
 ) {
   const nodes = ['r1', 'r2', 'r3'].map(
     (name): NodeFacts => ({
@@ -61,11 +62,13 @@ function order(
       ...more,
     };
   });
-  const result = orderGroup({ nodes, sentinels: facts, isIncluded: false }, leader);
+  const result = orderGroup({ nodes, sentinels: facts, isIncluded }, leader);
+  const stages = result.stages.map(({ containers }) => containers.join(' ')).join(' | ');
+  if (result.dangers.length > 0 && stages !== '') return `refused, or else ${stages}`;
   if (result.candidates.length > 0) return `choose ${result.candidates.join(' ')}`;
   if (result.dangers.length > 0) return 'refused';
   if (result.doubts.length > 0) return 'warned';
-  return result.stages.map(({ containers }) => containers.join(' ')).join(' | ');
+  return stages;
 }
 
 const three = (facts: Partial<SentinelFacts>) => [facts, facts, facts];
@@ -181,10 +184,32 @@ test("a replica's snapshot at its shutdown is no later write", () => {
   expect(order({ r1: { ...removed, data: log(50) }, r2: replica, r3: replica }, [])).toBe('');
 });
 
-test('a promoted node that cannot start alone is refused only if its declared master is behind', () => {
-  const replicas = { r2: { needsDeclaredMaster: true }, r3: { needsDeclaredMaster: true, history: promoted(60) } };
-  expect(order({ ...replicas, r1: { data: log(50) } })).toBe('refused');
-  expect(order({ ...replicas, r1: { history: copied } }, three({ master: 'r3', epoch: 1 }))).toBe('');
+describe('a promoted node that cannot start before its declared master', () => {
+  const beside = (declared: Partial<NodeFacts>, data = log(100), leader = '') =>
+    order(
+      {
+        r1: declared,
+        r2: { needsDeclaredMaster: true, data },
+        r3: { needsDeclaredMaster: true, history: promoted(60), data },
+      },
+      three({ master: 'r3', epoch: 1 }),
+      leader,
+    );
+
+  test('is refused if that one has not copied it', () => {
+    expect(beside({ data: log(50) })).toBe('refused');
+  });
+
+  test('starts if that one is as far in its stream, whenever it stopped', () => {
+    const run = { startedAt: 0, endedAt: seconds(70), isCleanExit: true };
+    expect(beside({ history: copied, run, data: snapshot(70, 'a', 900) }, snapshot(100, 'a', 900))).toBe('');
+  });
+
+  test('is left to the user if that one is behind or has no position, although they stopped together', () => {
+    expect(beside({ history: copied, data: snapshot(100, 'a', 800) }, snapshot(100, 'a', 900))).toBe('choose r1');
+    expect(beside({ history: copied })).toBe('choose r1');
+    expect(beside({ history: copied }, log(100), 'r1')).toEqual(first('r1'));
+  });
 });
 
 test('a replica does not start ahead of its stopped master, if Sentinels could promote it', () => {
@@ -193,9 +218,57 @@ test('a replica does not start ahead of its stopped master, if Sentinels could p
   expect(order(changes, three({ isStarted: false }))).toBe('');
 });
 
-test('nodes about which nothing can be read start together, with a warning', () => {
-  const unread = { ...removed, data: 'unknown', startsAsMaster: null } as const;
-  expect(order({ r1: unread, r2: unread, r3: unread }, forgotten)).toBe('warned');
+describe('if no setting, log or Sentinel shows the last master', () => {
+  const unread = { ...removed, data: 'unknown' } as const;
+  const withFiles = (master: Partial<NodeFacts>, replica: Partial<NodeFacts>, sentinels = forgotten) =>
+    order(
+      {
+        r1: { ...unread, startsAsMaster: null, ...master },
+        r2: { ...unread, ...replica },
+        r3: { ...unread, ...replica },
+      },
+      sentinels,
+    );
+
+  test.each([
+    ['no files are found in the volumes', {}, {}, forgotten],
+    ['the nodes were taken down in step', { likelyData: log(100) }, { likelyData: log(101) }, forgotten],
+    ['the replicas are behind', { likelyData: log(100) }, { likelyData: log(50) }, forgotten],
+    ['nothing could have promoted a replica', { likelyData: log(50) }, { likelyData: log(100) }, []],
+  ])('the plan only warns if %s', (_, master, replica, sentinels) => {
+    expect(withFiles(master, replica, sentinels)).toBe('warned');
+  });
+
+  test('the user decides if a replica may have later writes', () => {
+    expect(withFiles({ likelyData: log(50) }, { likelyData: log(100) })).toBe('choose r1 r2 r3');
+    expect(withFiles(crashed, crashed)).toBe('choose r1 r2 r3');
+    expect(withFiles(lost, { likelyData: log(100) })).toBe('choose r2 r3');
+  });
+});
+
+describe('on the included stack', () => {
+  const orderIncluded = (changes: Record<string, Partial<NodeFacts>>, leader = '') =>
+    order(changes, three(running), leader, true);
+  const refusing = { ...running, marker: 'diverged', history: led() } as const;
+  const diverged = { r1: running, r2: refusing, r3: refusing };
+
+  test('a node that has refused its master leaves the choice to the user', () => {
+    expect(orderIncluded({ ...diverged, r3: {} })).toBe('refused, or else  | r3 | ');
+  });
+
+  test('--leader has a stage although every container runs', () => {
+    expect(orderIncluded(diverged)).toBe('');
+    expect(orderIncluded(diverged, 'r1')).toBe(' |  | ');
+  });
+
+  test('--leader does not depose a master that runs', () => {
+    expect(orderIncluded(diverged, 'r2')).toBe('refused');
+    expect(orderIncluded({ ...diverged, r1: {} }, 'r2')).toBe(' | r1 | ');
+  });
+
+  test('a replica is promoted if the loss of its master is accepted', () => {
+    expect(orderIncluded({ r1: { isStarted: false }, r3: { isStarted: false } })).toBe('refused, or else r2 |  | ');
+  });
 });
 
 describe('a log', () => {

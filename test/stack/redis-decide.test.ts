@@ -1,0 +1,165 @@
+/** The rules by which a node of the included stack chooses its role, on made-up surveys. */
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+
+/** The fields are those of compose/redis/survey. */
+type Node = { kind: string; written?: number; follows?: string; since?: number; phase?: string; isUntouched?: true };
+type Situation = {
+  readonly me: string;
+  /** The others are absent. */
+  readonly nodes: Readonly<Record<string, Node>>;
+  readonly sentinels?: 'absent' | 'silent' | { readonly master: string; readonly epoch: number };
+  /** Further variables of compose/redis/start. */
+  readonly variables?: string;
+};
+
+async function decide({ me, nodes, sentinels = 'absent', variables = '' }: Situation): Promise<string> {
+  const lines = ['declare -A kind written since is_untouched follows phase run_id sentinel_ids'];
+  const presence = [`sentinel-${typeof sentinels === 'string' ? sentinels : 'answers'}`];
+  for (const name of ['r1', 'r2', 'r3']) {
+    const { kind = 'absent', written = 0, follows = 'none', since = 0, phase, isUntouched } = nodes[name] ?? {};
+    const fields = { kind, written, follows, since, phase, is_untouched: isUntouched ? 1 : 0 };
+    lines.push(...Object.entries(fields).map(([field, value]) => `${field}[${name}]=${value}`));
+    if (name !== me) presence.push(`node-${kind}`);
+  }
+  lines.push(
+    typeof sentinels === 'string'
+      ? 'epoch=-1 reported=none sentinel_ids=()'
+      : `epoch=${sentinels.epoch} reported=${sentinels.master} sentinel_ids=([s1]=1 [s2]=2)`,
+    `me=${me} nodes='r1 r2 r3' sentinels='s1 s2 s3' REDIS_INITIAL_MASTER=r1 presence='${presence.join(' ')}' flags=`,
+    `own_written=${nodes[me]?.written ?? 0} own_master=${nodes[me]?.follows ?? 'none'}`,
+    `quiet_seconds=3600 is_connected=1 unconfirmed_written= diverged_master= diverged_since=0 ${variables}`,
+    'source "$0"; decide; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"',
+  );
+  const script = join(import.meta.dirname, '../../compose/redis/decide');
+  return (await execa('bash', ['-uc', lines.join('\n'), script])).stdout;
+}
+
+const waiting = (written: number, follows = 'none'): Node => ({ kind: 'waiting', written, follows });
+/** r1 had its last write at `written`, and became master at 100. */
+const master = (phase: string, written: number): Node => ({
+  kind: 'master',
+  follows: 'r1',
+  phase,
+  written,
+  since: 100,
+});
+const promoted = (name: string): Node => ({ kind: 'master', follows: name, phase: 'settled' });
+const elected = (name: string) => ({ master: name, epoch: 1 });
+
+// The scripts need bash 4, which macOS lacks.
+const { stdout: bashVersion } = await execa('bash', ['-c', 'echo $BASH_VERSINFO']);
+
+test.runIf(Number(bashVersion) >= 4).each<[string, Situation, string]>([
+  ['a first start', { me: 'r2', nodes: { r1: waiting(0), r2: waiting(0), r3: waiting(0) } }, 'lead r1'],
+  [
+    'a normal start',
+    { me: 'r2', nodes: { r2: waiting(10, 'r2') }, sentinels: elected('r2'), variables: 'quiet_seconds=0' },
+    'lead r2',
+  ],
+  [
+    'all nodes without their Sentinels',
+    { me: 'r1', nodes: { r1: waiting(10, 'r1'), r2: waiting(11, 'r1'), r3: waiting(5, 'r1') } },
+    'lead r1',
+  ],
+  [
+    'a replaced master',
+    { me: 'r1', nodes: { r1: waiting(10, 'r1'), r2: promoted('r2') }, sentinels: elected('r2') },
+    'join r2',
+  ],
+  [
+    'replicas without their master',
+    { me: 'r2', nodes: { r2: waiting(10, 'r1'), r3: waiting(5, 'r1') }, sentinels: elected('r1') },
+    'wait r1',
+  ],
+  [
+    'a replica beside an empty master, without the third node',
+    { me: 'r2', nodes: { r1: waiting(0), r2: waiting(10, 'r1') }, sentinels: elected('r1') },
+    'wait r1',
+  ],
+  ['two empty nodes without the third', { me: 'r1', nodes: { r1: waiting(0), r2: waiting(0) } }, 'wait r1'],
+  ['the initial master alone and empty', { me: 'r1', nodes: { r1: waiting(0) } }, 'lead r1 unconfirmed'],
+  ['the initial master alone', { me: 'r1', nodes: { r1: waiting(10, 'r1') } }, 'lead r1 unconfirmed'],
+  [
+    'the same without a network',
+    { me: 'r1', nodes: { r1: waiting(10, 'r1') }, variables: 'is_connected=0' },
+    'wait r1',
+  ],
+  ['the same beside silent Sentinels', { me: 'r1', nodes: { r1: waiting(10, 'r1') }, sentinels: 'silent' }, 'wait r1'],
+  ['another former master alone', { me: 'r2', nodes: { r2: waiting(10, 'r2') } }, 'wait r2'],
+  [
+    'two former masters without Sentinels',
+    { me: 'r2', nodes: { r1: waiting(10, 'r1'), r2: waiting(20, 'r2'), r3: waiting(5, 'r1') } },
+    'lead r2 unconfirmed',
+  ],
+  [
+    'a stale replica beside an unconfirmed master',
+    { me: 'r2', nodes: { r1: master('unconfirmed', 10), r2: waiting(11, 'r1') } },
+    'join r1',
+  ],
+  [
+    'the successor of an unconfirmed master without writes',
+    { me: 'r2', nodes: { r1: { ...master('unconfirmed', 10), isUntouched: true }, r2: waiting(20, 'r2') } },
+    'restart r1',
+  ],
+  ...(['r1', 'r2'] as const).map((name): [string, Situation, string] => [
+    `the successor of an unconfirmed master with writes, if the Sentinels have elected ${name}`,
+    { me: 'r2', nodes: { r1: master('unconfirmed', 10), r2: waiting(20, 'r2') }, sentinels: elected(name) },
+    'refuse r1',
+  ]),
+  [
+    'a former master with older files, before the Sentinels answer',
+    { me: 'r2', nodes: { r1: master('unconfirmed', 10), r2: waiting(5, 'r2') } },
+    'wait r1',
+  ],
+  [
+    'a replica beside a master that began empty',
+    { me: 'r2', nodes: { r1: master('unconfirmed', 0), r2: waiting(20, 'r1') } },
+    'refuse r1',
+  ],
+  [
+    'a node with unconfirmed writes beside the elected master',
+    {
+      me: 'r1',
+      nodes: { r1: waiting(30, 'r1'), r2: promoted('r2') },
+      sentinels: elected('r2'),
+      variables: 'unconfirmed_written=10',
+    },
+    'refuse r2',
+  ],
+  [
+    'a node with unconfirmed writes beside data that it never had',
+    {
+      me: 'r1',
+      nodes: { r1: waiting(30, 'r1'), r2: waiting(20, 'r1'), r3: waiting(20, 'r1') },
+      variables: 'unconfirmed_written=0',
+    },
+    'wait r3',
+  ],
+  [
+    'a diverged node beside a promoted copy of the master that it refused',
+    {
+      me: 'r2',
+      nodes: { r2: waiting(20, 'r2'), r3: promoted('r3') },
+      variables: 'diverged_master=r1 diverged_since=100',
+    },
+    'refuse r3',
+  ],
+  [
+    'a diverged node beside a master with data from before the conflict',
+    {
+      me: 'r2',
+      nodes: { r2: waiting(20, 'r3'), r3: { ...master('leading', 20), follows: 'r3', since: 200 } },
+      variables: 'diverged_master=r1 diverged_since=100',
+    },
+    'join r3',
+  ],
+  [
+    'a diverged node beside the chosen master',
+    { me: 'r2', nodes: { r1: master('chosen', 0), r2: waiting(20, 'r2') }, variables: 'diverged_master=r1' },
+    'join r1',
+  ],
+])('%s', async (_, situation, expected) => {
+  expect(await decide(situation)).toBe(expected);
+});
