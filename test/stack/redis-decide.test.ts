@@ -30,7 +30,7 @@ async function decide({ me, nodes, sentinels = 'absent', variables = '' }: Situa
     `me=${me} nodes='r1 r2 r3' sentinels='s1 s2 s3' REDIS_INITIAL_MASTER=r1 presence='${presence.join(' ')}' flags=`,
     `own_written=${nodes[me]?.written ?? 0} own_master=${nodes[me]?.follows ?? 'none'}`,
     `quiet_seconds=3600 is_connected=1 unconfirmed_written= diverged_master= diverged_since=0 ${variables}`,
-    'source "$0"; decide; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"',
+    'source "$0"; decide; : "$reason"; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"',
   );
   const script = join(import.meta.dirname, '../../compose/redis/decide');
   return (await execa('bash', ['-uc', lines.join('\n'), script])).stdout;
