@@ -63,6 +63,15 @@ test('empty etcd members do not start if they would be the majority', async () =
   expect(await order(lost('etcd1'), lost('etcd2'), member('etcd3'))).toMatchObject({ stages: [], dangers: 1 });
 });
 
+test('empty etcd members that join the existing cluster start one at a time', async () => {
+  const joining = (name: string): StoredMember => {
+    const { startup, ...rest } = lost(name);
+    return { ...rest, startup: { ...startup, env: { ...startup.env, ETCD_INITIAL_CLUSTER_STATE: 'existing' } } };
+  };
+  const { stages } = await order(joining('etcd1'), joining('etcd2'), member('etcd3'));
+  expect(stages).toEqual(['etcd3', 'etcd1', 'etcd2']);
+});
+
 test('without its store, Patroni starts from the primary of the latest timeline', async () => {
   const former = withControlFile('patroni1', 1, 'primary');
   const members = [former, withControlFile('patroni2', 2, 'primary'), withControlFile('patroni3', 2, 'standby')];

@@ -46,6 +46,14 @@ describe('Redis', { timeout }, () => {
     return stack;
   }
 
+  /** A node accepts writes before the Sentinels have saved its promotion. */
+  async function waitUntilNamed(stack: PlainCompose, master: string): Promise<void> {
+    const question = ['redis-cli', '-p', '26379', 'sentinel', 'get-master-addr-by-name', 'paws'];
+    const expected = `${addressOf(master)}\n6379`;
+    for (const sentinel of sentinels)
+      await eventually(async () => expect(await stack.exec(sentinel, ...question)).toBe(expected), withinMs);
+  }
+
   async function expectMasterWithNewData(stack: PlainCompose, master: string): Promise<void> {
     await stack.up(...nodes, ...sentinels);
     expect(await waitForMaster(stack)).toBe(master);
@@ -109,10 +117,7 @@ describe('Redis', { timeout }, () => {
     expect(await stack.exec('redis2', 'redis-cli', 'role')).toMatch(/^slave/);
     await stack.exec('redis2', 'sh', '-c', command);
     await write(stack, 'redis2', 'new', []);
-    await eventually(async () => {
-      const answer = await stack.exec('sentinel1', 'redis-cli', '-p', '26379', 'sentinel', 'master', 'paws');
-      expect(answer).toContain(addressOf('redis2'));
-    }, withinMs);
+    await waitUntilNamed(stack, 'redis2');
     await expectMasterWithNewData(stack, 'redis2');
   });
 
@@ -121,6 +126,7 @@ describe('Redis', { timeout }, () => {
     await stack.compose('stop', 'redis3');
     await stack.compose('kill', 'redis1');
     await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
+    await waitUntilNamed(stack, 'redis2');
     await stack.compose('kill');
     await stack.up('redis1');
     await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
@@ -201,7 +207,9 @@ describe('Patroni without its keys in etcd', { timeout }, () => {
   async function startCluster(): Promise<PlainCompose> {
     const stack = openPlainCompose(block);
     await stack.up(...store, ...members);
-    await expectOn(stack, 'patroni1', `select count(*) from pg_stat_replication where state = 'streaming'`, '2');
+    // A base backup streams too.
+    const standbys = `pg_stat_replication where state = 'streaming' and application_name like 'patroni_'`;
+    await expectOn(stack, 'patroni1', `select count(*) from ${standbys}`, '2');
     return stack;
   }
 

@@ -42,7 +42,8 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
   // A member that is set to join an existing cluster founds none.
   const founders = empty.filter((member) => readSetting(member, 'initial-cluster-state') !== 'existing');
   const [survivor] = survivors;
-  if (survivor === undefined || founders.length === 0) return anyOrder;
+  if (survivor === undefined) return anyOrder;
+  if (founders.length === 0) return orderJoiners(survivors, empty, majorityOf(cluster.length));
 
   const names = formatList(survivors.map(({ name }) => name));
   const needed = majorityOf(cluster.length);
@@ -59,6 +60,25 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
     stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
     ...describeEmptyMembers(empty, `It starts after ${names}, and must rejoin them.`),
   };
+}
+
+/** Two members that join at once wait for each other's answers for ever (seen with etcd 3.5.16). */
+function orderJoiners(
+  survivors: readonly StoredMember[],
+  joiners: readonly StoredMember[],
+  quorum: number,
+): StartOrder {
+  if (joiners.length < 2) return anyOrder;
+
+  const active = survivors.filter(({ state, isStarted }) => isStarted || state === 'running');
+  const containers = active.map(({ container }) => container);
+  const stages = joiners.map(({ container }, index) => {
+    const voters = [...active, ...joiners.slice(0, index + 1)];
+    const names = formatList(voters.map(({ name }) => name));
+    const canElect = active.length > 0 && voters.length >= quorum;
+    return { containers: [container], task: canElect ? waitForLeader(containers, names) : undefined };
+  });
+  return { ...anyOrder, stages: [{ containers: listStartedContainers(survivors) }, ...stages] };
 }
 
 /**

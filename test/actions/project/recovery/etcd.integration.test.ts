@@ -42,6 +42,9 @@ test('the last write before a crash survives the loss of two volumes', { timeout
   }
 
   await project.compose('up -d');
+  // A member cannot join a cluster that crashed in its first seconds, before it had agreed on its version.
+  const readLog = async () => (await project.compose('logs etcd3')).stdout;
+  await eventually(async () => expect(await readLog()).toContain('set initial cluster version'), withinMs);
   await eventually(() => project.exec('etcd1', 'etcdctl', 'put', 'key', 'kept'), withinMs);
   await expectKeyOnAll();
   await project.compose('kill');
