@@ -42,14 +42,14 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
   // A member that is set to join an existing cluster founds none.
   const founders = empty.filter((member) => readSetting(member, 'initial-cluster-state') !== 'existing');
   const [survivor] = survivors;
-  if (survivor === undefined || founders.length === 0) return anyOrder;
+  if (survivor === undefined) return anyOrder;
+  if (founders.length === 0) return orderJoiners(survivors, empty, majorityOf(cluster.length));
 
   const names = formatList(survivors.map(({ name }) => name));
   const needed = majorityOf(cluster.length);
   if (survivors.length < needed && !(await hasLeader(survivor))) {
     const problem = `${empty.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
-    const fix = `restore the volumes, or rebuild the cluster from ${survivor.name} as paws-top help troubleshooting describes`;
-    return refuseStart(`${problem}; ${fix}`);
+    return refuseStart(`${problem}; restore the volumes, or ${describeWayBack(survivor, founders)}`);
   }
 
   const containers = survivors.map(({ container }) => container);
@@ -60,6 +60,40 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
     stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
     ...describeEmptyMembers(empty, `It starts after ${names}, and must rejoin them.`),
   };
+}
+
+/** Two members that join at once wait for each other's answers for ever (seen with etcd 3.5.16). */
+function orderJoiners(
+  survivors: readonly StoredMember[],
+  joiners: readonly StoredMember[],
+  quorum: number,
+): StartOrder {
+  if (joiners.length < 2) return anyOrder;
+
+  const active = survivors.filter(({ state, isStarted }) => isStarted || state === 'running');
+  const containers = active.map(({ container }) => container);
+  const stages = joiners.map(({ container }, index) => {
+    const voters = [...active, ...joiners.slice(0, index + 1)];
+    const names = formatList(voters.map(({ name }) => name));
+    const canElect = active.length > 0 && voters.length >= quorum;
+    return { containers: [container], task: canElect ? waitForLeader(containers, names) : undefined };
+  });
+  return { ...anyOrder, stages: [{ containers: listStartedContainers(survivors) }, ...stages] };
+}
+
+/**
+ * An empty member that joins an existing cluster takes the id of its peer URL, without needing a quorum (etcd,
+ * membership/cluster.go, ValidateClusterAndAssignIDs). It then elects the survivor, which commits its whole log.
+ * `--force-new-cluster` would discard the entries after the stored commit index (etcdserver/raft.go,
+ * restartAsStandaloneNode), and after a crash these include acknowledged writes.
+ */
+function describeWayBack({ name, startup }: StoredMember, empty: readonly StoredMember[]): string {
+  // Outdated keys could make Patroni promote a stale member.
+  if (startup.origin.isShipped)
+    return "start with a new etcd as paws-top help troubleshooting describes; that keeps PostgreSQL's data, but not your own keys or your changes to Patroni's configuration";
+
+  const names = formatList(empty.map((member) => member.name));
+  return `start ${name}, set initial-cluster-state to existing for ${names}, and try again; that keeps every write that ${name} received, but none that it missed`;
 }
 
 /** The cluster may have been made smaller than its members' settings say. @throws StackError */
