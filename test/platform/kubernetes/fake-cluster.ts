@@ -82,14 +82,22 @@ export async function startFakeCluster(initial: readonly Pod[]) {
     );
   }
 
+  /** A watch never ends, because the next one would miss events. Bookmarks show that it is alive. */
+  function openWatch(response: ServerResponse, isPods: boolean): void {
+    if (isPods) watchers.add(response);
+    response.flushHeaders();
+    const bookmark = JSON.stringify({ type: 'BOOKMARK', object: { metadata: { resourceVersion: '1' } } });
+    const timer = setInterval(() => response.write(`${bookmark}\n`), 10_000);
+    response.once('close', () => clearInterval(timer));
+  }
+
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
     const { pathname, searchParams: query } = new URL(request.url ?? '', 'https://api.test');
     const body = JSON.parse((await text(request)) || '{}');
     if (pathname === '/version') return reply(response, 200, { gitVersion: 'v1.34.0' });
     if (pathname.endsWith('selfsubjectaccessreviews')) return reply(response, 201, { status: { allowed: true } });
     const [, isPods, name, subresource] = /\/(pods)(?:\/([^/]+))?(?:\/(\w+))?$/.exec(pathname) ?? [];
-    if (query.has('watch'))
-      return isPods ? watchers.add(response.writeHead(200)) && response.flushHeaders() : response.flushHeaders();
+    if (query.has('watch')) return openWatch(response, isPods !== undefined);
     if (!isPods) return reply(response, ...(world.answer(request.method ?? '', pathname, body) ?? emptyList));
 
     const isDryRun = query.has('dryRun') || (body.deleteOptions ?? body).dryRun !== undefined;

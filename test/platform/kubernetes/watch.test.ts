@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { watchCollection } from '../../../source/platform/kubernetes/client/watch.ts';
 import { type Handler, reply, skipTime, startApiServer } from './mock-server.ts';
@@ -117,4 +117,21 @@ test('lists again if its watches keep breaking off, because they would never del
   );
   name = 'b';
   await expect.poll(names).toEqual(['b']);
+});
+
+test('reports a watch that falls silent, until a later one has ended on time', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
+  const { pods, streams, requests } = await startWatch();
+  await vi.advanceTimersByTimeAsync(24_000);
+  expect(pods.problem).toBeNull();
+
+  await vi.advanceTimersByTimeAsync(2_000);
+  await until(() => streams.length).toBe(2);
+  expect(requests.map(({ query }) => query.timeoutSeconds)).toEqual([undefined, '20', '1']);
+  const settled = pods.settle();
+  expect(pods.problem?.kind).toBe('timeout');
+  streams[1]?.end();
+  await settled;
+  expect(pods.problem).toBeNull();
 });

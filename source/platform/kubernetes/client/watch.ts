@@ -1,8 +1,10 @@
 /** Keeps a copy of a collection with one list and a watch (kubernetes.io, "Efficient detection of changes"). */
 
+import type { IncomingMessage } from 'node:http';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { reportInternalError, restartOnError } from '../../../base/internal-errors.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import { pause } from '../../../base/wait.ts';
 import { isRecord } from '../../../config/yaml.ts';
 import type { KubernetesObject } from '../objects.ts';
@@ -33,7 +35,12 @@ type List<T> = {
 type WatchEvent<T> = { readonly type: string; readonly object: T & { readonly code?: number } };
 
 const pageSize = 250;
-const watchSeconds = 300;
+/**
+ * The server ends a watch after its `timeoutSeconds` (Kubernetes API reference, "Common Parameters"), and only that end
+ * tells a quiet watch from a dead one. After a dead one, a short watch shows sooner whether events arrive again.
+ */
+const watchSeconds = { normal: 20, afterSilence: 1 };
+const endGraceMs = 5_000;
 const minRetryMs = 250;
 const maxRetryMs = { unavailable: 2_000, refused: 60_000 };
 /** The resource version is too old to resume from. */
@@ -78,6 +85,8 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #hasJustExpired = false;
   /** How many watches in a row have broken off without delivering an event. */
   #brokenCount = 0;
+  /** A watch has fallen silent. The next may open and do the same, so the problem stays until one delivers or ends. */
+  #hasBeenSilent = false;
   #isOpen = false;
   #isFirstAttempt = true;
 
@@ -198,39 +207,62 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
 
   async #follow(signal: AbortSignal): Promise<undefined> {
     this.#version ??= await this.#list(signal);
+    const timeoutSeconds = this.#hasBeenSilent ? watchSeconds.afterSilence : watchSeconds.normal;
     const query = {
       watch: true,
       resourceVersion: this.#version,
       allowWatchBookmarks: true,
-      timeoutSeconds: watchSeconds,
+      timeoutSeconds,
     };
     const response = await this.#api.open({ path: this.#path, query, signal });
-    this.problem = null;
     this.#isOpen = true;
-    this.#attempt.resolve();
-    this.#onChange();
+    if (!this.#hasBeenSilent) this.#markCurrent();
+    await this.#readEvents(response, timeoutSeconds, signal);
+  }
 
-    // A NAT or a load balancer may drop a quiet connection silently, so the server's own timeout would never arrive.
-    const overdue = setTimeout(() => response.destroy(), (watchSeconds + 30) * 1_000).unref();
+  async #readEvents(response: IncomingMessage, timeoutSeconds: number, signal: AbortSignal): Promise<void> {
+    // A NAT, a proxy or a load balancer may drop a connection without closing it.
+    const silence = setTimeout(
+      () => {
+        this.#hasBeenSilent = true;
+        response.destroy();
+      },
+      timeoutSeconds * 1_000 + endGraceMs * timeoutMultiplier(),
+    ).unref();
     let rest = '';
     const chunks = response.setEncoding('utf8')[Symbol.asyncIterator]();
     try {
       for (;;) {
         // A broken connection ends the watch like its timeout does. The next request tells whether the server is gone.
         const next = await chunks.next().catch(ignoreError('continue a watch', null));
+        if (this.#hasBeenSilent) this.#endSilence(next !== null);
         if (next === null || next.done) {
           this.#brokenCount = next === null && !signal.aborted ? this.#brokenCount + 1 : 0;
           return;
         }
+
+        silence.refresh();
         const lines = (rest + next.value).split('\n');
         rest = lines.pop() ?? '';
         for (const line of lines) if (line !== '') this.#apply(parseEvent(line));
       }
     } finally {
       this.#isOpen = false;
-      clearTimeout(overdue);
+      clearTimeout(silence);
       response.destroy();
     }
+  }
+
+  #endSilence(hasAnswered: boolean): void {
+    if (!hasAnswered) throw new StackError('timeout', `the watch has fallen silent (${this.#path})`);
+    this.#markCurrent();
+  }
+
+  #markCurrent(): void {
+    this.#hasBeenSilent = false;
+    this.problem = null;
+    this.#attempt.resolve();
+    this.#onChange();
   }
 
   #reportFailure(error: StackError): void {
