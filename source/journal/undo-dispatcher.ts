@@ -1,15 +1,21 @@
 import { StackError } from '../base/errors.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { listAllContainersOn } from '../platform/listing.ts';
-import type { Platform } from '../platform/platform.ts';
+import { isFailedRequest, type Platform } from '../platform/platform.ts';
 import { allowExtraConnection, withReservedConnections } from '../systems/clients/connection-budget.ts';
 import type { SystemUndo } from '../systems/contract/actions/types.ts';
 import { isSystemUndoStep, toSystemUndo } from '../systems/contract/drills/system-undo.ts';
 import type { UndoStep } from '../systems/contract/drills/types.ts';
 import type { ApplyUndo } from './heal.ts';
 
-/** Creates the handler for every kind of undo step. Members are discovered, and their clients loaded, only when needed. */
-export function createUndoHandler(discover: (project: string) => Promise<readonly MemberAccess[]>): ApplyUndo {
+/**
+ * Creates the handler for every kind of undo step. Members are discovered, and their clients loaded, only when needed.
+ * `onRetry` receives a platform's failure before the step is repeated.
+ */
+export function createUndoHandler(
+  discover: (project: string) => Promise<readonly MemberAccess[]>,
+  onRetry: (error: StackError) => void = () => {},
+): ApplyUndo {
   const applyUndo: ApplyUndo = async (undo, { project }, platform) => {
     if (undo.op === 'clean-ledger' && undo.address !== undefined) return cleanThroughAddress(undo, undo.address);
     if (undo.op === 'clean-ledger') return cleanLedger(undo, await discover(project));
@@ -26,7 +32,12 @@ export function createUndoHandler(discover: (project: string) => Promise<readonl
 
     const { openFaultInjector } = await import('../platform/faults/open-injector.ts');
     const injector = await openFaultInjector(platform, undo.op);
-    return injector.undo(undo, project);
+    return injector.undo(undo, project).catch((error: unknown) => {
+      // A drill tries again only after it has waited for a recovery, so one failed request would prolong the outage.
+      if (undo.op === 'command' || !isFailedRequest(error)) throw error;
+      onRetry(error);
+      return injector.undo(undo, project);
+    });
   };
   return async (...step) => {
     const result = await withReservedConnections(() => applyUndo(...step));

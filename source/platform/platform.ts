@@ -90,6 +90,7 @@ export type ContainerControl = {
   /**
    * Runs a command in a temporary helper container in the network namespace of container `id` (`host` means the
    * machine's), with only the NET_ADMIN and NET_RAW capabilities. The helper is always removed afterwards.
+   * After an error, `wasHelperNotStarted` tells whether the command has certainly not run.
    */
   runSidecar(
     id: string,
@@ -303,6 +304,13 @@ export function isNotFoundError(error: unknown): boolean {
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;
 }
 
+export function throwAsNotStarted(error: unknown): never {
+  throw error instanceof StackError ? Object.assign(error, { wasHelperNotStarted: true }) : error;
+}
+
+export const wasHelperNotStarted = (error: unknown): error is StackError =>
+  error instanceof StackError && 'wasHelperNotStarted' in error;
+
 /**
  * Docker also uses status 500 for a path that leads through a file (tested on 20.10), and for a host whose `ps` is
  * missing or incompatible (moby, daemon/top_unix.go). Asking again gives the same answer.
@@ -316,7 +324,8 @@ const definiteAnswer = /not a directory|(?:^|[\s"])ps: |\bps output\b/;
 export function isFailedRequest(error: unknown): error is StackError {
   if (!(error instanceof StackError)) return false;
   if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
-  const { statusCode = 0, message = '' } = (error.cause ?? {}) as { statusCode?: number; message?: string };
+  if (error.kind === 'not-running') return false;
+  const { statusCode = 0, message = '' } = (error.cause ?? error) as { statusCode?: number; message?: string };
   return statusCode >= 500 && !definiteAnswer.test(message);
 }
 

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ignoreError } from '../../base/debug.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Ledger } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
-import type { PreparedFault } from '../../platform/faults/injector.ts';
+import { helperNotStartedCode, type PreparedFault } from '../../platform/faults/injector.ts';
 import { watchdogDelayMs } from '../../systems/contract/drills/durations.ts';
 import { faultedHostOf, formatFault, imitatesFailover } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillContext, DrillPlan, DrillTarget, Fault, UndoStep } from '../../systems/contract/drills/types.ts';
@@ -114,12 +115,13 @@ export async function injectFaults(
     const prepared = await prepareInjections(options, release.signal);
     // Journal all immediate faults first. A delayed fault is journaled only when it is due, because healing assumes
     // that a fault takes effect shortly after its entry was written.
-    for (const planned of prepared) if (planned.afterMs === 0) await journalFault(planned, options);
+    const entryIds: EntryIds = new Map();
+    for (const planned of prepared) if (planned.afterMs === 0) await journalFault(planned, entryIds, options);
     signal.throwIfAborted();
 
     for (const { fault, target } of listTargetedFaults(plan))
       keepWritingToOldPrimary(ledgers, fault, target, stackState);
-    failures = await injectAll(prepared, options);
+    failures = await injectAll(prepared, entryIds, options);
     if (failures.length > 0) throw failures[0];
     const injectedAt = recorder.injectedAt() ?? performance.now();
     return { hasUndo: prepared.some(({ undo }) => undo.length > 0), injectedAt };
@@ -138,16 +140,27 @@ export async function injectFaults(
   }
 }
 
-async function journalFault({ what, undo }: PlannedInjection, { plan, safety }: InjectionOptions): Promise<void> {
-  if (undo.length > 0) await safety.recordFault(what, undo, watchdogDelayMs(plan));
+type EntryIds = Map<PlannedInjection, string>;
+
+async function journalFault(
+  planned: PlannedInjection,
+  entryIds: EntryIds,
+  { plan, safety }: InjectionOptions,
+): Promise<void> {
+  const { what, undo } = planned;
+  if (undo.length > 0) entryIds.set(planned, await safety.recordFault(what, undo, watchdogDelayMs(plan)));
 }
 
 /**
  * Injects each fault when it is due, and returns the errors. It waits for all: an injection in progress cannot be undone,
  * and a graceful stop can take arbitrarily long.
  */
-async function injectAll(prepared: readonly PlannedInjection[], options: InjectionOptions): Promise<unknown[]> {
-  const { recorder } = options;
+async function injectAll(
+  prepared: readonly PlannedInjection[],
+  entryIds: EntryIds,
+  options: InjectionOptions,
+): Promise<unknown[]> {
+  const { recorder, safety } = options;
   const giveUp = new AbortController();
   const signal = AbortSignal.any([options.signal, giveUp.signal]);
   const injectionTimes = new Map<PlannedInjection, number>();
@@ -158,7 +171,7 @@ async function injectAll(prepared: readonly PlannedInjection[], options: Injecti
   async function inject(planned: PlannedInjection): Promise<void> {
     if (planned.afterMs > 0) {
       await sleep(planned.afterMs, undefined, { signal });
-      await journalFault(planned, options);
+      await journalFault(planned, entryIds, options);
       signal.throwIfAborted();
     }
 
@@ -171,11 +184,15 @@ async function injectAll(prepared: readonly PlannedInjection[], options: Injecti
   }
 
   const injections = prepared.map((planned) =>
-    inject(planned).catch((error: unknown) => {
+    inject(planned).catch(async (error: unknown) => {
       // A request counts from when it is sent, but one that was refused has changed nothing.
       if (isRefused(error) && injectionTimes.delete(planned)) publishEarliestTime();
       failures.push(error);
       giveUp.abort();
+      // Its undo would need a helper too, and fail although there is nothing to undo.
+      const entryId = entryIds.get(planned);
+      if (entryId !== undefined && isHelperMissing(error))
+        await safety.removeEntry(entryId).catch(ignoreError('remove a journal entry'));
     }),
   );
   await Promise.all(injections);
@@ -183,6 +200,8 @@ async function injectAll(prepared: readonly PlannedInjection[], options: Injecti
 }
 
 const isRefused = (error: unknown): boolean => error instanceof StackError && error.kind === 'unauthorized';
+
+const isHelperMissing = (error: unknown): boolean => error instanceof StackError && error.code === helperNotStartedCode;
 
 const isFailedCommand = (error: unknown): boolean =>
   error instanceof StackError && error.code === 'rejected.command-failed';

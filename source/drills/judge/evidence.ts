@@ -79,6 +79,10 @@ export type DrillEvidence = {
   readonly error?: DrillReason;
   /** The route that all test writes take was lost, so a gap in them may not be the database's. */
   readonly wasConnectionLost?: boolean;
+  /** An undo failed or hung, so the fault lasted longer than planned. */
+  readonly wasUndoDelayed?: boolean;
+  /** No fault was seen to take effect, so a failed undo may have had nothing to undo. */
+  readonly isFaultUnconfirmed?: boolean;
   /** A relay was attached to a client, which therefore met another fault than the one that was injected. */
   readonly wasChangedByRelay?: boolean;
   /** Absent if paws-top did not change the stack. */
@@ -94,6 +98,9 @@ export type DrillEvidence = {
 };
 
 export const healingMsOf = ({ fault }: DrillEvidence): number | null => ('healingMs' in fault ? fault.healingMs : null);
+/** Whether our own trouble may have caused or prolonged an outage. */
+export const areTimesUnreliable = ({ wasConnectionLost = false, wasUndoDelayed = false }: DrillEvidence): boolean =>
+  wasConnectionLost || wasUndoDelayed;
 export const wasHealedExternally = ({ fault }: DrillEvidence): boolean =>
   'wasHealedExternally' in fault && fault.wasHealedExternally;
 

@@ -13,6 +13,7 @@ import {
 import type { DrillReason } from '../../model/drills/report.ts';
 import { describeDowntime } from '../report/client-view.ts';
 import {
+  areTimesUnreliable,
   type DrillEvidence,
   formatLedgerSubject,
   healingMsOf,
@@ -40,7 +41,7 @@ function hasBaselineWrites(measurement: WriteMeasurement): boolean {
 
 /** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline. */
 function isTimingValid(measurement: WriteMeasurement, evidence: DrillEvidence): boolean {
-  if (evidence.stopped || wasHealedExternally(evidence) || evidence.wasConnectionLost) return false;
+  if (evidence.stopped || wasHealedExternally(evidence) || areTimesUnreliable(evidence)) return false;
   return !measurement.isLedgerFull && hasBaselineWrites(measurement);
 }
 

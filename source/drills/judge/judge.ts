@@ -10,7 +10,7 @@ import type {
 } from '../../model/drills/report.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from './app-writes.ts';
 import { discountAppResult } from './attached.ts';
-import { type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';
+import { areTimesUnreliable, type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';
 import { describePass, findDoubts, findUnmetExpectations, forbidsLoss, isAsPredicted } from './expectations.ts';
 import { describeImitation, findImitationDoubts } from './imitation.ts';
 import { findExceededAppLimits, findExceededLimits, findLimit, findUnappliedLimits } from './limits.ts';
@@ -57,7 +57,7 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
     ...evidence.apps.flatMap(findAppWriteFailures),
     ...workload.failures,
     ...measurements.flatMap(({ unmet }) => unmet),
-    ...(healed ? [] : [notHealedReason]),
+    ...(healed || evidence.isFaultUnconfirmed ? [] : [notHealedReason]),
   ];
 
   const reasons = [...failures, ...doubts];
@@ -96,7 +96,9 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
 }
 
 /** Judges a drill that ended before it measured anything. */
-export const judgeUnmeasured = (known: Pick<DrillEvidence, 'error' | 'healed' | 'workload'>): DrillJudgement =>
+export const judgeUnmeasured = (
+  known: Pick<DrillEvidence, 'error' | 'healed' | 'workload' | 'isFaultUnconfirmed'>,
+): DrillJudgement =>
   judgeDrill({ fault: { kind: 'unobserved' }, stopped: false, measurements: [], apps: [], limits: {}, ...known });
 
 const describeStop = ({ kind }: DrillEvidence['fault']): DrillReason =>
@@ -159,6 +161,9 @@ const healedExternallyText = 'Another process undid the fault during the measure
 const connectionLostText =
   'The times are unreliable, because the connection to the platform or one of its nodes was lost during the drill';
 
+const undoDelayedText = 'The times are unreliable, because the fault could not be undone on time';
+const unverifiedUndoText = 'The fault may have taken effect, and its undo could not be verified; run paws-top heal';
+
 const findMeasurementDoubts = (measurement: WriteMeasurement, evidence: DrillEvidence): readonly DrillReason[] => [
   ...findOwnTroubleDoubts(measurement, evidence),
   ...findDoubts(measurement, evidence),
@@ -181,12 +186,18 @@ function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
     ...apps.flatMap(findAppWriteDoubts),
     ...workloadDoubts,
     ...reasonIf(wasConnectionLost, 'drill.connection-lost', connectionLostText),
+    ...reasonIf(evidence.wasUndoDelayed === true, 'drill.undo-delayed', undoDelayedText),
+    ...reasonIf(
+      evidence.isFaultUnconfirmed === true && evidence.healed === false,
+      notHealedReason.code,
+      unverifiedUndoText,
+    ),
   ];
 }
 
-/** No application is blamed if our connection to the platform was lost, since it may depend on the same route. */
-const isBlamed = (app: AppDrillResult, { wasConnectionLost }: DrillEvidence): boolean =>
-  isAppAtFault(app) && !wasConnectionLost;
+/** No application is blamed after our own trouble: it may depend on the same route, or have met a longer fault. */
+const isBlamed = (app: AppDrillResult, evidence: DrillEvidence): boolean =>
+  isAppAtFault(app) && !areTimesUnreliable(evidence);
 
 /** Failures of writes through a Kubernetes Service are reduced to two codes, on which users' scripts match. */
 const serviceCodes: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 import { formatCount, plural } from '../../base/format.ts';
 import { formatDrillDuration, formatTimeLimit } from '../../model/drills/format.ts';
 import type { AppDrillResult, DrillLimits, DrillReason } from '../../model/drills/report.ts';
-import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
+import { areTimesUnreliable, type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 
 /** `isComplete` is true if nothing about the drill is in doubt. Only then does an unknown value fail its limit. */
 type LimitContext = DrillEvidence & { readonly isComplete: boolean };
@@ -55,8 +55,7 @@ export function findExceededLimits(measurement: WriteMeasurement, context: Limit
   const strictest = (name: keyof DrillLimits) => findLimit(measurement, name, context);
   const check = createLimitCheck(subject, context.isComplete);
   const loss = check('drill.limit-data-loss', writes.lost, strictest('lost'));
-  // If our own connection to the platform was lost, a gap in the writes may not be the database's.
-  if (context.wasConnectionLost) return loss;
+  if (areTimesUnreliable(context)) return loss;
 
   return [
     ...check('drill.limit-downtime', outageMs, strictest('outageMs')),
@@ -67,7 +66,7 @@ export function findExceededLimits(measurement: WriteMeasurement, context: Limit
 
 export function findExceededAppLimits(app: AppDrillResult, context: LimitContext): readonly DrillReason[] {
   const limits = context.limits.app;
-  if (limits === undefined || context.wasConnectionLost || context.wasChangedByRelay) return [];
+  if (limits === undefined || areTimesUnreliable(context) || context.wasChangedByRelay) return [];
 
   const isComplete = context.isComplete && app.excused === undefined;
   const check = createLimitCheck(app.app, isComplete);

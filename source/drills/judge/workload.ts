@@ -37,7 +37,7 @@ function findDoubt(workload: WorkloadResult): DrillReason | null {
 
 export function judgeWorkload(
   workload: WorkloadResult | undefined,
-  { wasChangedByRelay }: Pick<DrillEvidence, 'wasChangedByRelay'> = {},
+  { wasChangedByRelay, wasUndoDelayed }: Pick<DrillEvidence, 'wasChangedByRelay' | 'wasUndoDelayed'> = {},
 ): WorkloadJudgement {
   if (workload === undefined) return { failures: [], doubts: [], result: null };
   const doubt = findDoubt(workload) ?? (wasChangedByRelay ? attachedDoubt : null);
@@ -46,6 +46,11 @@ export function judgeWorkload(
   const { exitCode, ending } = workload;
   const hasPassed = exitCode === 0 || (ending === 'stopped' && stoppedExitCodes.includes(exitCode));
   if (hasPassed) return { failures: [], doubts: [], result: workload };
-  const failure = { code: 'drill.workload-failed', text: `The workload ${describeExit(workload)}` };
+  const text = `The workload ${describeExit(workload)}`;
+  if (wasUndoDelayed) {
+    const excuse = { code: 'drill.app-inconclusive', text };
+    return { failures: [], doubts: [excuse], result: { ...workload, code: excuse.code } };
+  }
+  const failure = { code: 'drill.workload-failed', text };
   return { failures: [failure], doubts: [], result: { ...workload, code: failure.code } };
 }

@@ -30,7 +30,7 @@ export type LedgerObservations = Pick<LedgerMeasurement, 'service' | 'stopsByMs'
   readonly durability: string;
 };
 
-export type DrillRunData = Pick<DrillEvidence, 'stopped' | 'wasChangedByRelay'> & {
+export type DrillRunData = Pick<DrillEvidence, 'stopped' | 'wasChangedByRelay' | 'wasUndoDelayed'> & {
   readonly healed: boolean;
   readonly wasHealedExternally: boolean;
   readonly wasConnectionLost: boolean;
@@ -81,6 +81,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     fault: imitation === undefined ? { kind: 'injected', ...undo } : { kind: 'imitated', ...undo, ...imitation },
     stopped,
     wasConnectionLost,
+    wasUndoDelayed: runData.wasUndoDelayed ?? false,
     wasChangedByRelay: runData.wasChangedByRelay ?? false,
     healed,
     measurements: measured.map(({ measurement }) => measurement),
@@ -153,7 +154,7 @@ export function buildAbortedReport(run: DrillRun, error: DrillReason, healed: bo
   const at = run.recorder.injectedAt();
   if (at === null && healed) return report;
 
-  const { verdict, why, codes } = judgeUnmeasured({ error, healed });
+  const { verdict, why, codes } = judgeUnmeasured({ error, healed, isFaultUnconfirmed: at === null });
   const injectedAt = at === null ? null : new Date(monotonicToEpochMs(at)).toISOString();
   return { ...report, injectedAt, healed, verdict, why, codes };
 }

@@ -90,6 +90,7 @@ export async function injectAndMeasure(
     stopped: signal.aborted,
     wasHealedExternally: healOutcome === 'already-undone',
     wasConnectionLost: connection.wasLost(),
+    wasUndoDelayed: session.safety.wasUndoDelayed(),
     wasChangedByRelay,
   });
   await noteOrchestratorResponse(session, before);
@@ -141,15 +142,18 @@ async function breakAndHeal(session: WritingSession, before: StackState) {
   const healingAt = hasUndo ? performance.now() : null;
   let healOutcome = await healFaults(safety, recorder);
 
-  // If the members cannot be listed now, their earlier addresses are the best guess.
-  const currentAccess = hasUndo ? await context.discoverMembers().catch(fallbackOnStackError([])) : [];
-  for (const ledger of allLedgers) ledger.relocate?.(currentAccess);
-  const isRedundant = await waitForRedundancy(recovery, redundancy);
+  async function waitForMembers(): Promise<boolean> {
+    // If the members cannot be listed now, their earlier addresses are the best guess.
+    const currentAccess = hasUndo ? await context.discoverMembers().catch(fallbackOnStackError([])) : [];
+    for (const ledger of allLedgers) ledger.relocate?.(currentAccess);
+    return waitForRedundancy(recovery, redundancy);
+  }
+  let isRedundant = await waitForMembers();
 
   // Retry a failed heal: the engine may be reachable again, or the watchdog may have undone the fault.
-  if (healOutcome === 'failed') {
-    const retryOutcome = await healFaults(safety, recorder);
-    if (retryOutcome !== 'failed') healOutcome = 'undone';
+  if (healOutcome === 'failed' && (await healFaults(safety, recorder)) !== 'failed') {
+    healOutcome = 'undone';
+    isRedundant ||= await waitForMembers();
   }
 
   if (isRedundant) await waitForRecentWrites({ ...recovery, ledgers: allLedgers }, healingAt ?? injectedAt);

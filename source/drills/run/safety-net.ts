@@ -24,7 +24,9 @@ export type DrillSafetyNet = {
   readonly heal: (options?: Pick<HealOptions, 'unanswered' | 'wasNeverInjected'>) => Promise<boolean>;
   /** Whether `heal` has had to change something, which shows that a fault was still in place. */
   readonly hasUndoneFault: () => boolean;
-  /** Removes the ledgers' entry after they have been cleaned up. */
+  /** Whether an undo has failed or timed out, so that a fault has lasted longer than planned. */
+  readonly wasUndoDelayed: () => boolean;
+  /** Removes an entry that has nothing left to undo. */
   readonly removeEntry: (id: string) => Promise<void>;
 };
 
@@ -56,6 +58,7 @@ export async function startSafetyNet(options: {
   const faultIds = new Set<string>();
   let isUnanswered = false;
   let hasUndoneFault = false;
+  let wasUndoDelayed = false;
   // The drill still needs the engine after healing, so `close` is a no-op.
   const platform: Platform = { ...context.platform, close: () => {} };
 
@@ -90,7 +93,10 @@ export async function startSafetyNet(options: {
 
       const presentIds = new Set(entries.map(({ id }) => id));
       const isIntact = [...faultIds].every((id) => presentIds.has(id));
-      const undo = createUndoHandler(context.discoverMembers);
+      const undo = createUndoHandler(context.discoverMembers, (error) => {
+        // An error that comes at once costs no time.
+        wasUndoDelayed ||= error.kind === 'timeout';
+      });
       await healJournals({
         env: context.env,
         journals: [journal],
@@ -104,11 +110,18 @@ export async function startSafetyNet(options: {
         print: (message) => recorder.note('paws-top', message),
         unanswered: isUnanswered,
         wasNeverInjected,
+      }).catch((error: unknown) => {
+        wasUndoDelayed = true;
+        throw error;
       });
       faultIds.clear();
       return isIntact;
     },
     hasUndoneFault: () => hasUndoneFault,
-    removeEntry: (id) => journal.remove(id),
+    wasUndoDelayed: () => wasUndoDelayed,
+    async removeEntry(id) {
+      await journal.remove(id);
+      faultIds.delete(id);
+    },
   };
 }

@@ -1,10 +1,11 @@
+import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { createCutOutputError, readFramedOutput } from '../demux.ts';
 import type { NetworkAttachment } from '../faults/undo-steps.ts';
 import type { ContainerControl } from '../platform.ts';
-import { isNotFoundError } from '../platform.ts';
+import { isFailedRequest, isNotFoundError, throwAsNotStarted } from '../platform.ts';
 import { type ContainerInspectResponse, helperContainerLabel, isPodmanResponse } from './details.ts';
 import { getJson, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
 
@@ -84,7 +85,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
           LogConfig: { Type: 'json-file' },
         },
       };
-      const Id = await createHelper(docker, id, body);
+      const Id = await createHelperOrNothing(docker, id, body).catch(throwAsNotStarted);
       try {
         // Ask for the output and the exit code before the start, because the helper is removed as soon as it exits.
         const query = { stream: true, stdout: true, stderr: true };
@@ -94,7 +95,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
           path: containerPath(Id, '/attach'),
           query,
         } as const;
-        const stream = await postForStream(docker, { ...attach, timeoutMs });
+        const stream = await postForStream(docker, { ...attach, timeoutMs }).catch(throwAsNotStarted);
         const output = readOutput('run helper', stream, helperTimeoutMs);
         const waitOptions = { query: { condition: 'next-exit' }, timeoutMs: helperTimeoutMs };
         const ended = post('wait for helper', containerPath(Id, '/wait'), waitOptions);
@@ -177,12 +178,14 @@ function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkAttachment): object {
 }
 
 function engineMessageOf(error: unknown): string {
-  const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
-  return cause?.json?.message ?? '';
+  type Cause = { readonly json?: { readonly message?: string } | null; readonly message?: string };
+  const cause = error instanceof StackError ? (error.cause as Cause | undefined) : undefined;
+  // docker-modem does not parse the answer to a request for a stream, and only quotes it.
+  return cause?.json?.message ?? cause?.message ?? '';
 }
 
 /** Converts container state errors, which engines may return as HTTP 500 with a message, to `not-running`. */
-function asNotRunning(error: unknown, what: string): unknown {
+export function asNotRunning(error: unknown, what: string): unknown {
   const isStateError = /is not paused|is not running|already paused|container state improper/i.test(
     engineMessageOf(error),
   );
@@ -227,6 +230,18 @@ export async function createHelper(
     const namespace = (response as { NetworkSettings?: { SandboxKey?: string } }).NetworkSettings?.SandboxKey;
     if (!namespace) throw error;
     return create(`ns:${namespace}`);
+  }
+}
+
+/** The engine may have created a helper although its answer was lost. Only a name can then remove it. */
+async function createHelperOrNothing(docker: Docker, id: string, config: { readonly HostConfig: object }) {
+  const name = `paws-top-helper-${randomUUID().slice(0, 8)}`;
+  try {
+    return await createHelper(docker, id, config, { name });
+  } catch (error) {
+    // If this fails too, the next helper removes it as an orphan.
+    if (isFailedRequest(error)) await removeHelper(docker, `/containers/${name}`).catch(fallbackOnStackError(null));
+    throw error;
   }
 }
 

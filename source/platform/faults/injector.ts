@@ -3,6 +3,9 @@ import type { FaultOffer, PlatformFault } from './kinds.ts';
 import type { PeerAddress } from './network-rules.ts';
 import type { MemberPort, PlatformUndo } from './undo-steps.ts';
 
+/** The code with which `inject` says that it has certainly changed nothing, so that there is nothing to undo. */
+export const helperNotStartedCode = 'precondition.helper-not-started';
+
 export type PlatformFaults = {
   /** Cheap. Returns the same object for as long as nothing changes. */
   offer(): FaultOffer;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import { retryOnce } from '../../../source/base/wait.ts';
 import { injectFaults } from '../../../source/drills/inject/inject-faults.ts';
 import { createDrillRecorder } from '../../../source/drills/observe/recorder.ts';
 import { buildAbortedReport } from '../../../source/drills/observe/results.ts';
@@ -10,7 +11,7 @@ import type { MemberAccess } from '../../../source/model/access.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { ContainerEventType } from '../../../source/platform/container.ts';
 import { withEngineFaults } from '../../../source/platform/docker/connect.ts';
-import type { ContainerControl } from '../../../source/platform/platform.ts';
+import { type ContainerControl, throwAsNotStarted } from '../../../source/platform/platform.ts';
 import type { DrillPlan, Fault } from '../../../source/systems/contract/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -53,7 +54,7 @@ async function drillWith(kinds: readonly Fault['kind'][], parts: Partial<Contain
   const plan = {
     drill: { id: 'two', does: 'Breaks two.', breaks: [], hold: 'recovered', expects: {} },
     breaks: kinds.map((kind, index) => ({
-      fault: { kind },
+      fault: { kind, percent: 100 },
       afterMs: index === 0 ? 0 : afterMs,
       targets: [
         { name: `redis${index + 1}`, system: 'redis', container: `c${index + 1}`, containerId: `redis${index + 1}` },
@@ -116,6 +117,34 @@ test('a rejected injection undoes the other faults, and the drill is not reporte
     buildAbortedReport({ ...drill, stack: 'shop' }, { code: 'rejected', text: 'no cgroup freezer' }, healed);
   expect(end(true)).toMatchObject({ verdict: 'inconclusive', healed: true, injectedAt: expect.any(String) });
   expect(end(false)).toMatchObject({ verdict: 'failed', healed: false, codes: ['drill.not-healed', 'rejected'] });
+});
+
+const engineFailure = () => new StackError('rejected', 'the engine failed', { cause: { statusCode: 500 } });
+
+test.each([
+  ['certainly not started', () => throwAsNotStarted(engineFailure()), 'not-run', 0],
+  ['perhaps started', () => Promise.reject(engineFailure()), 'inconclusive', 1],
+])('a network fault whose helper has %s does not fail the drill', async (_, fail, verdict, entries) => {
+  const drill = await drillWith(['loss'], { runSidecar: async () => fail() });
+  await expect(drill.begin()).rejects.toThrow('the engine failed');
+  expect(await drill.left()).toHaveLength(entries);
+  const error = { code: 'rejected', text: 'the engine failed' };
+  expect(buildAbortedReport({ ...drill, stack: 'shop' }, error, entries === 0).verdict).toBe(verdict);
+});
+
+test.each([
+  ['fails once', [engineFailure()], false],
+  ['hangs once', [new StackError('timeout', 'no answer')], true],
+  ['fails twice', [engineFailure(), engineFailure()], true],
+])('whether an undo that %s has prolonged the fault is noted', async (_, errors, isDelayed) => {
+  async function unpause(): Promise<void> {
+    const error = errors.shift();
+    if (error !== undefined) throw error;
+  }
+  const drill = await drillWith(['pause'], { unpause });
+  await drill.begin();
+  await retryOnce(() => drill.safety.heal());
+  expect([await drill.left(), drill.safety.wasUndoDelayed()]).toEqual([[], isDelayed]);
 });
 
 test('an injection that timed out is waited for before its journal entry is removed', async () => {

@@ -209,6 +209,18 @@ test('after a lost connection, no time decides the verdict', () => {
   });
 });
 
+test("the time for which an undo was delayed is not the stack's downtime", () => {
+  const more = { wasUndoDelayed: true, limits: { patroni: { outageMs: 1 } } };
+  expect(judgeDrill(evidence(times(70_000), more))).toMatchObject({
+    verdict: 'inconclusive',
+    codes: ['drill.undo-delayed'],
+  });
+  expect(judgeDrill(evidence(times(70_000), { ...more, healed: false }))).toMatchObject({
+    verdict: 'failed',
+    codes: ['drill.not-healed', 'drill.undo-delayed'],
+  });
+});
+
 test.each(['limits', 'baseline'])('%s for something that was not measured fail the drill', (source) => {
   expect(judgeDrill(evidence({}, { [source]: { haproxy: { lost: 0 } } }))).toMatchObject({
     verdict: 'failed',

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerState } from '../../../source/base/topology.ts';
-import { undoEngineFault } from '../../../source/platform/docker/faults/undo.ts';
+import { createUndoHandler } from '../../../source/journal/undo-dispatcher.ts';
+import { withEngineFaults } from '../../../source/platform/docker/connect.ts';
 import type { EngineUndo, NetworkAttachment } from '../../../source/platform/faults/undo-steps.ts';
 import type { ContainerControl } from '../../../source/platform/platform.ts';
+import type { JournalEntry } from '../../../source/systems/contract/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -38,7 +40,8 @@ async function runUndo(undo: EngineUndo, initial: ContainerState | null, parts: 
   });
   const inspect = async () => (state === null ? null : details('c1', state as 'running'));
   const engine = { ...(await fakeEngine([], control).connect()), inspect };
-  return { message: await undoEngineFault(undo, { platform: engine, project: 'paws' }), calls };
+  const applyUndo = createUndoHandler(async () => []);
+  return { message: await applyUndo(undo, { project: 'paws' } as JournalEntry, withEngineFaults(engine, {})), calls };
 }
 
 test.each(['created', 'exited', 'dead'] as const)('a container that is %s is started', async (state) => {

@@ -21,7 +21,6 @@ export type Subject = {
 
 export type Run = Outcome & {
   readonly requests: RequestLog;
-  readonly hasLeftEntries: boolean;
   readonly before: ProjectState;
   /** After `heal`, if the command left something in the journal. */
   readonly after: ProjectState;
@@ -116,8 +115,7 @@ function createRunner<S extends Subject>(scenario: Scenario<S>) {
     const requests = recordRequests(subject.engine, faultCase);
     const outcome = await scenario.run(subject, requests).finally(requests.stop);
     downloads.remove();
-    const hasLeftEntries = listJournalFiles(subject.stateHome).length > 0;
-    const healProblems = hasLeftEntries ? await heal(subject) : [];
+    const healProblems = await heal(subject);
     const after = await subject.readState();
     if (JSON.stringify(after) === JSON.stringify(before)) unchanged.set(subject, after);
     else unchanged.delete(subject);
@@ -127,11 +125,12 @@ function createRunner<S extends Subject>(scenario: Scenario<S>) {
     if (downloads.hits() > 0) problems.push('took an image for missing');
     const project = /^project: (\S+)/m.exec(outcome.output)?.[1] ?? subject.name;
     if (project !== subject.name) problems.push(`chose the project ${project}`);
-    return { ...outcome, problems, requests, hasLeftEntries, before, after };
+    return { ...outcome, problems, requests, before, after };
   };
 }
 
 async function heal({ shell, stateHome }: Subject): Promise<readonly string[]> {
+  if (listJournalFiles(stateHome).length === 0) return [];
   const { code, output } = await runCommand('heal', shell);
   const isHealed = code === 0 && listJournalFiles(stateHome).length === 0;
   return isHealed ? [] : [`heal left an entry, and exited with ${code}: ${output}`];

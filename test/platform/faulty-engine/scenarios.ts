@@ -84,9 +84,8 @@ function defineDrill(step: Readonly<{ break: string; percent?: number }>, inject
     },
     failureCodes: [...failureCodes, 2, 3],
     isAtomic: true,
-    findOtherProblems({ code, requests, hasLeftEntries }: Run): readonly string[] {
-      // A drill that cannot verify its undo fails as not healed, whether or not its fault took effect.
-      const hasVerdict = code === 0 || (code === 1 && !hasLeftEntries);
+    findOtherProblems({ code, requests }: Run): readonly string[] {
+      const hasVerdict = code === 0 || code === 1;
       return hasVerdict && !requests.delivered.has(`paws-top ${injection}`) ? ['gave a verdict without its fault'] : [];
     },
   });

@@ -1,7 +1,7 @@
 /** The faults that change a member's network namespace from a helper container. */
 import { StackError } from '../../../base/errors.ts';
 import type { ContainerDetails } from '../../container.ts';
-import type { FaultRequest } from '../../faults/injector.ts';
+import { type FaultRequest, helperNotStartedCode } from '../../faults/injector.ts';
 import type { PlatformFault } from '../../faults/kinds.ts';
 import {
   blackholeScript,
@@ -14,7 +14,7 @@ import {
   rateLimitScript,
 } from '../../faults/network-rules.ts';
 import type { EngineUndo } from '../../faults/undo-steps.ts';
-import type { ContainerControl } from '../../platform.ts';
+import { type ContainerControl, wasHelperNotStarted } from '../../platform.ts';
 
 /** The image for helper containers in a member's network namespace. Contains both iptables variants, ip, tc and a shell. */
 export const nettoolsImage = 'paws-top/nettools:latest';
@@ -60,7 +60,13 @@ async function runFaultScript(
   target: FaultRequest['target'],
   project: string,
 ): Promise<number> {
-  const { exitCode, output } = await runSidecarScript(control, target.containerId, script, project);
+  const { exitCode, output } = await runSidecarScript(control, target.containerId, script, project).catch(
+    (error: unknown) => {
+      if (!wasHelperNotStarted(error)) throw error;
+      const message = `cannot start a helper container, so the network of ${target.name} was not changed: ${error.message}`;
+      throw new StackError(helperNotStartedCode, message, { cause: error.cause });
+    },
+  );
   const at = parseInjectionTime(output);
   if (exitCode === 0 && at !== null) return at;
   if (/qdisc kind is unknown/i.test(output))

@@ -3,13 +3,7 @@ import type { ContainerState } from '../../../base/topology.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import type { ContainerDetails } from '../../container.ts';
 import type { EngineUndo, NetworkAttachment } from '../../faults/undo-steps.ts';
-import {
-  type ContainerControl,
-  isFailedRequest,
-  isNotFoundError,
-  type Platform,
-  requireCapability,
-} from '../../platform.ts';
+import { type ContainerControl, isNotFoundError, type Platform, requireCapability } from '../../platform.ts';
 import { clearHostPartition } from './host-partition.ts';
 import { clearNetworkFaults } from './network.ts';
 
@@ -17,15 +11,7 @@ type ContainerStep = Exclude<EngineUndo, { op: 'clear-host' }>;
 type UndoContext = { readonly platform: Platform; readonly project: string };
 
 /** Applies one undo step and returns a description, or null if there was nothing to do. Safe to retry. @throws StackError */
-export function undoEngineFault(undo: EngineUndo, context: UndoContext): Promise<string | null> {
-  return applyAndConfirm(undo, context).catch((error: unknown) => {
-    // A drill tries again only after it has waited for a recovery, so one failed request would prolong the outage.
-    if (!isFailedRequest(error)) throw error;
-    return applyAndConfirm(undo, context);
-  });
-}
-
-async function applyAndConfirm(undo: EngineUndo, context: UndoContext): Promise<string | null> {
+export async function undoEngineFault(undo: EngineUndo, context: UndoContext): Promise<string | null> {
   if (undo.op === 'clear-host') return clearHostPartition(context.platform, undo, context.project);
 
   const details = await context.platform.inspect(undo.container);
