@@ -1,7 +1,8 @@
-import type { Member, Topology } from '../base/topology.ts';
+import { isTunnel, type Member, type Topology } from '../base/topology.ts';
 import type { ProjectFile } from '../config/project-file.ts';
 import type { OperatorSettings } from '../platform/container.ts';
 import type { Endpoint } from '../platform/platform.ts';
+import { findTunnelHealth, type TunnelHealth } from '../platform/tunnel-health.ts';
 
 export type Credentials = {
   readonly username: string | null;
@@ -56,6 +57,13 @@ export type MemberAccess = {
   /** System-specific settings that are in the member's configuration but not in its responses. */
   readonly configured?: object;
 };
+
+/** Returns the health of the port-forwards and exec tunnels that lead to a member. */
+export function listTunnelsOf({ endpoint, postgres }: MemberAccess): readonly TunnelHealth[] {
+  const endpoints = [endpoint, postgres?.endpoint].filter((candidate) => candidate != null);
+  const tunnels = endpoints.filter(({ via }) => isTunnel(via)).map(({ port }) => findTunnelHealth(port));
+  return tunnels.filter((tunnel) => tunnel !== undefined);
+}
 
 export type DiscoveredStack = {
   readonly topology: Topology;

@@ -193,6 +193,9 @@ export function describeNetworkLoss({ kind, network, address, declaredAddress }:
 /** The code of a row whose member clients cannot reach, although its container runs. */
 export const cutOffCode = 'unreachable.network-lost';
 
+/** The code of a row whose member cannot be asked, because our own tunnel to it fails. */
+export const tunnelFailedCode = 'unreachable.tunnel-failed';
+
 const awaitedSteps = { started: 'start', healthy: 'become healthy', completed: 'complete' } as const;
 
 function describeWait({ waitsFor }: Container): string | null {

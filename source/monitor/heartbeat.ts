@@ -40,10 +40,13 @@ export function createHeartbeatController(
   const testWrites = new Map<string, NonNullable<Snapshot['testWrites']>[number]>();
   const forbiddenWrites = new Map<string, HeartbeatState>();
 
+  const hasTunnelProblem = (target: MemberAccess): boolean => tunnelProblemOf(target) !== null;
+
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
     const openHeartbeat = await load();
     const heartbeat = await openHeartbeat((event) => {
-      if (!isClosed) emit(event);
+      // The next report takes a failed tunnel from the writer, but it may come later than the writer's own notice.
+      if (!isClosed && !currentTargets.some(hasTunnelProblem)) emit(event);
     });
     opened = heartbeat;
     openFailure = null;
@@ -78,14 +81,14 @@ export function createHeartbeatController(
 
       const isInReport = ({ system, name }: Member) =>
         report[system]?.members.some((row) => row.name === name) === true;
-      const targets = selectedAccess.filter((target) => isInReport(target.member) && tunnelProblemOf(target) === null);
+      const targets = selectedAccess.filter((target) => isInReport(target.member) && !hasTunnelProblem(target));
       const cutOff = targets.filter(({ member }) =>
         listCutOffMembers(snapshot, member.system).some(({ name }) => name === member.name),
       );
       if (isSameList(targets, currentTargets) && isSameList(cutOff, cutOffTargets)) return;
 
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
-      if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([], []);
+      if (currentTargets.some(hasTunnelProblem)) opened?.setMembers([], []);
       currentTargets = targets;
       cutOffTargets = cutOff;
       if (targets.length > 0 && options.open !== null) startOpening(options.open);

@@ -2,11 +2,12 @@ import type { Server, Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { PassThrough, pipeline } from 'node:stream';
 import { debug } from '../base/debug.ts';
-import { fallbackOnStackError } from '../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { withTimeout } from '../base/wait.ts';
 import type { ContainerDetails } from './container.ts';
 import type { ContainerPlatform, Platform } from './platform.ts';
-import { isNotFoundError } from './platform.ts';
+import { isFailedRequest, isNotFoundError } from './platform.ts';
+import { TunnelHealth } from './tunnel-health.ts';
 
 // Reaches a container's port without a network route. Each client connection needs one "dial": an exec of a program in
 // the container that copies between its stdio and the port. A stream that opens after its client has left goes to
@@ -111,6 +112,9 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
     if (oldest !== undefined) {
       const [socket, fromClient] = oldest;
       waiting.delete(socket);
+      health.endWait(socket);
+      // The engine sends whole frames, so only a broken connection to it cuts one. A killed container resets the connection.
+      stream.once('error', (error) => error instanceof StackError && health.breakOff());
       connectBoth(socket, fromClient, stream);
       return;
     }
@@ -126,9 +130,11 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
 
   function fail(error: unknown): void {
     debug?.writeError('route', `the tunnel on local port ${port} cannot reach its container`, error);
+    if (isFailedRequest(error)) health.failToOpen(error);
     // The oldest sockets keep waiting, one for each dial that may still succeed.
     for (const socket of [...waiting.keys()].slice(pendingDials)) {
       waiting.delete(socket);
+      health.endWait(socket);
       socket.destroy(); // the caller sees a closed connection
     }
     if (!isNotFoundError(error)) return;
@@ -137,8 +143,20 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
     close({ server, sockets });
   }
 
+  /** The stream becomes a spare, so that the next poll succeeds even on a slow engine. */
+  async function check(): Promise<boolean> {
+    try {
+      offer(await dial());
+      return true;
+    } catch (error) {
+      fail(error);
+      return !isFailedRequest(error);
+    }
+  }
+
   const { server, port } = await openPrivateListener((socket) => {
     sockets.add(socket);
+    health.beginWait(socket);
     // Read from the socket now; otherwise a client disconnect would go unnoticed.
     waiting.set(socket, socket.pipe(new PassThrough()));
     socket.on('close', () => {
@@ -155,7 +173,9 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
       .finally(() => pendingDials--)
       .then(offer, fail);
   });
+  const health = new TunnelHealth({ port, name: 'the tunnel through exec', check });
   server.on('close', () => {
+    health.close();
     for (const stream of spareStreams) stream.destroy();
   });
   return { port, server, sockets };

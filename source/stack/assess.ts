@@ -15,6 +15,7 @@ import { withContext, withRestart } from './causes/explanations.ts';
 import { linkFindings } from './causes/link.ts';
 import { assessContainers, listOneOffRows, withInspectionProblems, withInspectionReasons } from './container-rules.ts';
 import { withNetworkFindings } from './cut-off-members.ts';
+import { withTunnelFindings } from './failed-tunnels.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
@@ -138,7 +139,7 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
     const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
     const polled = system.assess(clusterSnapshot, dependencies as DependencyAssessments, snapshot);
-    const explained = polled && withNetworkFindings(name, polled, snapshot);
+    const explained = polled && withNetworkFindings(name, withTunnelFindings(polled), snapshot);
     const assessment = explained && withoutAccepted(withEvidence(name, explained, clusterSnapshot), snapshot);
     assessments.set(name, assessment);
     return assessment;

@@ -11,7 +11,8 @@ import type { Duplex } from 'node:stream';
  * `cut-midway` closes the connection within the answer's body, and `cut-after` closes it in place of the answer.
  */
 export const engineFaults = ['hang', '500', 'cut', 'cut-midway', 'cut-after'] as const;
-export type EngineFault = (typeof engineFaults)[number];
+/** `stall` passes on the headers of an answer, and nothing after them. It is not for requests that upgrade. */
+export type EngineFault = (typeof engineFaults)[number] | 'stall';
 
 export type EngineRequest = {
   /** The method and the path without the API version, ids and query, such as `GET /containers/{id}/json`. */
@@ -225,7 +226,7 @@ function forwardRequest(incoming: IncomingMessage, response: ServerResponse, rou
     } else {
       response.writeHead(status, answer.headers);
       response.flushHeaders();
-      answer.pipe(response);
+      if (route.treatment !== 'stall') answer.pipe(response);
     }
   });
   incoming.pipe(outgoing);

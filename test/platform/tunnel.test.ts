@@ -5,10 +5,12 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
+import { createCutOutputError } from '../../source/platform/demux.ts';
 import { withEngineFaults } from '../../source/platform/docker/connect.ts';
 import { connectMultiHostEngine } from '../../source/platform/hosts/multi-host-engine.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';
 import { closeTunnels, closeTunnelsTo, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
+import { findTunnelHealth } from '../../source/platform/tunnel-health.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
 function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
@@ -86,6 +88,50 @@ test('the connection is closed if the exec is rejected', async () => {
   socket.resume();
   await once(socket, 'close');
   expect(socket.bytesRead).toBe(0);
+});
+
+const readHealth = async (engine: ContainerPlatform, port: number) =>
+  findTunnelHealth(await ensureExecTunnel(engine, 'c', port));
+
+test.each([
+  ['answers 500', () => Promise.reject(new StackError('rejected', 'failed', { cause: { statusCode: 500 } })), 1],
+  [
+    'breaks off',
+    async () =>
+      new Duplex({
+        read() {
+          this.destroy(createCutOutputError());
+        },
+      }),
+    0,
+  ],
+])('a tunnel counts as failing from when the engine %s until it works again', async (_, exec, failedOpenCount) => {
+  const engine = { exec } as unknown as { exec: ContainerPlatform['exec'] } & ContainerPlatform;
+  await once((await through(engine, 1)).resume(), 'close');
+  const health = await readHealth(engine, 1);
+  expect(health).toMatchObject({ failure: expect.any(String), failedOpenCount });
+
+  engine.exec = async () => new PassThrough();
+  await expect.poll(() => health?.failure).toBeNull();
+});
+
+test('a tunnel counts as failing if its client gives up on an engine that hangs', async () => {
+  const engine = { exec: () => new Promise(() => {}) } as unknown as ContainerPlatform;
+  const socket = await through(engine, 1);
+  const health = await readHealth(engine, 1);
+  await expect.poll(() => health?.findDelay()).toEqual(expect.any(String));
+  expect(health?.failure).toBeNull();
+  socket.destroy();
+  await expect.poll(() => health?.failure).toEqual(expect.any(String));
+});
+
+test.each([
+  ['its server refuses the connection', localExecEngine().exec],
+  ['its container is not running', () => Promise.reject(new StackError('not-running', 'paused'))],
+])('a tunnel does not count as failing if %s', async (_, exec) => {
+  const engine = { exec } as unknown as ContainerPlatform;
+  await once((await through(engine, 1)).resume(), 'close');
+  expect(await readHealth(engine, 1)).toMatchObject({ failure: null, failedOpenCount: 0 });
 });
 
 test('if the container is gone, its listener is closed and the next call creates a new one', async () => {

@@ -1,5 +1,5 @@
 import { isTunnel } from '../../base/topology.ts';
-import type { MemberAccess } from '../../model/access.ts';
+import { listTunnelsOf, type MemberAccess } from '../../model/access.ts';
 import { unreachableHostsOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
@@ -13,6 +13,9 @@ const isConnectionLost = ({ snapshot: { engine } }: StackState): boolean =>
 /** Test writes through a tunnel pass through the platform. If that fails, the gap in them is not the database's. */
 export function watchForLostConnection(monitor: DrillMonitor, access: readonly MemberAccess[]) {
   const stopping = new AbortController();
+  const tunnels = access.flatMap(listTunnelsOf);
+  const countFailedOpens = (): number => tunnels.reduce((sum, { failedOpenCount }) => sum + failedOpenCount, 0);
+  const earlierCount = countFailedOpens();
   let wasLost = false;
   if (access.some(({ endpoint }) => isTunnel(endpoint?.via))) {
     monitor.until(isConnectionLost, noTimeoutMs, stopping.signal).then(
@@ -22,5 +25,8 @@ export function watchForLostConnection(monitor: DrillMonitor, access: readonly M
       () => {}, // stopped
     );
   }
-  return { wasLost: (): boolean => wasLost, stop: (): void => stopping.abort() };
+  return {
+    wasLost: (): boolean => wasLost || countFailedOpens() > earlierCount,
+    stop: (): void => stopping.abort(),
+  };
 }

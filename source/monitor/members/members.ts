@@ -225,7 +225,9 @@ export class MemberPollers {
     const pollerFor = (kind: ProbeKind) => {
       const openDirect = () => openProbe(kind, access, timeoutMs);
       const connect = access.endpoint?.via === 'ssh' ? () => openDirect().then(withDelayedFailure) : openDirect;
-      return createPoller<unknown>(connect, now, histories.get(kind), () => tunnelProblemOf(access));
+      return createPoller<unknown>(connect, now, histories.get(kind), (hasPollFailed) =>
+        tunnelProblemOf(access, hasPollFailed),
+      );
     };
 
     const pollers = new Map(listProbeKeys(access.member.system).map(({ probe }) => [probe, pollerFor(probe)]));

@@ -3,7 +3,8 @@ import { isBug, reportIfBug } from '../../base/internal-errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
 import { failIfHung } from '../../base/timeout.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
-import type { MemberAccess } from '../../model/access.ts';
+import { listTunnelsOf, type MemberAccess } from '../../model/access.ts';
+import { tunnelFailedCode } from '../../model/presence.ts';
 import { type PlatformConnectionStatus, platformTitleOf, unreachableHostsOf } from '../../model/snapshot.ts';
 import type { PollHints, Probe } from '../../systems/clients/connection.ts';
 
@@ -33,7 +34,7 @@ export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
   before: LastProbeResult<T> = emptyHistory,
-  tunnelProblem: () => Problem | null = () => null,
+  tunnelProblem: (hasPollFailed?: boolean) => Problem | null = () => null,
 ): Poller<T> {
   let history = before;
   let probe: Probe<T> | null = null;
@@ -50,7 +51,7 @@ export function createPoller<T>(
       history = { value, at: now(), tookMs: now() - startedAt, problem: null };
     } catch (error) {
       reportIfBug('poll a member', error);
-      const problem = tunnelProblem() ?? toProblem(error, now() - startedAt);
+      const problem = tunnelProblem(true) ?? toProblem(error, now() - startedAt);
       const mayBeTunnel = problem.kind === 'timeout' && history.problem?.code === tunnelDownCode;
       if (mayBeTunnel && excusedTimeouts < maxExcusedTimeouts) excusedTimeouts += 1;
       else history = { ...history, problem };
@@ -109,23 +110,34 @@ async function openUnlessHung<T>(open: () => Promise<Probe<T>>): Promise<Probe<T
 }
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
-export type TunnelProblemCheck = (access: MemberAccess) => Problem | null;
+export type TunnelProblemCheck = (access: MemberAccess, hasPollFailed?: boolean) => Problem | null;
 
 type GetState = () => {
   readonly view: PlatformConnectionStatus | undefined;
   readonly containers: ReadonlyMap<string, Container>;
 };
 
+/** The platform answers, but fails to open or keep this member's tunnel. */
+function findOwnTunnelProblem(access: MemberAccess, hasPollFailed: boolean): Problem | null {
+  const failures = listTunnelsOf(access).map((tunnel) => tunnel.failure ?? (hasPollFailed ? tunnel.findDelay() : null));
+  const message = failures.find((failure) => failure !== null);
+  return message === undefined
+    ? null
+    : { kind: 'unreachable', code: tunnelFailedCode, message, cause: null, tookMs: null };
+}
+
 export const createTunnelProblemCheck =
   (getState: GetState): TunnelProblemCheck =>
-  ({ endpoint, member }) => {
-    if (!isTunnel(endpoint?.via)) return null;
+  (access, hasPollFailed = false) => {
+    const { endpoint, member } = access;
+    if (!isTunnel(endpoint?.via)) return findOwnTunnelProblem(access, hasPollFailed);
 
     const { view, containers } = getState();
     const name = containers.get(member.container)?.host ?? '';
     const host = view?.hosts?.find((candidate) => candidate.name === name);
     const isNodeLost = unreachableHostsOf(view).includes(name);
-    if (view?.state === 'connected' && host?.problem == null && !isNodeLost) return null;
+    if (view?.state === 'connected' && host?.problem == null && !isNodeLost)
+      return findOwnTunnelProblem(access, hasPollFailed);
 
     const platform = platformTitleOf(view, 'its container engine');
     const hostTitle = host === undefined ? platform : `host ${name}`;

@@ -21,7 +21,7 @@ import {
 } from '../processes.ts';
 import { closeTunnels } from '../tunnel.ts';
 import type { ConfigurationResponse } from './configuration.ts';
-import { createContainerControl, readExecExitCode } from './control.ts';
+import { asNotRunning, createContainerControl, readExecExitCode } from './control.ts';
 import { type ContainerInspectResponse, type Labels, toContainerDetails, toEnv } from './details.ts';
 import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
 import { openContainerLog } from './logs.ts';
@@ -205,6 +205,8 @@ function exec(docker: Docker, id: string, argv: readonly string[], options: Exec
     const ended = async () => onExit?.(await readExecExitCode(docker, process.id, operation));
 
     return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
+  }).catch((error: unknown) => {
+    throw asNotRunning(error, operation);
   });
 }
 

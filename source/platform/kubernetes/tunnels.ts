@@ -1,25 +1,28 @@
 /** Local ports that lead to pods through the API server. They go by the pod's name, so they outlive its replacement. */
 
-import type { Server, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { type Duplex, PassThrough, pipeline } from 'node:stream';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import { withTimeout } from '../../base/wait.ts';
-import { openPrivateListener } from '../listeners/private-listener.ts';
+import { openPrivateListener, type PrivateListener } from '../listeners/private-listener.ts';
+import { TunnelHealth } from '../tunnel-health.ts';
 import { isConnectionError, readBody, statusCodeOf } from './client/api.ts';
 import { openExec, openPortForward } from './client/channels.ts';
 import { type Namespace, slowOpenMs } from './namespace.ts';
 import { portForwardPermission } from './permissions.ts';
+import { stateOf } from './pods.ts';
 import { socketRelayCommand } from './socket-relay.ts';
 
 // A connection takes one of three routes: a port-forward for a TCP port, the API server's cheaper HTTP proxy for a
 // plain GET, or a relay program in the container for a Unix socket. Clients take a closed connection to mean that the
-// member is down, so when the API server or the node is at fault, a connection to a port is left to time out.
+// member is down, so when the API server or the node is at fault, the failure is noted in the tunnel's health.
 
 type Destination = { readonly pod: string; readonly port: number; readonly isHttp?: boolean };
 /** PostgreSQL's Unix socket in a container. */
 type SocketDestination = { readonly pod: string; readonly container: string };
-type Listener = { readonly pod: string; readonly opening: Promise<{ server: Server; port: number }> };
+type Listener = { readonly pod: string; readonly opening: Promise<PrivateListener> };
+type Route = Destination & { readonly health: TunnelHealth };
 
 /** The API server's proxy needs a route to the pod's address, which a firewall or a partition may block. */
 const proxyWaitMs = 300;
@@ -42,8 +45,7 @@ export class Tunnels {
 
   async localPortOf(destination: Destination | SocketDestination): Promise<number> {
     const key = `${destination.pod}:${'port' in destination ? destination.port : destination.container}`;
-    const opening =
-      this.#listeners.get(key)?.opening ?? openPrivateListener((socket) => void this.#serve(socket, destination));
+    const opening = this.#listeners.get(key)?.opening ?? this.#listen(destination);
     this.#listeners.set(key, { pod: destination.pod, opening });
     try {
       return (await opening).port;
@@ -64,6 +66,17 @@ export class Tunnels {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  async #listen(destination: Destination | SocketDestination): Promise<PrivateListener> {
+    if ('container' in destination) return openPrivateListener((socket) => void this.#serve(socket, destination));
+
+    const listener = await openPrivateListener((socket) => void this.#serve(socket, route));
+    const check = (): Promise<boolean> => this.#checkForward(route);
+    const health = new TunnelHealth({ port: listener.port, name: 'the port-forward', check });
+    const route: Route = { ...destination, health };
+    listener.server.once('close', () => health.close());
+    return listener;
+  }
+
   #closeListener(key: string): void {
     void this.#listeners.get(key)?.opening.then(
       ({ server }) => server.close(),
@@ -72,7 +85,7 @@ export class Tunnels {
     this.#listeners.delete(key);
   }
 
-  async #serve(socket: Socket, destination: Destination | SocketDestination): Promise<void> {
+  async #serve(socket: Socket, destination: Route | SocketDestination): Promise<void> {
     const closed = new AbortController();
     const { signal } = closed;
     this.#sockets.add(socket);
@@ -94,12 +107,7 @@ export class Tunnels {
    * Sends a plain GET through `pods/proxy`, which reuses a connection and needs only the role paws-top-view. Any other
    * request is forwarded, because the API server would take its Authorization header for its own.
    */
-  async #serveHttp(
-    socket: Socket,
-    fromClient: PassThrough,
-    destination: Destination,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #serveHttp(socket: Socket, fromClient: PassThrough, destination: Route, signal: AbortSignal): Promise<void> {
     const request = await new Promise<string>((resolve) =>
       socket.once('data', (data) => resolve(data.toString('latin1'))),
     );
@@ -139,31 +147,59 @@ export class Tunnels {
     );
   }
 
-  async #forward(
-    socket: Socket,
-    fromClient: PassThrough,
-    { pod, port }: Destination,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const slowOpenTimer = setTimeout(() => void this.#diagnose(pod), slowOpenMs * latencyMultiplier());
+  /** A kubelet answers 500 for a pod whose sandbox is gone or not there yet, which is no failure of the platform. */
+  #isRunning(name: string): boolean {
+    const instances = this.#namespace.instances().filter(({ pod }) => pod.metadata.name === name);
+    return instances.some((instance) => stateOf(instance) === 'running' && !instance.pod.metadata.deletionTimestamp);
+  }
+
+  /** Notes an error in the tunnel's health, unless it is about the pod itself. Returns whether it was noted. */
+  async #noteFailedOpen({ pod, health }: Route, error: StackError): Promise<boolean> {
+    const status = statusCodeOf(error) ?? 0;
+    if (status === 400 || status === 404) return false;
+    if (!isApiFailure(error)) {
+      await this.#diagnose(pod);
+      if (!this.#isRunning(pod)) return false;
+    }
+    health.failToOpen(error);
+    return true;
+  }
+
+  async #checkForward(route: Route): Promise<boolean> {
     try {
-      const stream = await openPortForward(this.#namespace.api, { pod, port, signal }, () => this.#diagnose(pod));
+      const stream = await openPortForward(this.#namespace.api, route, async () => {});
+      stream.destroy();
+      return true;
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      return !(await this.#noteFailedOpen(route, error));
+    }
+  }
+
+  async #forward(socket: Socket, fromClient: PassThrough, route: Route, signal: AbortSignal): Promise<void> {
+    const { pod, port, health } = route;
+    const onBroken = async (): Promise<void> => {
+      await this.#diagnose(pod);
+      if (this.#isRunning(pod)) health.breakOff();
+    };
+
+    const slowOpenTimer = setTimeout(() => void this.#diagnose(pod), slowOpenMs * latencyMultiplier());
+    health.beginWait(socket);
+    try {
+      const stream = await openPortForward(this.#namespace.api, { pod, port, signal }, onBroken);
       connectStream(socket, fromClient, stream, signal);
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
-      if (signal.aborted || isConnectionError(error)) return;
+      if (signal.aborted) return;
 
-      const status = statusCodeOf(error) ?? 0;
-      if (apiFailureStatuses.includes(status))
-        return this.#namespace.reportLost(
-          new StackError('no-engine.kubernetes', `cannot forward a port: ${error.message}`),
-        );
-
-      // 400 and 404 are about the pod itself. Any other failure may be its node's.
-      if (status !== 400 && status !== 404) await this.#diagnose(pod);
+      await this.#noteFailedOpen(route, error);
+      if (apiFailureStatuses.includes(statusCodeOf(error) ?? 0))
+        this.#namespace.reportLost(new StackError('no-engine.kubernetes', `cannot forward a port: ${error.message}`));
+      // A client that retries at once would only add to the trouble of the API server or the node.
       const node = this.#namespace.pods.items.get(pod)?.spec.nodeName ?? '';
-      if (!this.#namespace.isNodeUnreachable(node)) socket.destroy();
+      if (!isApiFailure(error) && !this.#namespace.isNodeUnreachable(node)) socket.destroy();
     } finally {
+      health.endWait(socket);
       clearTimeout(slowOpenTimer);
     }
   }
@@ -205,6 +241,9 @@ export class Tunnels {
     }
   }
 }
+
+const isApiFailure = (error: StackError): boolean =>
+  isConnectionError(error) || apiFailureStatuses.includes(statusCodeOf(error) ?? 0);
 
 /** Passes data both ways between a client and a stream to its pod, until the client leaves. */
 function connectStream(socket: Socket, fromClient: PassThrough, stream: Duplex, signal: AbortSignal): void {

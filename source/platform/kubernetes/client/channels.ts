@@ -79,10 +79,10 @@ function streamOver(socket: WebSocket, final: (done: (error?: Error) => void) =>
 /** `onBroken` is awaited before the stream ends, if the connection to the pod's node broke. */
 export async function openPortForward(
   api: Api,
-  { pod, port, signal }: { readonly pod: string; readonly port: number; readonly signal: AbortSignal },
+  { pod, port, signal }: { readonly pod: string; readonly port: number; readonly signal?: AbortSignal },
   onBroken: () => Promise<unknown>,
 ): Promise<Duplex> {
-  const call = { path: api.pathOf(`pods/${pod}/portforward`), query: { ports: port }, signal };
+  const call = { path: api.pathOf(`pods/${pod}/portforward`), query: { ports: port }, ...(signal && { signal }) };
   const socket = await openSocket(api, call, [v4]);
   const stream = streamOver(socket, (done) => {
     socket.close();
@@ -90,6 +90,7 @@ export async function openPortForward(
   });
 
   const startedChannels = new Set<number>();
+  let hasReportedError = false;
   socket.on('message', (message: Buffer) => {
     const channel = message[0] ?? 0;
     // The first message of each channel begins with the port number.
@@ -99,11 +100,13 @@ export async function openPortForward(
     if (data.length === 0) return;
 
     // Channel 1 reports errors, such as a refused connection.
-    if (channel !== 0) socket.close();
-    else if (!stream.push(data)) socket.pause();
+    if (channel !== 0) {
+      hasReportedError = true;
+      socket.close();
+    } else if (!stream.push(data)) socket.pause();
   });
   socket.once('close', async (code) => {
-    if (code === abnormalClosure && !stream.destroyed) await onBroken();
+    if (code === abnormalClosure && !hasReportedError && !stream.destroyed && !stream.writableEnded) await onBroken();
     stream.push(null);
   });
   return stream;
