@@ -4,6 +4,7 @@ import { createNoFileError, nameUnchosenProject } from '../platform/compose/proj
 import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
+import { createDetailsNeededError, omitUninspected } from '../platform/listing.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
@@ -19,6 +20,8 @@ export type ActionDependenciesOptions = {
   readonly cluster: string | null;
   /** The value of `--compose-file`; null to look the project's files up. */
   readonly composeFile: string | null;
+  /** The user has passed `--allow-data-loss`, so a change may go on around a container that cannot be inspected. */
+  readonly omitsUninspected?: boolean;
   readonly selectComposeFile?: ActionDependencies['selectComposeFile'];
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
@@ -31,7 +34,8 @@ export async function openActionDependencies(
   options: ActionDependenciesOptions,
 ): Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }> {
   const { host, env, project, cluster, openDrillMonitor, program } = options;
-  const platform = await connectPlatform({ host, env });
+  const connected = await connectPlatform({ host, env });
+  const platform = options.omitsUninspected ? await omitUninspected(connected, project) : connected;
   const monitor = await openDrillMonitor();
   const engine = openProjectEngine(platform, { env, mayFetch: true });
   const containers = async () =>
@@ -59,7 +63,10 @@ export async function openActionDependencies(
     },
     async compose() {
       const all = await platform.list(project);
-      const found = await findComposeProject({ ...options, containers: all, mayFetch: true });
+      const { omitted = [] } = platform;
+      const found = await findComposeProject({ ...options, containers: [...all, ...omitted], mayFetch: true });
+      // A change of the included stack ends with a healthy verdict, which needs every container's details.
+      if (found.isShipped && omitted.length > 0) throw createDetailsNeededError(omitted);
       const isUnknown = found.isShipped && !all.some(({ container }) => container.project === project);
       if (isUnknown && project === (await nameUnchosenProject(process.cwd(), env)))
         throw await createNoFileError('up', process.cwd(), env);

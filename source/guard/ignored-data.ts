@@ -12,7 +12,7 @@ import type { LastRun, ReadDataFiles } from '../systems/contract/data-rules.ts';
 import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { findSystemRules, readDataSetup, type Startup } from './directories.ts';
 import { checkReads, describeFailedRead } from './failed-reads.ts';
-import { readLastRun } from './last-run.ts';
+import { readLastRun, unreadLogCode } from './last-run.ts';
 import { createRestartReader } from './next-start.ts';
 
 /** A start, with the files that it will see. */
@@ -56,6 +56,7 @@ export async function checkStart(start: Start): Promise<StartRisks> {
     return { dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${loss}`), hasFix: true }], doubts: [] };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
+    if (error.code === unreadLogCode) return { dangers: [describeFailedRead(name, error.message)], doubts: [] };
     return describeDoubt(name, `its files were not checked: ${error.message}`);
   }
 }

@@ -1,10 +1,10 @@
 /** A server's log tells how its last run stored its data. That is remembered, because the log goes with the container. */
-import { fallbackOnStackError } from '../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { objectWith, validate } from '../base/validators.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { readLogLines, streamLogLines, type TimedLine } from '../platform/log-lines.ts';
 import { type ContainerKey, createObservationStore } from '../platform/observations.ts';
-import type { Platform } from '../platform/platform.ts';
+import { type Platform, readOrAbsent } from '../platform/platform.ts';
 import type { LastRun } from '../systems/contract/data-rules.ts';
 import { findSystemRules } from './directories.ts';
 
@@ -28,14 +28,22 @@ function toLastRun(details: ContainerDetails, lines: readonly TimedLine[]): Last
   return shutdown ? { ...shutdown, startedAt } : null;
 }
 
-/** `current` is the container that has this name now. Returns null if no clean shutdown is known. */
+export const unreadLogCode = 'precondition.log-not-read';
+
+/**
+ * `current` is the container that has this name now. Returns null if no clean shutdown is known.
+ * @throws StackError with `unreadLogCode` if the platform fails twice to send the log
+ */
 export async function readLastRun(
   platform: Platform,
   container: ContainerKey,
   current: ContainerDetails | undefined,
 ): Promise<LastRun | null> {
   if (current?.lastStartAt === undefined) return lastRuns.read(container);
-  const lines = await readLogLines({ platform, id: current.container.id }, { tail }).catch(fallbackOnStackError([]));
+  const read = () => readLogLines({ platform, id: current.container.id }, { tail });
+  const lines = await readOrAbsent(read, []).catch((error: unknown) => {
+    throw error instanceof StackError ? new StackError(unreadLogCode, error.message, { cause: error }) : error;
+  });
   return toLastRun(current, lines);
 }
 

@@ -1,8 +1,7 @@
-import { isTunnel, type Member, type Topology } from '../base/topology.ts';
+import type { Member, Topology } from '../base/topology.ts';
 import type { ProjectFile } from '../config/project-file.ts';
 import type { OperatorSettings } from '../platform/container.ts';
 import type { Endpoint } from '../platform/platform.ts';
-import { findTunnelHealth, type TunnelHealth } from '../platform/tunnel-health.ts';
 
 export type Credentials = {
   readonly username: string | null;
@@ -57,13 +56,6 @@ export type MemberAccess = {
   /** System-specific settings that are in the member's configuration but not in its responses. */
   readonly configured?: object;
 };
-
-/** Returns the health of the port-forwards and exec tunnels that lead to a member. */
-export function listTunnelsOf({ endpoint, postgres }: MemberAccess): readonly TunnelHealth[] {
-  const endpoints = [endpoint, postgres?.endpoint].filter((candidate) => candidate != null);
-  const tunnels = endpoints.filter(({ via }) => isTunnel(via)).map(({ port }) => findTunnelHealth(port));
-  return tunnels.filter((tunnel) => tunnel !== undefined);
-}
 
 export type DiscoveredStack = {
   readonly topology: Topology;

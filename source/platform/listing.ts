@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { plainStackName } from '../base/topology.ts';
+import { retryOnce } from '../base/wait.ts';
 import type { ContainerDetails, ListedContainer, UninspectedContainer } from './container.ts';
 import { describeFailedInspection, isInspected, isUninspected, type ListScope, type Platform } from './platform.ts';
 
@@ -29,7 +30,7 @@ export async function requireInspected(
 ): Promise<readonly ContainerDetails[]> {
   const all = await retryInspections(platform, listed, selectUninspected(listed, scope));
   const failed = selectUninspected(all, scope);
-  if (failed.length > 0) throw createInspectionError(failed, 'try again when docker inspect can read it');
+  if (failed.length > 0) throw createDetailsNeededError(failed);
   return all.filter(isInspected);
 }
 
@@ -52,6 +53,29 @@ function namesPlainStack(all: readonly ListedContainer[], stack: string): boolea
   const plain = all.filter(({ container }) => container.project === null);
   return stack === plainStackName || plain.some(({ networks }) => networks.some(({ name }) => name === stack));
 }
+
+/**
+ * For `--allow-data-loss`: returns a platform whose `list` leaves out those of the project's containers that fail two
+ * inspections now. A change may then go on if it does not concern them.
+ */
+export async function omitUninspected<P extends Platform>(platform: P, project: string): Promise<P> {
+  const omitted = selectUninspected(await retryOnce(() => listAllContainersOn(platform, project)), project);
+  if (omitted.length === 0) return platform;
+
+  const isKept = (listed: ListedContainer): boolean =>
+    !omitted.some(({ container }) => container.id === listed.container.id);
+  const list: Platform['list'] = async (scope) =>
+    requireInspected(platform, (await listAllContainersOn(platform)).filter(isKept), scope);
+  return { ...platform, omitted, list };
+}
+
+/** Returns the containers of a Compose service that `list` leaves out. */
+export const listOmitted = ({ omitted = [] }: Platform, service: string): readonly UninspectedContainer[] =>
+  omitted.filter(({ container, origin }) => container.service === service && !origin.isOneOff);
+
+/** The error for a change that cannot do without these containers' details, whatever the user allows. */
+export const createDetailsNeededError = (failed: readonly UninspectedContainer[]): StackError =>
+  createInspectionError(failed, 'try again when docker inspect can read it');
 
 async function retryInspections(
   platform: Platform,

@@ -1,8 +1,8 @@
 import type { Duplex, Readable } from 'node:stream';
-import { type Problem, StackError } from '../base/errors.ts';
+import { fallbackOnStackError, type Problem, StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { LibpqRestrictions, SslMode } from '../base/ssl-modes.ts';
-import type { ConnectionRoute } from '../base/topology.ts';
+import { type ConnectionRoute, isTunnel } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ProjectFile } from '../config/project-file.ts';
 import type { ClientAttacher } from './attach/attacher.ts';
@@ -33,6 +33,30 @@ export type Endpoint = {
   /** If absent, TLS is used when the member supports it, without verification. */
   readonly ssl?: SslPolicy;
 };
+
+/** A tunnel's client sees only a closed or silent connection, as if the server were down. This tells the two apart. */
+export type TunnelHealth = {
+  /** Why the tunnel does not work; null if it does. It stays until a check succeeds. */
+  readonly failure: string | null;
+  /** How often the platform has failed to open a connection. A slow one that still opens does not count. */
+  readonly failedOpenCount: number;
+  /** Explains a timeout that a client has just met, before the tunnel has seen it leave; null if nothing waits. */
+  findDelay(): string | null;
+};
+
+/** The open port-forwards and exec tunnels of this process, by their local ports. */
+export const tunnelHealthByPort = new Map<number, TunnelHealth>();
+
+type MemberEndpoints = {
+  readonly endpoint: Endpoint | null;
+  readonly postgres: { readonly endpoint: Endpoint | null } | null;
+};
+
+export function listTunnelsOf({ endpoint, postgres }: MemberEndpoints): readonly TunnelHealth[] {
+  const endpoints = [endpoint, postgres?.endpoint].filter((candidate) => candidate != null);
+  const tunnels = endpoints.filter(({ via }) => isTunnel(via)).map(({ port }) => tunnelHealthByPort.get(port));
+  return tunnels.filter((tunnel) => tunnel !== undefined);
+}
 
 export type SslPolicy = {
   readonly mode: SslMode;
@@ -191,6 +215,8 @@ export type Platform = Partial<Capabilities> & {
   list(scope?: ListScope): Promise<readonly ContainerDetails[]>;
   /** Also lists the containers that could not be inspected. Absent if `list` needs no request for each container. */
   listAll?(): Promise<readonly ListedContainer[]>;
+  /** The containers that `list` leaves out, because the user lets a change go on without their details. */
+  readonly omitted?: readonly UninspectedContainer[];
   /** Returns null if the container no longer exists. */
   inspect(id: string, timeoutMs?: number): Promise<ContainerDetails | null>;
   /**
@@ -313,9 +339,12 @@ export const wasHelperNotStarted = (error: unknown): error is StackError =>
 
 /**
  * Docker also uses status 500 for a path that leads through a file (tested on 20.10), and for a host whose `ps` is
- * missing or incompatible (moby, daemon/top_unix.go). Asking again gives the same answer.
+ * missing or incompatible (moby, daemon/top_unix.go). Podman does if it keeps no events (libpod/events/nullout.go).
+ * Asking again gives the same answer.
  */
-const definiteAnswer = /not a directory|(?:^|[\s"])ps: |\bps output\b/;
+const definiteAnswer = /not a directory|(?:^|[\s"])ps: |\bps output\b|cannot read events with/;
+/** The engine's answer for the log of a container with a logging driver such as `none` (moby daemon/logs.go). */
+const httpNotImplemented = 501;
 
 /**
  * Whether the platform failed to answer, as opposed to answering that a file or a container is missing, or that access
@@ -326,7 +355,17 @@ export function isFailedRequest(error: unknown): error is StackError {
   if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
   if (error.kind === 'not-running') return false;
   const { statusCode = 0, message = '' } = (error.cause ?? error) as { statusCode?: number; message?: string };
-  return statusCode >= 500 && !definiteAnswer.test(message);
+  return statusCode >= 500 && statusCode !== httpNotImplemented && !definiteAnswer.test(message);
+}
+
+/**
+ * Repeats a read once if the platform fails, and returns `absent` only if it answers that there is nothing to read.
+ * @throws StackError if it fails again
+ */
+export function readOrAbsent<T>(read: () => Promise<T>, absent: T): Promise<T> {
+  return read()
+    .catch((error: unknown) => (isFailedRequest(error) ? read() : Promise.reject(error)))
+    .catch((error: unknown) => (isFailedRequest(error) ? Promise.reject(error) : fallbackOnStackError(absent)(error)));
 }
 
 export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;

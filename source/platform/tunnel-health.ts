@@ -1,7 +1,4 @@
-/**
- * Knows which tunnels are failing. A tunnel's client sees only a closed or silent connection, as it would if the server
- * were down, so whoever judges the server must ask here. Tunnels are known by their local ports.
- */
+/** Follows the failures of one tunnel, and checks it until it works again. */
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { debug } from '../base/debug.ts';
@@ -9,14 +6,11 @@ import { type StackError, toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { reportIfBug } from '../base/internal-errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
+import { type TunnelHealth, tunnelHealthByPort } from './platform.ts';
 
 /** A tunnel normally opens in 50 to 150 ms. A client that leaves sooner than this has not timed out. */
 const slowOpenMs = 600;
 const checkIntervalMs = 1_000;
-
-const healthByPort = new Map<number, TunnelHealth>();
-
-export const findTunnelHealth = (port: number): TunnelHealth | undefined => healthByPort.get(port);
 
 type TunnelOptions = {
   readonly port: number;
@@ -26,10 +20,8 @@ type TunnelOptions = {
   check(): Promise<boolean>;
 };
 
-export class TunnelHealth {
-  /** Why the tunnel does not work; null if it does. It stays until a check succeeds. */
+export class TunnelHealthTracker implements TunnelHealth {
   failure: string | null = null;
-  /** How often the platform has failed to open a connection. A slow one that still opens does not count. */
   failedOpenCount = 0;
 
   readonly #options: TunnelOptions;
@@ -38,7 +30,7 @@ export class TunnelHealth {
 
   constructor(options: TunnelOptions) {
     this.#options = options;
-    healthByPort.set(options.port, this);
+    tunnelHealthByPort.set(options.port, this);
   }
 
   /** Notes that a client waits for the platform, until `endWait` is called or the client leaves. */
@@ -54,7 +46,6 @@ export class TunnelHealth {
     this.#waitingSince.delete(client);
   }
 
-  /** Explains a timeout that a client has just met, before its departure has arrived here; null if nothing waits. */
   findDelay(): string | null {
     return [...this.#waitingSince.keys()].some((client) => this.#isOverdue(client)) ? this.#describeDelay() : null;
   }
@@ -70,11 +61,11 @@ export class TunnelHealth {
   }
 
   close(): void {
-    if (this.#isOpen()) healthByPort.delete(this.#options.port);
+    if (this.#isOpen()) tunnelHealthByPort.delete(this.#options.port);
   }
 
   #isOpen(): boolean {
-    return healthByPort.get(this.#options.port) === this;
+    return tunnelHealthByPort.get(this.#options.port) === this;
   }
 
   #isOverdue(client: Socket): boolean {

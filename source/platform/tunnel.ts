@@ -7,7 +7,7 @@ import { withTimeout } from '../base/wait.ts';
 import type { ContainerDetails } from './container.ts';
 import type { ContainerPlatform, Platform } from './platform.ts';
 import { isFailedRequest, isNotFoundError } from './platform.ts';
-import { TunnelHealth } from './tunnel-health.ts';
+import { TunnelHealthTracker } from './tunnel-health.ts';
 
 // Reaches a container's port without a network route. Each client connection needs one "dial": an exec of a program in
 // the container that copies between its stdio and the port. A stream that opens after its client has left goes to
@@ -173,7 +173,7 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
       .finally(() => pendingDials--)
       .then(offer, fail);
   });
-  const health = new TunnelHealth({ port, name: 'the tunnel through exec', check });
+  const health = new TunnelHealthTracker({ port, name: 'the tunnel through exec', check });
   server.on('close', () => {
     health.close();
     for (const stream of spareStreams) stream.destroy();

@@ -5,6 +5,7 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { ProbedMember, ReportsBySystem } from '../model/by-system.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason, isSameFinding } from '../model/member-reasons.ts';
+import { tunnelFailedCode } from '../model/presence.ts';
 import type { ClusterReport, Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/by-system.ts';
@@ -15,7 +16,6 @@ import { withContext, withRestart } from './causes/explanations.ts';
 import { linkFindings } from './causes/link.ts';
 import { assessContainers, listOneOffRows, withInspectionProblems, withInspectionReasons } from './container-rules.ts';
 import { withNetworkFindings } from './cut-off-members.ts';
-import { withTunnelFindings } from './failed-tunnels.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
@@ -99,6 +99,26 @@ function withOwnRefusals(snapshot: Snapshot): Snapshot {
 
   const present = systemNames.filter((name) => snapshot[name]);
   return { ...snapshot, ...Object.fromEntries(present.map((name) => [name, snapshot[name]?.map(reinterpret)])) };
+}
+
+const tunnelFix = 'Check the engine or the API server, and any proxy in front of it; paws-top keeps trying.';
+
+/** A member whose tunnel fails is not degraded: the trouble is ours, and its state is unknown. */
+function withTunnelFindings(assessment: SystemAssessment): SystemAssessment {
+  const { report } = assessment;
+  const affected = report.members.filter(({ code }) => code === tunnelFailedCode);
+  if (affected.length === 0) return assessment;
+
+  function reinterpret(finding: Finding): Finding {
+    const row = affected.find(({ name }) => name === finding.member);
+    if (row === undefined || !finding.code.endsWith('.member-unreachable')) return finding;
+    const text = sanitizeLine(`${row.name} cannot be checked: ${row.error}`);
+    return createReason(finding.code, 'unknown', row.name, text, tunnelFix);
+  }
+
+  const reasons = assessment.reasons.map(reinterpret);
+  const verdict = report.verdict === 'degraded' ? findWorstLevel(reasons) : report.verdict;
+  return { ...assessment, reasons, report: { ...report, verdict } };
 }
 
 function collectReasons(clusters: readonly AssessedCluster[]): readonly Finding[] {

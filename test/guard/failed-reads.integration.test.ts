@@ -1,7 +1,7 @@
 /** What the built commands do with a PostgreSQL whose only copy is in an anonymous volume, while the engine fails. */
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
+import { created, createProject, type OwnProject, replaced, server } from '../actions/project/own-project.ts';
 import { database } from '../actions/project/shop.ts';
 import { type FaultRule, startFaultyEngine } from '../helpers/faulty-engine.ts';
 
@@ -64,6 +64,40 @@ test("another project's container does not get in the way", async () => {
   const { code, stderr } = await runWithFault(other, 'down . --yes', inspectionFails());
   expect(code, stderr).toBe(0);
   expect(await other.running()).toEqual([]);
+});
+
+test('--allow-data-loss changes the other services, but not the one that cannot be inspected', async () => {
+  const define = (revision: number) => ({
+    services: {
+      store: { ...server, profiles: ['store'], labels: { revision } },
+      web: { ...server, profiles: ['store'], depends_on: ['store'], labels: { revision } },
+      tool: { ...server, profiles: ['tools'] },
+    },
+  });
+  const project = createProject({ 'compose.yaml': define(1) });
+  onTestFinished(project.remove, 60_000);
+  await project.compose('--profile store up -d');
+  const { stdout: id } = await project.compose('--profile store ps --quiet store');
+  project.write('compose.yaml', define(2));
+  const rule = { fault: '500', match: new RegExp(`/containers/${id}/json`) } as const;
+  const run = (line: string) => project.watch(() => runWithFault(project, `${line} --yes --allow-data-loss`, rule));
+
+  for (const line of ['up . --service store', 'profile --remove store']) {
+    const { result, events } = await run(line);
+    expect([result.code, events], result.stderr).toEqual([1, {}]);
+    expect(result.stderr).toContain(`cannot inspect ${project.name}-store-1`);
+    expect(result.stderr).not.toContain('--allow-data-loss');
+  }
+
+  const up = await run('up .');
+  expect([up.result.code, up.events], up.result.stderr).toEqual([0, { 'web-1': replaced }]);
+  expect(up.result.stderr).toContain(`cannot inspect ${project.name}-store-1`);
+  const profile = await run('profile --add tools');
+  expect([profile.result.code, profile.events], profile.result.stderr).toEqual([0, { 'tool-1': created }]);
+
+  // The service and its profile are not forgotten, so its edit is applied once it can be inspected.
+  const later = await project.watch(() => project.paws('up . --yes'));
+  expect(later.events['store-1'], later.result.stderr).toBe(replaced);
 });
 
 test('--allow-data-loss removes a container that cannot be inspected', async () => {

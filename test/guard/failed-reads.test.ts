@@ -1,6 +1,8 @@
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { guardChanges } from '../../source/guard/guard.ts';
+import { checkContainerStart } from '../../source/guard/ignored-data.ts';
 import { readStackStorage } from '../../source/guard/storage.ts';
 import type { ContainerChange } from '../../source/model/guard.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
@@ -68,4 +70,28 @@ test.each([
 
 test('a pause loses no data, whatever could be read', async () => {
   expect(await listHarms({ read: 'volume', error: timeout }, 'suspend')).toEqual([]);
+});
+
+test.each([
+  ['fails twice', [withStatus(500), timeout], ['data-loss']],
+  ['fails once', [timeout], []],
+  ['is not kept by its driver', [withStatus(501), withStatus(501)], []],
+])("a stopped server's start is judged if its log %s", async (_, errors, harms) => {
+  const file = { kind: 'file', head: Buffer.from('x'.repeat(200)), size: 200, modifiedAt: 1_000 };
+  const platform = {
+    async logs() {
+      const error = errors.shift();
+      if (error !== undefined) throw error;
+      return { stream: Readable.from([]), framed: false };
+    },
+    openFiles: async () => ({
+      readEntry: async (_id: string, path: string) => (path.endsWith('manifest') ? null : file),
+    }),
+  } as unknown as Platform;
+  const details = containerWith({
+    argv: ['redis-server', '--appendonly', 'yes', '--dir', '/data'],
+    container: { name: 'cache', state: 'exited' },
+  });
+  const { dangers } = await checkContainerStart(platform, { ...details, lastStartAt: 1 });
+  expect(dangers.map(({ harm }) => harm)).toEqual(harms);
 });

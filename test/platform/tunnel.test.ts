@@ -8,9 +8,8 @@ import { StackError } from '../../source/base/errors.ts';
 import { createCutOutputError } from '../../source/platform/demux.ts';
 import { withEngineFaults } from '../../source/platform/docker/connect.ts';
 import { connectMultiHostEngine } from '../../source/platform/hosts/multi-host-engine.ts';
-import type { ContainerPlatform } from '../../source/platform/platform.ts';
+import { type ContainerPlatform, tunnelHealthByPort } from '../../source/platform/platform.ts';
 import { closeTunnels, closeTunnelsTo, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
-import { findTunnelHealth } from '../../source/platform/tunnel-health.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
 function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
@@ -91,7 +90,7 @@ test('the connection is closed if the exec is rejected', async () => {
 });
 
 const readHealth = async (engine: ContainerPlatform, port: number) =>
-  findTunnelHealth(await ensureExecTunnel(engine, 'c', port));
+  tunnelHealthByPort.get(await ensureExecTunnel(engine, 'c', port));
 
 test.each([
   ['answers 500', () => Promise.reject(new StackError('rejected', 'failed', { cause: { statusCode: 500 } })), 1],

@@ -9,7 +9,7 @@ import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import { listReplicaNumbers } from '../../platform/compose/project/launch.ts';
 import { listDeclaredMounts } from '../../platform/compose/project/mounts.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ListedContainer } from '../../platform/container.ts';
 import type { ContainerFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
 type Context = {
@@ -60,14 +60,31 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
     abandonedVolumes: rememberedVolumes.filter(
       (name) => !mounted.includes(name) && resolved.volumes_from === undefined,
     ),
+    ...describeUninspected(service),
   };
 }
 
-const toContainerFacts = ({ container, origin }: ContainerDetails): ContainerFacts => ({
+/** A service cannot be compared with its files without the details of all its containers, so it is left as it is. */
+function describeUninspected({ containers, omitted = [] }: ResolvedLaunchService): Partial<ServiceFacts> {
+  if (omitted.length === 0) return {};
+  const all = [...containers, ...omitted].map(toContainerFacts).toSorted((a, b) => a.number - b.number);
+  return {
+    isUninspected: true,
+    containers: all,
+    scale: all.length,
+    editedScale: null,
+    isNew: false,
+    differences: [],
+    lostVariables: [],
+    abandonedVolumes: [],
+  };
+}
+
+const toContainerFacts = ({ container, origin }: ListedContainer): ContainerFacts => ({
   name: container.name,
   number: Number(origin.replicaNumber ?? 1),
   state: container.state,
-  exitCode: container.exitCode,
+  exitCode: 'exitCode' in container ? container.exitCode : null,
 });
 
 function listAttachments({ network_mode, ipc, pid, volumes_from = [] }: ResolvedService): readonly string[] {

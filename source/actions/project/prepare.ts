@@ -35,6 +35,7 @@ import { findTakenAddresses, findTakenSubnets, formatReconnection } from './reco
 import { findDataInUse } from './shared-data.ts';
 import { findTakenPorts } from './taken-ports.ts';
 import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
+import { describeOmitted, findUninspectedBlockers, listChangedServices } from './uninspected.ts';
 
 /** A plan with what it takes to apply it. Unlike the plan, it holds secrets. */
 export type PreparedChange = {
@@ -122,6 +123,7 @@ export async function prepareChange(
   const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
   const start = { ...plan, services, containers: all, networks: recovery.networks };
   const blockers = [
+    ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
     ...findTakenSubnets(start),
     ...plan.blockers,
     ...sharing.blockers,
@@ -130,7 +132,12 @@ export async function prepareChange(
   ];
   const commands = plan.calls.flatMap((step) => formatStep(step, inputs));
   return {
-    plan: { ...plan, effects: [...sharing.doubts, ...plan.effects], blockers, commands },
+    plan: {
+      ...plan,
+      effects: [...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
+      blockers,
+      commands,
+    },
     request,
     facts,
     engine,

@@ -90,7 +90,11 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
   }
 
   // A plain start has not compared its servers.
-  const mayDiffer = request.replaces === 'none' || service.differences.length > 0 || service.hasUnexplainedSetting;
+  const mayDiffer =
+    request.replaces === 'none' ||
+    service.differences.length > 0 ||
+    service.hasUnexplainedSetting ||
+    service.isUninspected === true;
   const mayFollow = selection.dependenciesOf([service]).some((other) => selection.replaced.has(other));
   // The hash of an older version also depends on how the container was created.
   const isUncertain = !service.image.exists || (facts.replacesDependents && service.dependsOn.length > 0);

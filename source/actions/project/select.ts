@@ -82,7 +82,10 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const keptJobs = scope.filter((service) => isKept(service) && !running.has(service));
 
   const isOpen = (service: ServiceFacts): boolean =>
-    !keptJobs.includes(service) && !service.hasUnexplainedSetting && (exists(service) || running.has(service));
+    !keptJobs.includes(service) &&
+    !service.hasUnexplainedSetting &&
+    !service.isUninspected &&
+    (exists(service) || running.has(service));
   const restartsWithReplaced = ({ dependsOn }: ServiceFacts): boolean =>
     [...replaced].some(
       (other) => running.has(other) && dependsOn.some(({ service, restarts }) => restarts && service === other.name),
@@ -148,7 +151,9 @@ function selectReplaced(
   const replaced = new Set(candidates.filter(exists).filter((service) => isForced(service) || isOutdated(service)));
 
   const cascades = facts.replacesDependents && replaces !== 'none';
-  const dependents = candidates.filter(({ hasUnexplainedSetting }) => cascades && !hasUnexplainedSetting);
+  const dependents = candidates.filter(
+    (service) => cascades && !service.hasUnexplainedSetting && !service.isUninspected,
+  );
   // The loop also visits the services that it adds.
   for (const { name } of replaced) {
     const attached = facts.services.filter((other) => other.attachedTo.includes(name) && !hasEnded(other));

@@ -95,8 +95,14 @@ export type TakeDownPlan = Subject & {
 export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
   const all = await retryOnce(() => listAllContainersOn(engine.platform, query.project));
   const failed = selectUninspected(all, query.project);
-  if (failed.length > 0 && !query.allowDataLoss)
-    throw createInspectionError(failed, 'nothing was removed; try again, or pass --allow-data-loss');
+  if (failed.length > 0 && !query.allowDataLoss) {
+    // Compose inspects the containers of a service that it removes by name.
+    const isNamed = failed.some(({ container }) => query.services?.includes(container.service ?? ''));
+    throw createInspectionError(
+      failed,
+      `nothing was removed; try again${isNamed ? '' : ', or pass --allow-data-loss'}`,
+    );
+  }
 
   const subject = await readSubject(engine, query, all);
   const { containers, uninspected, strangers, launch, name, ownsLabel } = subject;

@@ -96,6 +96,8 @@ export type ServiceFacts = {
   readonly differences: readonly Difference[];
   /** Its container has a setting that neither an edit nor this shell explains, which is no reason to replace it. */
   readonly hasUnexplainedSetting: boolean;
+  /** One of its containers cannot be inspected, and the user lets the change go on around it. */
+  readonly isUninspected?: true;
   /** The variables whose values from an earlier shell are kept, and those whose values cannot be. */
   readonly keptVariables: readonly string[];
   readonly lostVariables: readonly string[];

@@ -13,7 +13,13 @@ import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ComposeEngine } from '../../platform/compose/engine.ts';
 import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import { listAllContainersOn, requireInspected } from '../../platform/listing.ts';
+import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
+import {
+  createDetailsNeededError,
+  listAllContainersOn,
+  omitUninspected,
+  requireInspected,
+} from '../../platform/listing.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
@@ -55,17 +61,22 @@ export async function up(options: UpOptions): Promise<number> {
     const { platform } = setup;
     const listed = await retryOnce(() => listAllContainersOn(platform));
     const name = await selectProjectName(options, listed);
-    const containers = await requireInspected(platform, listed, name);
+    const { containers, platform: reader } = await requireDetails(platform, listed, name, options);
+    const { omitted = [] } = reader;
+    setup = { ...setup, platform: reader };
     if (presumed === null) announceProject(stderr, name);
     // On a Docker engine, only Swarm tasks are replaceable.
     if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
       throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
 
-    const query = { project: name, folder, composeFile: options.composeFile, containers, env, mayFetch: true };
-    const found = known?.isShipped ? known : await findComposeProject(query);
+    const query = { project: name, folder, composeFile: options.composeFile, env, mayFetch: true };
+    const found = known?.isShipped
+      ? known
+      : await findComposeProject({ ...query, containers: [...containers, ...omitted] });
     const project = found.isShipped ? (presumed ?? found) : found;
     checkFlags(project, options);
     const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
+    rejectIfVerdictIsNeeded(omitted, { ...options, profile });
     const context = { ...options, project, files, profile, progress, mover, setup, containers } as const;
     const isUp = profile === null ? await startProject(context) : await startProfile(context, profile);
     return isUp ? 0 : 1;
@@ -73,6 +84,25 @@ export async function up(options: UpOptions): Promise<number> {
     if (!options.signal?.aborted) await installer.cleanUp(); // after an interrupt, the next run deletes the root filesystem
     setup?.platform.close();
   });
+}
+
+/** With `--allow-data-loss`, the returned platform leaves out the containers that cannot be inspected. */
+async function requireDetails(
+  platform: ComposeEngine['platform'],
+  listed: readonly ListedContainer[],
+  project: string,
+  { allowDataLoss }: UpOptions,
+) {
+  if (!allowDataLoss) return { platform, containers: await requireInspected(platform, listed, project) };
+  const lenient = await omitUninspected(platform, project);
+  return { platform: lenient, containers: await lenient.list(project) };
+}
+
+/** These starts promise a healthy verdict, which needs every container's details. */
+function rejectIfVerdictIsNeeded(omitted: readonly UninspectedContainer[], options: UpOptions): void {
+  const { profile, composeFile, services = [] } = options;
+  const promisesVerdict = profile !== null || (composeFile !== null && services.length === 0);
+  if (promisesVerdict && omitted.length > 0) throw createDetailsNeededError(omitted);
 }
 
 function checkFlags({ file, isShipped }: ComposeProject, options: UpOptions): void {

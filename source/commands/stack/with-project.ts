@@ -65,7 +65,17 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
     return monitor;
   };
 
-  return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
+  const omitsUninspected = flags.allowDataLoss;
+  return openActionDependencies({
+    host,
+    env,
+    project,
+    cluster,
+    composeFile,
+    program,
+    omitsUninspected,
+    openDrillMonitor,
+  });
 }
 
 /** Returns the project named by flags or environment, or else the one that `status` shows. */

@@ -1,7 +1,8 @@
 import { isTunnel } from '../../base/topology.ts';
-import { listTunnelsOf, type MemberAccess } from '../../model/access.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { unreachableHostsOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
+import { listTunnelsOf } from '../../platform/platform.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 
 /** The longest delay that setTimeout accepts. */

@@ -3,9 +3,10 @@ import { isBug, reportIfBug } from '../../base/internal-errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
 import { failIfHung } from '../../base/timeout.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
-import { listTunnelsOf, type MemberAccess } from '../../model/access.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { tunnelFailedCode } from '../../model/presence.ts';
 import { type PlatformConnectionStatus, platformTitleOf, unreachableHostsOf } from '../../model/snapshot.ts';
+import { listTunnelsOf } from '../../platform/platform.ts';
 import type { PollHints, Probe } from '../../systems/clients/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */

@@ -10,6 +10,7 @@ import type { OrchestratorStatus } from '../orchestrator.ts';
 import type { ContainerControl, Platform } from '../platform.ts';
 import { parsePeerAddresses, readTcpSocketTables } from '../processes.ts';
 import { type Env, targetAt } from './client/kubeconfig.ts';
+import { isRefusal } from './client/watch.ts';
 import { execInContainer, listProcesses, requireExecTarget, runCommand, runInTerminal } from './commands.ts';
 import { describePodConfiguration } from './configuration.ts';
 import { derivePastEvents, toNotice } from './events.ts';
@@ -286,7 +287,9 @@ async function* followEvents(
 async function readPastEvents(namespace: Namespace, since: number, until: number): Promise<readonly ContainerEvent[]> {
   const project = namespace.api.target.namespace;
   const events = await namespace.events();
-  const notices = events
+  // A role may deny events, and the pods' own states then have to do.
+  if (events.problem !== null && !isRefusal(events.problem)) throw events.problem;
+  const notices = valuesOf(events)
     .map((event) => toNotice(event, namespace.instances(), project))
     .filter((notice) => notice !== null);
   const all = [...notices, ...namespace.instances().flatMap((instance) => derivePastEvents(instance, project))];

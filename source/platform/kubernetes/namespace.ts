@@ -105,7 +105,7 @@ export class Namespace {
   }
 
   /** Watches events from the first call on, because a single report needs none. */
-  async events(): Promise<readonly Event[]> {
+  async events(): Promise<Collection<Event>> {
     const isAboutStack = ({ involvedObject: { name = '' } }: Event): boolean => {
       if (this.pods.items.has(name)) return true;
       const owners = [...this.sets.items.keys(), ...(this.#postgresClusters?.items.keys() ?? [])];
@@ -118,7 +118,7 @@ export class Namespace {
       (event) => isNoteworthy(event) && isAboutStack(event),
     );
     await this.#events.settle();
-    return valuesOf(this.#events);
+    return this.#events;
   }
 
   /** Resolves when every watch is current or has failed. @throws StackError unless the pods are known */

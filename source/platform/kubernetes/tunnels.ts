@@ -6,7 +6,7 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import { withTimeout } from '../../base/wait.ts';
 import { openPrivateListener, type PrivateListener } from '../listeners/private-listener.ts';
-import { TunnelHealth } from '../tunnel-health.ts';
+import { TunnelHealthTracker } from '../tunnel-health.ts';
 import { isConnectionError, readBody, statusCodeOf } from './client/api.ts';
 import { openExec, openPortForward } from './client/channels.ts';
 import { type Namespace, slowOpenMs } from './namespace.ts';
@@ -22,7 +22,7 @@ type Destination = { readonly pod: string; readonly port: number; readonly isHtt
 /** PostgreSQL's Unix socket in a container. */
 type SocketDestination = { readonly pod: string; readonly container: string };
 type Listener = { readonly pod: string; readonly opening: Promise<PrivateListener> };
-type Route = Destination & { readonly health: TunnelHealth };
+type Route = Destination & { readonly health: TunnelHealthTracker };
 
 /** The API server's proxy needs a route to the pod's address, which a firewall or a partition may block. */
 const proxyWaitMs = 300;
@@ -71,7 +71,7 @@ export class Tunnels {
 
     const listener = await openPrivateListener((socket) => void this.#serve(socket, route));
     const check = (): Promise<boolean> => this.#checkForward(route);
-    const health = new TunnelHealth({ port: listener.port, name: 'the port-forward', check });
+    const health = new TunnelHealthTracker({ port: listener.port, name: 'the port-forward', check });
     const route: Route = { ...destination, health };
     listener.server.once('close', () => health.close());
     return listener;

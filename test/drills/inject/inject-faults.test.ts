@@ -126,6 +126,7 @@ test.each([
   ['perhaps started', () => Promise.reject(engineFailure()), 'inconclusive', 1],
 ])('a network fault whose helper has %s does not fail the drill', async (_, fail, verdict, entries) => {
   const drill = await drillWith(['loss'], { runSidecar: async () => fail() });
+  drill.engines.put({ ...details('redis1'), networks: [{ name: 'shop', address: '10.0.0.1', aliases: [] }] });
   await expect(drill.begin()).rejects.toThrow('the engine failed');
   expect(await drill.left()).toHaveLength(entries);
   const error = { code: 'rejected', text: 'the engine failed' };

@@ -9,13 +9,15 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
-import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ListedContainer } from '../../../platform/container.ts';
+import { isInspected } from '../../../platform/platform.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import type { Blocker, PrintablePlan } from '../types.ts';
+import { findUninspectedBlockers } from '../uninspected.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
@@ -69,7 +71,9 @@ export async function readProfilePlanInput(
     readSavedMemoryUsage(dependencies.env, project.name),
     dependencies.pendingChanges(),
   ]);
-  const existing = listServiceContainers(containers, project.name).map(toExistingContainer);
+  const listed = [...containers, ...(platform.omitted ?? [])];
+  const existing = listServiceContainers(listed, project.name).map(toExistingContainer);
+  const leaving = project.file.services.filter(({ name }) => !selection.staying.some((other) => other.name === name));
   const services = servicesToStart(selection.wanted, existing);
   const choices = await choosePortsOfNewServices(dependencies, project, services);
   // A port that will be replaced blocks nothing.
@@ -104,6 +108,10 @@ export async function readProfilePlanInput(
     blockers: [
       ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
       ...selection.blockers,
+      ...findUninspectedBlockers(
+        platform,
+        leaving.map(({ name }) => name),
+      ),
       ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),
       ...portConflicts,
     ],
@@ -122,10 +130,10 @@ async function readSettings(
   return Object.fromEntries(await Promise.all(entries)) as LiveSystemSettings;
 }
 
-const toExistingContainer = (details: ContainerDetails): ExistingContainer => ({
+const toExistingContainer = (details: ListedContainer): ExistingContainer => ({
   name: details.container.name,
   service: details.container.service ?? details.container.name,
-  role: recogniseContainerRole(details),
+  role: isInspected(details) ? recogniseContainerRole(details) : null,
   state: details.container.state,
 });
 

@@ -1,8 +1,9 @@
 /** How was this project started? Its containers, their labels and the remembered last start each tell a part. */
 
 import { existsSync } from 'node:fs';
-import { fallbackOnStackError } from '../../../base/errors.ts';
-import type { ContainerDetails, ContainerEvent } from '../../container.ts';
+import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../container.ts';
+import { listOmitted } from '../../listing.ts';
+import { readOrAbsent } from '../../platform.ts';
 import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
@@ -23,6 +24,8 @@ export type LaunchedService = ServiceVariables & {
   readonly declared: ComposeService;
   /** The newest comes first. */
   readonly containers: readonly ContainerDetails[];
+  /** Its containers that are not among `containers`, because the user lets a change go on without their details. */
+  readonly omitted?: readonly UninspectedContainer[];
   readonly remembered: RememberedService | undefined;
   /** The files that were last applied to its newest container. */
   readonly recordedFiles: ComposeFilePaths | null;
@@ -81,11 +84,14 @@ export async function readLaunch(
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
     const evidence = { events, origins, changedAt, env: engine.env };
+    const known = {
+      containers: replicas,
+      omitted: listOmitted(engine.platform, name),
+      remembered,
+      recordedFiles: files,
+    };
     if (declared === undefined) orphans.push(...replicas);
-    else
-      services.push(
-        describeService(definition, { declared, containers: replicas, remembered, recordedFiles: files }, evidence),
-      );
+    else services.push(describeService(definition, { ...known, declared }, evidence));
   }
   return {
     project: main.project,
@@ -104,7 +110,9 @@ function findProfiles(
   services: readonly LaunchedService[],
   lastStart: LastStart | null,
 ): Pick<ProjectLaunch, 'profiles' | 'droppedProfiles'> {
-  const started = services.filter(({ containers }) => containers.length > 0);
+  const started = services
+    .map((service) => ({ ...service, containers: [...service.containers, ...(service.omitted ?? [])] }))
+    .filter(({ containers }) => containers.length > 0);
   const existing = started.map((service) => ({
     name: service.declared.name,
     isJob: service.isJob,
@@ -158,12 +166,11 @@ async function readExitEvents(
 
   const firstExitAt = Math.min(...exited.map(({ container }) => container.finishedAt ?? 0));
   const { ms: skewMs } = await platform.skew();
-  return platform
-    .pastEvents(Math.max(0, firstExitAt - stopWindowMs), Date.now() + skewMs)
-    .catch(fallbackOnStackError([]));
+  // Without them, a finished job could run again, and a stopped server could be taken for a finished job.
+  return readOrAbsent(() => platform.pastEvents(Math.max(0, firstExitAt - stopWindowMs), Date.now() + skewMs), []);
 }
 
-type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'remembered' | 'recordedFiles'>;
+type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
 type Evidence = {
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;

@@ -40,12 +40,18 @@ export async function rememberLaunch(
     profiles: active.filter(hasServer),
     configuredProfiles: [...listConfiguredProfiles(project), ...dropped],
     profilesOff: choice?.profilesOff ?? lastStart?.profilesOff.filter((profile) => !profiles.includes(profile)) ?? [],
-    services: known.map((service) => ({
-      ...toRememberedService(service),
-      ...(choice?.hasFailed && findScaleToKeep(service)),
-      files: findUnlabelledFiles(service, choice),
-    })),
+    services: known.map((service) => updateRecord(service, choice)).filter((record) => record !== undefined),
   });
+}
+
+function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined): RememberedService | undefined {
+  // Without its details, the service would seem to have been removed.
+  if (service.omitted?.length) return service.remembered;
+  return {
+    ...toRememberedService(service),
+    ...(choice?.hasFailed && findScaleToKeep(service)),
+    files: findUnlabelledFiles(service, choice),
+  };
 }
 
 function findScaleToKeep({ containers, remembered }: LaunchedService): Partial<RememberedService> {
