@@ -87,7 +87,7 @@ export async function startFakeCluster(initial: readonly Pod[]) {
     if (isPods) watchers.add(response);
     response.flushHeaders();
     const bookmark = JSON.stringify({ type: 'BOOKMARK', object: { metadata: { resourceVersion: '1' } } });
-    const timer = setInterval(() => response.write(`${bookmark}\n`), 10_000);
+    const timer = setInterval(() => response.write(`${bookmark}\n`), 500);
     response.once('close', () => clearInterval(timer));
   }
 

@@ -4,7 +4,6 @@ import type { IncomingMessage } from 'node:http';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { reportInternalError, restartOnError } from '../../../base/internal-errors.ts';
-import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import { pause } from '../../../base/wait.ts';
 import { isRecord } from '../../../config/yaml.ts';
 import type { KubernetesObject } from '../objects.ts';
@@ -37,9 +36,9 @@ type WatchEvent<T> = { readonly type: string; readonly object: T & { readonly co
 const pageSize = 250;
 /**
  * The server ends a watch after its `timeoutSeconds` (Kubernetes API reference, "Common Parameters"), and only that end
- * tells a quiet watch from a dead one. After a dead one, a short watch shows sooner whether events arrive again.
+ * tells a quiet watch from a dead one. After one that has not ended that way, a short watch shows sooner whether they work.
  */
-const watchSeconds = { normal: 20, afterSilence: 1 };
+const watchSeconds = { normal: 20, afterFailure: 1 };
 const endGraceMs = 5_000;
 const minRetryMs = 250;
 const maxRetryMs = { unavailable: 2_000, refused: 60_000 };
@@ -87,6 +86,8 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #brokenCount = 0;
   /** A watch has fallen silent. The next may open and do the same, so the problem stays until one delivers or ends. */
   #hasBeenSilent = false;
+  /** The server has not ended the last watch, which may therefore have been silent for a while. */
+  #wasCutShort = false;
   #isOpen = false;
   #isFirstAttempt = true;
 
@@ -207,7 +208,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
 
   async #follow(signal: AbortSignal): Promise<undefined> {
     this.#version ??= await this.#list(signal);
-    const timeoutSeconds = this.#hasBeenSilent ? watchSeconds.afterSilence : watchSeconds.normal;
+    const timeoutSeconds = this.#wasCutShort ? watchSeconds.afterFailure : watchSeconds.normal;
     const query = {
       watch: true,
       resourceVersion: this.#version,
@@ -216,6 +217,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     };
     const response = await this.#api.open({ path: this.#path, query, signal });
     this.#isOpen = true;
+    this.#wasCutShort = true;
     if (!this.#hasBeenSilent) this.#markCurrent();
     await this.#readEvents(response, timeoutSeconds, signal);
   }
@@ -227,7 +229,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
         this.#hasBeenSilent = true;
         response.destroy();
       },
-      timeoutSeconds * 1_000 + endGraceMs * timeoutMultiplier(),
+      timeoutSeconds * 1_000 + endGraceMs,
     ).unref();
     let rest = '';
     const chunks = response.setEncoding('utf8')[Symbol.asyncIterator]();
@@ -237,6 +239,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
         const next = await chunks.next().catch(ignoreError('continue a watch', null));
         if (this.#hasBeenSilent) this.#endSilence(next !== null);
         if (next === null || next.done) {
+          this.#wasCutShort = next === null;
           this.#brokenCount = next === null && !signal.aborted ? this.#brokenCount + 1 : 0;
           return;
         }
