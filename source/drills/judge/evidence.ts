@@ -81,8 +81,8 @@ export type DrillEvidence = {
   readonly wasConnectionLost?: boolean;
   /** An undo failed or hung, so the fault lasted longer than planned. */
   readonly wasUndoDelayed?: boolean;
-  /** No fault was seen to take effect, so a failed undo may have had nothing to undo. */
-  readonly isFaultUnconfirmed?: boolean;
+  /** If `healed` is false, it may not be the stack's fault: no fault was seen to take effect, or the members are out of sight. */
+  readonly isHealingUnknown?: boolean;
   /** A relay was attached to a client, which therefore met another fault than the one that was injected. */
   readonly wasChangedByRelay?: boolean;
   /** Absent if paws-top did not change the stack. */

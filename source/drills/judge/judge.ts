@@ -57,7 +57,7 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
     ...evidence.apps.flatMap(findAppWriteFailures),
     ...workload.failures,
     ...measurements.flatMap(({ unmet }) => unmet),
-    ...(healed || evidence.isFaultUnconfirmed ? [] : [notHealedReason]),
+    ...(healed || evidence.isHealingUnknown ? [] : [notHealedReason]),
   ];
 
   const reasons = [...failures, ...doubts];
@@ -97,7 +97,7 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
 
 /** Judges a drill that ended before it measured anything. */
 export const judgeUnmeasured = (
-  known: Pick<DrillEvidence, 'error' | 'healed' | 'workload' | 'isFaultUnconfirmed'>,
+  known: Pick<DrillEvidence, 'error' | 'healed' | 'workload' | 'isHealingUnknown'>,
 ): DrillJudgement =>
   judgeDrill({ fault: { kind: 'unobserved' }, stopped: false, measurements: [], apps: [], limits: {}, ...known });
 
@@ -162,7 +162,8 @@ const connectionLostText =
   'The times are unreliable, because the connection to the platform or one of its nodes was lost during the drill';
 
 const undoDelayedText = 'The times are unreliable, because the fault could not be undone on time';
-const unverifiedUndoText = 'The fault may have taken effect, and its undo could not be verified; run paws-top heal';
+const healingUnknownText =
+  'It could not be verified that the stack is healed; run paws-top heal, and then paws-top status';
 
 const findMeasurementDoubts = (measurement: WriteMeasurement, evidence: DrillEvidence): readonly DrillReason[] => [
   ...findOwnTroubleDoubts(measurement, evidence),
@@ -188,9 +189,9 @@ function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
     ...reasonIf(wasConnectionLost, 'drill.connection-lost', connectionLostText),
     ...reasonIf(evidence.wasUndoDelayed === true, 'drill.undo-delayed', undoDelayedText),
     ...reasonIf(
-      evidence.isFaultUnconfirmed === true && evidence.healed === false,
+      evidence.isHealingUnknown === true && evidence.healed === false,
       notHealedReason.code,
-      unverifiedUndoText,
+      healingUnknownText,
     ),
   ];
 }

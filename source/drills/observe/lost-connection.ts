@@ -28,6 +28,12 @@ export function watchForLostConnection(monitor: DrillMonitor, access: readonly M
   }
   return {
     wasLost: (): boolean => wasLost || countFailedOpens() > earlierCount,
+    /** Whether the members cannot be seen now, so that it is unknown whether they have recovered. */
+    isLost(): boolean {
+      const state = monitor.latest();
+      const isPlatformLost = wasLost && state !== null && state.snapshot.engine.state !== 'connected';
+      return isPlatformLost || tunnels.some(({ failure }) => failure !== null);
+    },
     stop: (): void => stopping.abort(),
   };
 }

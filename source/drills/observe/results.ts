@@ -30,7 +30,10 @@ export type LedgerObservations = Pick<LedgerMeasurement, 'service' | 'stopsByMs'
   readonly durability: string;
 };
 
-export type DrillRunData = Pick<DrillEvidence, 'stopped' | 'wasChangedByRelay' | 'wasUndoDelayed'> & {
+export type DrillRunData = Pick<
+  DrillEvidence,
+  'stopped' | 'wasChangedByRelay' | 'wasUndoDelayed' | 'isHealingUnknown'
+> & {
   readonly healed: boolean;
   readonly wasHealedExternally: boolean;
   readonly wasConnectionLost: boolean;
@@ -81,6 +84,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     fault: imitation === undefined ? { kind: 'injected', ...undo } : { kind: 'imitated', ...undo, ...imitation },
     stopped,
     wasConnectionLost,
+    isHealingUnknown: runData.isHealingUnknown ?? false,
     wasUndoDelayed: runData.wasUndoDelayed ?? false,
     wasChangedByRelay: runData.wasChangedByRelay ?? false,
     healed,
@@ -154,7 +158,7 @@ export function buildAbortedReport(run: DrillRun, error: DrillReason, healed: bo
   const at = run.recorder.injectedAt();
   if (at === null && healed) return report;
 
-  const { verdict, why, codes } = judgeUnmeasured({ error, healed, isFaultUnconfirmed: at === null });
+  const { verdict, why, codes } = judgeUnmeasured({ error, healed, isHealingUnknown: at === null });
   const injectedAt = at === null ? null : new Date(monotonicToEpochMs(at)).toISOString();
   return { ...report, injectedAt, healed, verdict, why, codes };
 }

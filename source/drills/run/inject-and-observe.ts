@@ -43,6 +43,7 @@ export async function injectAndMeasure(
     session,
     before,
   );
+  const isOutOfSight = connection.isLost();
   const wasChangedByRelay = wasAttachedBefore || (await isFaultChangedByRelay(session));
   await session.startedWorkload?.finish();
   if (imitation === undefined) await endAppChecks(session.probes, signal);
@@ -87,6 +88,7 @@ export async function injectAndMeasure(
     imitation,
     // If the user stopped the drill, do not require all members to have recovered.
     healed: healOutcome !== 'failed' && (isRedundant || signal.aborted),
+    isHealingUnknown: healOutcome !== 'failed' && isOutOfSight,
     stopped: signal.aborted,
     wasHealedExternally: healOutcome === 'already-undone',
     wasConnectionLost: connection.wasLost(),

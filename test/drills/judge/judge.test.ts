@@ -221,6 +221,11 @@ test("the time for which an undo was delayed is not the stack's downtime", () =>
   });
 });
 
+test('a recovery that paws-top could not see is a doubt, and no failure', () => {
+  const more = { healed: false, isHealingUnknown: true };
+  expect(judgeDrill(evidence({}, more))).toMatchObject({ verdict: 'inconclusive', codes: ['drill.not-healed'] });
+});
+
 test.each(['limits', 'baseline'])('%s for something that was not measured fail the drill', (source) => {
   expect(judgeDrill(evidence({}, { [source]: { haproxy: { lost: 0 } } }))).toMatchObject({
     verdict: 'failed',
