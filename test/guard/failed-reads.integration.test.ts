@@ -1,7 +1,7 @@
 /** What the built commands do with a PostgreSQL whose only copy is in an anonymous volume, while the engine fails. */
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { created, createProject, type OwnProject, replaced, server } from '../actions/project/own-project.ts';
+import { created, createProject, job, type OwnProject, replaced, server } from '../actions/project/own-project.ts';
 import { database } from '../actions/project/shop.ts';
 import { type FaultRule, startFaultyEngine } from '../helpers/faulty-engine.ts';
 
@@ -64,6 +64,16 @@ test("another project's container does not get in the way", async () => {
   const { code, stderr } = await runWithFault(other, 'down . --yes', inspectionFails());
   expect(code, stderr).toBe(0);
   expect(await other.running()).toEqual([]);
+});
+
+test('up does not guess whether a service that has exited is a finished job', async () => {
+  const project = createProject({ 'compose.yaml': { services: { seed: job } } });
+  onTestFinished(project.remove, 60_000);
+  await project.compose('up');
+  const rule = { fault: '500', match: /\/events\?.*until=/ } as const;
+  const { result, events } = await project.watch(() => runWithFault(project, 'up . --yes', rule));
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('read events') });
+  expect(events).toEqual({});
 });
 
 test('--allow-data-loss changes the other services, but not the one that cannot be inspected', async () => {

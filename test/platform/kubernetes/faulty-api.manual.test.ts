@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, type TestContext, test, vi } from 'vitest';
+import { loadAndLatencyReaders } from '../../../source/base/timeout-multiplier.ts';
 import { openMonitor } from '../../../source/commands/open-monitor.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { addressOf, selectTarget } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
@@ -15,6 +16,8 @@ import { pollOptions, print, type Session, setUpCluster } from './session.ts';
 // Most cases only wait. The drills also need a namespace each, which limits them further.
 vi.setConfig({ maxConcurrency: 16 });
 const drillNamespaceCount = 8;
+// The monitors share this process, and one slow answer to any of them would extend the timeouts of all for good.
+loadAndLatencyReaders.roundTripMs = () => 0;
 
 const inNamespace = setUpCluster({ nodeNames: ['node1'], images: ['paws-top/patroni'] });
 const faults: readonly EngineFault[] = ['hang', '500', 'cut'];
@@ -103,18 +106,19 @@ async function prepareMonitor(session: Session, context: TestContext, { writes =
     monitor,
     shown,
     readVerdict,
-    waitForLevel: (level: string) => context.expect.poll(readVerdict, pollOptions).toMatchObject({ level }),
+    waitForLevel: (level: string) =>
+      context.expect.poll(() => JSON.stringify(readVerdict()), pollOptions).toMatch(new RegExp(`^{"level":"${level}"`)),
     inject: (kind: string, fault: EngineFault) => api.inject({ fault, match: (requested) => requested === kind }),
   };
 }
 
-describe('the screen', { concurrent: true, timeout: 300_000 }, () => {
+describe('the screen', { timeout: 300_000 }, () => {
   let shop: Session;
   beforeAll(async () => {
     shop = await deploy('shop');
   });
 
-  test('stays open in a terminal while the whole API fails in each way', async (context) => {
+  test.concurrent('stays open in a terminal while the whole API fails in each way', async (context) => {
     const api = await openApi(shop, context);
     const terminal = openTerminal({ args: shop.flags(api.kubeconfig), env: createStateHome(context) });
     context.onTestFinished(() => terminal.close());
@@ -129,7 +133,7 @@ describe('the screen', { concurrent: true, timeout: 300_000 }, () => {
     context.expect((await terminal.exit).code).toBe(0);
   });
 
-  test.for(watchedResources)(
+  test.concurrent.for(watchedResources)(
     'notices that the watch of %s is silent, until it works again',
     async (resource, context) => {
       const { expect } = context;
@@ -154,7 +158,7 @@ describe('the screen', { concurrent: true, timeout: 300_000 }, () => {
     },
   );
 
-  describe.for([...faults, 'cut-after', 'cut-midway'] as const)(
+  describe.concurrent.for([...faults, 'cut-after', 'cut-midway'] as const)(
     'blames no server if port-forwards meet %s',
     (fault) => {
       test.for(['from the start', 'later'])('%s', async (when, context) => {
@@ -185,7 +189,7 @@ describe('the screen', { concurrent: true, timeout: 300_000 }, () => {
     },
   );
 
-  test('takes a refused connection behind a working port-forward for an outage', async (context) => {
+  test.concurrent('takes a refused connection behind a working port-forward for an outage', async (context) => {
     const session = await deploy('refusing', `${server}; sleep 600`);
     const { api, monitor, shown, waitForLevel } = await prepareMonitor(session, context);
     monitor.start();
@@ -200,7 +204,7 @@ describe('the screen', { concurrent: true, timeout: 300_000 }, () => {
     context.expect([...shown.keys()], JSON.stringify([...shown])).toEqual(['down']);
   });
 
-  test.for(listCases([...essentialKinds, ...optionalKinds]))(
+  test.concurrent.for(listCases([...essentialKinds, ...optionalKinds]))(
     'recovers after %s has met %s',
     async ([kind, fault], context) => {
       const { expect } = context;
@@ -297,8 +301,11 @@ async function checkDrill(context: TestContext, fault: EngineFault, match: Match
   expect(stderr).not.toMatch(stackTrace);
   expect([0, 1, 2, 3, 69]).toContain(code);
   expect(wasLeftFrozen).toBe(false);
-  // The server does nothing wrong, so only a fault that stays may fail the drill.
-  if (report.verdict === 'failed') expect(report.codes?.[0], report.why).toBe('drill.not-healed');
+  // The server does nothing wrong, so only a failed undo may fail the drill.
+  if (report.verdict === 'failed') {
+    expect(report.codes?.[0], report.why).toBe('drill.not-healed');
+    expect(report.codes, report.why).toContain('drill.undo-delayed');
+  }
 }
 
 describe('a drill leaves nothing that heal cannot undo', { concurrent: true, timeout: 600_000 }, () => {
