@@ -5,6 +5,7 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { ProbedMember, ReportsBySystem } from '../model/by-system.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason, isSameFinding } from '../model/member-reasons.ts';
+import { tunnelFailedCode } from '../model/presence.ts';
 import type { ClusterReport, Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/by-system.ts';
@@ -100,6 +101,26 @@ function withOwnRefusals(snapshot: Snapshot): Snapshot {
   return { ...snapshot, ...Object.fromEntries(present.map((name) => [name, snapshot[name]?.map(reinterpret)])) };
 }
 
+const tunnelFix = 'Check the engine or the API server, and any proxy in front of it; paws-top keeps trying.';
+
+/** A member whose tunnel fails is not degraded: the trouble is ours, and its state is unknown. */
+function withTunnelFindings(assessment: SystemAssessment): SystemAssessment {
+  const { report } = assessment;
+  const affected = report.members.filter(({ code }) => code === tunnelFailedCode);
+  if (affected.length === 0) return assessment;
+
+  function reinterpret(finding: Finding): Finding {
+    const row = affected.find(({ name }) => name === finding.member);
+    if (row === undefined || !finding.code.endsWith('.member-unreachable')) return finding;
+    const text = sanitizeLine(`${row.name} cannot be checked: ${row.error}`);
+    return createReason(finding.code, 'unknown', row.name, text, tunnelFix);
+  }
+
+  const reasons = assessment.reasons.map(reinterpret);
+  const verdict = report.verdict === 'degraded' ? findWorstLevel(reasons) : report.verdict;
+  return { ...assessment, reasons, report: { ...report, verdict } };
+}
+
 function collectReasons(clusters: readonly AssessedCluster[]): readonly Finding[] {
   if (clusters.length < 2) return clusters[0]?.assessment?.reasons ?? [];
   return clusters.flatMap(({ name, assessment }) => tagReasonsWithCluster(name, assessment));
@@ -138,7 +159,7 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
     const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
     const polled = system.assess(clusterSnapshot, dependencies as DependencyAssessments, snapshot);
-    const explained = polled && withNetworkFindings(name, polled, snapshot);
+    const explained = polled && withNetworkFindings(name, withTunnelFindings(polled), snapshot);
     const assessment = explained && withoutAccepted(withEvidence(name, explained, clusterSnapshot), snapshot);
     assessments.set(name, assessment);
     return assessment;
