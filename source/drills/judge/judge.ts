@@ -13,6 +13,7 @@ import { discountAppResult } from './attached.ts';
 import { areTimesUnreliable, type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';
 import { describePass, findDoubts, findUnmetExpectations, forbidsLoss, isAsPredicted } from './expectations.ts';
 import { describeImitation, findImitationDoubts } from './imitation.ts';
+import { isDecidedBeforeUndo } from './late-undo.ts';
 import { findExceededAppLimits, findExceededLimits, findLimit, findUnappliedLimits } from './limits.ts';
 import { findOwnTroubleDoubts, withLowerBounds } from './own-trouble.ts';
 import { drillStoppedReason, joinSentences, notHealedReason, reasonCodes, reasonIf, reasonTexts } from './reasons.ts';
@@ -35,7 +36,11 @@ export type DrillJudgement = Required<Pick<DrillReport, 'verdict' | 'why' | 'cod
  * time outside the prediction is not one. Pure.
  */
 export function judgeDrill(observed: DrillEvidence): DrillJudgement {
-  const evidence = observed.wasChangedByRelay ? { ...observed, apps: observed.apps.map(discountAppResult) } : observed;
+  const evidence = {
+    ...observed,
+    apps: observed.wasChangedByRelay ? observed.apps.map(discountAppResult) : observed.apps,
+    wasUndoDelayed: observed.wasUndoDelayed === true && !isDecidedBeforeUndo(observed),
+  };
   const doubts = findAllDoubts(evidence);
   const context = { ...evidence, isComplete: doubts.length === 0 };
 

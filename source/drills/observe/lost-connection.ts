@@ -1,9 +1,10 @@
-import { isTunnel } from '../../base/topology.ts';
+import { isTunnel, type SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { unreachableHostsOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { listTunnelsOf } from '../../platform/platform.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
+import { systemByName } from '../../systems/systems.ts';
 
 /** The longest delay that setTimeout accepts. */
 const noTimeoutMs = 2 ** 31 - 1;
@@ -11,10 +12,20 @@ const noTimeoutMs = 2 ** 31 - 1;
 const isConnectionLost = ({ snapshot: { engine } }: StackState): boolean =>
   engine.state !== 'connected' || unreachableHostsOf(engine).length > 0;
 
+/** A write may go through a proxy, and may have to ask the Sentinels. Trouble with any other member excuses nothing. */
+function carriesWrites(system: SystemName, written: readonly SystemName[]): boolean {
+  if (written.includes(system) || (system === 'sentinel' && written.includes('redis'))) return true;
+  return system !== 'patroni' && systemByName(system)?.dependsOn?.some((other) => written.includes(other)) === true;
+}
+
 /** Test writes through a tunnel pass through the platform. If that fails, the gap in them is not the database's. */
-export function watchForLostConnection(monitor: DrillMonitor, access: readonly MemberAccess[]) {
+export function watchForLostConnection(
+  monitor: DrillMonitor,
+  access: readonly MemberAccess[],
+  written: readonly SystemName[],
+) {
   const stopping = new AbortController();
-  const tunnels = access.flatMap(listTunnelsOf);
+  const tunnels = access.filter(({ member }) => carriesWrites(member.system, written)).flatMap(listTunnelsOf);
   const countFailedOpens = (): number => tunnels.reduce((sum, { failedOpenCount }) => sum + failedOpenCount, 0);
   const earlierCount = countFailedOpens();
   let wasLost = false;

@@ -35,7 +35,8 @@ export async function injectAndMeasure(
   const { plan, context, monitor, access, writers, recorder, signal, onClose } = session;
   const topology = trackTopology((state) => selectDrillTopology(plan, state), monitor, before);
   onClose(topology.stop);
-  const connection = watchForLostConnection(monitor, access);
+  const written = writers.map(({ ledger }) => ledger.system);
+  const connection = watchForLostConnection(monitor, access, written);
   onClose(connection.stop);
 
   const wasAttachedBefore = await isFaultChangedByRelay(session);

@@ -210,7 +210,7 @@ test('after a lost connection, no time decides the verdict', () => {
 });
 
 test("the time for which an undo was delayed is not the stack's downtime", () => {
-  const more = { wasUndoDelayed: true, limits: { patroni: { outageMs: 1 } } };
+  const more = { wasUndoDelayed: true, limits: { patroni: { outageMs: 30_000 } } };
   expect(judgeDrill(evidence(times(70_000), more))).toMatchObject({
     verdict: 'inconclusive',
     codes: ['drill.undo-delayed'],
@@ -219,6 +219,17 @@ test("the time for which an undo was delayed is not the stack's downtime", () =>
     verdict: 'failed',
     codes: ['drill.not-healed', 'drill.undo-delayed'],
   });
+});
+
+test.each<[string, Partial<LedgerMeasurement>, Partial<DrillEvidence>, string]>([
+  ['a recovery', {}, {}, 'passed'],
+  ['a missed target', times(70_000), injectedEvidence(61_000), 'failed'],
+  ['an exceeded limit', times(70_000), { limits: { patroni: { writableMs: 21_000 } } }, 'failed'],
+  ['a write that should have been blocked', expects({ outage: 'until-healed' }), {}, 'failed'],
+  ['the blocking of writes', { ...expects({ outage: 'until-healed' }), survivedMs: [-52] }, {}, 'inconclusive'],
+])('a delayed undo after %s', (_, measurement, run, verdict) => {
+  const measurements = [{ ...good, ...measurement }];
+  expect(judgeDrill(evidence({}, { ...run, measurements, wasUndoDelayed: true })).verdict).toBe(verdict);
 });
 
 test('a recovery that paws-top could not see is a doubt, and no failure', () => {
