@@ -241,7 +241,7 @@ async function planDeletion(
     if (!isOnlyNamed(query) && labelled.length > 0)
       throw new StackError(
         'precondition.invalid-compose-file',
-        'cannot tell which volumes to delete, because Compose cannot read the files; correct them, or leave out --volumes',
+        'cannot tell which volumes to delete, because the files or the engine could not be read; correct the files and try again, or leave out --volumes',
       );
     if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
     return query.allowDataLoss ? labelled : selectOwnVolumes(subject, labelled);
