@@ -56,9 +56,19 @@ export async function remember(answer: Answer, env: NodeJS.ProcessEnv): Promise<
 }
 
 /** Returns null if the user gave no answer, or if there is no terminal. */
-export async function ask({ kind, details }: Question, env: NodeJS.ProcessEnv): Promise<boolean | null> {
+export async function ask(question: Question, env: NodeJS.ProcessEnv): Promise<boolean | null> {
+  const { kind, details } = question;
   const terminal = findTerminal(env);
-  return terminal && askYesOrNo(terminal, details, `Trust this ${kind}?`);
+  if (terminal === null) return null;
+  const change = (await hasChanged(question, env)) ? [`This ${kind} has CHANGED since your last answer.`] : [];
+  return askYesOrNo(terminal, [...details, ...change], `Trust this ${kind}?`);
+}
+
+/** Another certificate at a known address is the main sign of an interception. */
+async function hasChanged(question: Question, env: NodeJS.ProcessEnv): Promise<boolean> {
+  const answer = await recall(question, env);
+  if (answer === null || answer === 'unreadable') return false;
+  return question.digests.some((digest) => !answer.digests.includes(digest));
 }
 
 /** Returns the decision, without acting on it. */
@@ -82,7 +92,8 @@ async function resolveRequest(request: ConsentRequest, env: NodeJS.ProcessEnv): 
   debug?.writeIfNew('login', `trust in the ${question.kind} ${question.name}: ${decision}`);
   if (decision === 'warn') {
     const choices = `Check it with "${formatAllowCommand(question)}", or set ${trustVariable}=strict to refuse it`;
-    warnOnce(showControls(`${risk}; continuing, because there is no terminal to ask on. ${choices}`));
+    const change = (await hasChanged(question, env)) ? `; the ${question.kind} has CHANGED since you allowed it` : '';
+    warnOnce(showControls(`${risk}${change}; continuing, because there is no terminal to ask on. ${choices}`));
   }
   if (decision !== 'ask') return decision;
 

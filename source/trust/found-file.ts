@@ -72,7 +72,7 @@ export async function isUseAllowed(file: ProjectFile, use: FileUse, env: NodeJS.
   if (needed.length === 0) return true;
 
   const question = createFileQuestion(file, env);
-  const risk = `${question.name} is not trusted yet, and uses ${[...new Set(needed.map(summarize))].join('; ')}`;
+  const risk = `${question.name} is not trusted, and asks for ${[...new Set(needed.map(summarize))].join('; ')}`;
   return (await seekConsent({ question, digests: needed.map(digestOf), mayAsk, risk }, env)) !== 'refuse';
 }
 

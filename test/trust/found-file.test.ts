@@ -122,6 +122,13 @@ test('a yes outlasts other edits, but not a new address, port or variable', asyn
     expect([edit, await allows(redis.replace(edit[0], edit[1]))]).toEqual([edit, false]);
 });
 
+test("a script's warning says that an allowed file has changed", async () => {
+  env.PAWS_TOP_TRUST = 'warn';
+  await answer(redis, true);
+  expect(await allows(redis.replace('TOKEN', 'OTHER'))).toBe(true);
+  expect(warnings).toEqual([expect.stringContaining('CHANGED')]);
+});
+
 test('a link to a trusted file is not trusted', async () => {
   await answer(redis, true);
   mkdirSync(join(root, 'clone'));
