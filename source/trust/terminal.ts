@@ -36,6 +36,7 @@ export async function askYesOrNo(
       if (/^(no?)?$/i.test(line.trim())) return false;
       lines.prompt();
     }
+    output.write('\n');
     return null;
   } finally {
     lines.close();

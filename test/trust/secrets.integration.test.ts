@@ -158,7 +158,7 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['logs --no-follow'],
   ['trace web --yes'],
   ['events'],
-  ['record ../day.paws', /recording/i],
+  ['record ../day.paws', /recorded/],
   ['replay ../day.paws --json'],
   ['metrics --listen none --notify webhook --notify command'],
   ['drill --file pause.yaml --yes'],
@@ -202,9 +202,9 @@ test('before consent, no command contacts or runs anything, and none shows or st
   for (const [index, [line, until]] of everyCommand.entries()) {
     const logged = /^(completion|help)/.test(line) ? line : `--debug=../debug-${index}.log ${line}`;
     const { output, leftovers } = await run(logged, endOfInput, until);
-    expect({ line, received, leftovers }).toEqual({ line, received: [], leftovers: [] });
-    if (!printingCommands.includes(lines[index] ?? '')) expect(output, line).not.toContain(mark);
-    if (line === 'status') expect(output).toMatch(/cannot open shop:\*\*\*@tcp/);
+    expect.soft({ line, received, leftovers }).toEqual({ line, received: [], leftovers: [] });
+    if (!printingCommands.includes(lines[index] ?? '')) expect.soft(output, line).not.toContain(mark);
+    if (line === 'status') expect.soft(output).toMatch(/cannot open shop:\*\*\*@tcp/);
   }
   expect(existsSync(join(project.folder, 'ran'))).toBe(false);
 
