@@ -58,7 +58,8 @@ beforeAll(async () => {
   });
   home = join(project.folder, '..');
   writeFileSync(join(home, 'pgpass'), `*:*:*:*:${mark}pgpass\n`, { mode: 0o600 });
-  await project.compose('up -d --wait');
+  await project.compose('up -d --wait db');
+  await project.compose('up -d');
 });
 afterAll(async () => {
   listener.close();
@@ -156,7 +157,7 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['status --line'],
   ['doctor --bundle ../bundle.tar.gz'],
   ['logs --no-follow'],
-  ['trace web --yes'],
+  ['trace web --yes', /Ctrl\+C|paws-top: /],
   ['events'],
   ['record ../day.paws', /recorded/],
   ['replay ../day.paws --json'],

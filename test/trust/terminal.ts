@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { openTerminal, type TerminalOptions } from '../helpers/pty.ts';
 
 const questionPattern = /Trust this (file|certificate)\? \[y\/N\] /g;
@@ -20,7 +21,11 @@ export async function runAndReply(options: TerminalOptions, reply: string, until
 
   const timer = setTimeout(terminal.close, 90_000);
   try {
-    if (until !== undefined) await terminal.waitFor(until, 60_000).finally(terminal.quit);
+    // A failure is soft, so that one run shows every command that fails.
+    if (until !== undefined) {
+      await terminal.waitFor(until).catch((error: Error) => expect.soft(error.message).toBeNull());
+      await terminal.quit();
+    }
     const { code } = await terminal.exit;
     return { code, output, questions, leftovers: terminal.leftovers() };
   } finally {
