@@ -58,7 +58,8 @@ beforeAll(async () => {
   });
   home = join(project.folder, '..');
   writeFileSync(join(home, 'pgpass'), `*:*:*:*:${mark}pgpass\n`, { mode: 0o600 });
-  await project.compose('up -d --wait');
+  await project.compose('up -d --wait db');
+  await project.compose('up -d');
 });
 afterAll(async () => {
   listener.close();
@@ -156,9 +157,9 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['status --line'],
   ['doctor --bundle ../bundle.tar.gz'],
   ['logs --no-follow'],
-  ['trace web --yes'],
+  ['trace web --yes', /Ctrl\+C|paws-top: /],
   ['events'],
-  ['record ../day.paws', /recording/i],
+  ['record ../day.paws', /recorded/],
   ['replay ../day.paws --json'],
   ['metrics --listen none --notify webhook --notify command'],
   ['drill --file pause.yaml --yes'],
@@ -202,9 +203,9 @@ test('before consent, no command contacts or runs anything, and none shows or st
   for (const [index, [line, until]] of everyCommand.entries()) {
     const logged = /^(completion|help)/.test(line) ? line : `--debug=../debug-${index}.log ${line}`;
     const { output, leftovers } = await run(logged, endOfInput, until);
-    expect({ line, received, leftovers }).toEqual({ line, received: [], leftovers: [] });
-    if (!printingCommands.includes(lines[index] ?? '')) expect(output, line).not.toContain(mark);
-    if (line === 'status') expect(output).toMatch(/cannot open shop:\*\*\*@tcp/);
+    expect.soft({ line, received, leftovers }).toEqual({ line, received: [], leftovers: [] });
+    if (!printingCommands.includes(lines[index] ?? '')) expect.soft(output, line).not.toContain(mark);
+    if (line === 'status') expect.soft(output).toMatch(/cannot open shop:\*\*\*@tcp/);
   }
   expect(existsSync(join(project.folder, 'ran'))).toBe(false);
 
