@@ -225,8 +225,8 @@ export class MemberPollers {
     const pollerFor = (kind: ProbeKind) => {
       const openDirect = () => openProbe(kind, access, timeoutMs);
       const connect = access.endpoint?.via === 'ssh' ? () => openDirect().then(withDelayedFailure) : openDirect;
-      return createPoller<unknown>(connect, now, histories.get(kind), (hasPollFailed) =>
-        tunnelProblemOf(access, hasPollFailed),
+      return createPoller<unknown>(connect, now, histories.get(kind), (hasTimedOut) =>
+        tunnelProblemOf(access, hasTimedOut),
       );
     };
 

@@ -35,7 +35,7 @@ export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
   before: LastProbeResult<T> = emptyHistory,
-  tunnelProblem: (hasPollFailed?: boolean) => Problem | null = () => null,
+  tunnelProblem: (hasTimedOut?: boolean) => Problem | null = () => null,
 ): Poller<T> {
   let history = before;
   let probe: Probe<T> | null = null;
@@ -52,7 +52,8 @@ export function createPoller<T>(
       history = { value, at: now(), tookMs: now() - startedAt, problem: null };
     } catch (error) {
       reportIfBug('poll a member', error);
-      const problem = tunnelProblem(true) ?? toProblem(error, now() - startedAt);
+      const observed = toProblem(error, now() - startedAt);
+      const problem = tunnelProblem(observed.kind === 'timeout') ?? observed;
       const mayBeTunnel = problem.kind === 'timeout' && history.problem?.code === tunnelDownCode;
       if (mayBeTunnel && excusedTimeouts < maxExcusedTimeouts) excusedTimeouts += 1;
       else history = { ...history, problem };
@@ -111,7 +112,7 @@ async function openUnlessHung<T>(open: () => Promise<Probe<T>>): Promise<Probe<T
 }
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
-export type TunnelProblemCheck = (access: MemberAccess, hasPollFailed?: boolean) => Problem | null;
+export type TunnelProblemCheck = (access: MemberAccess, hasTimedOut?: boolean) => Problem | null;
 
 type GetState = () => {
   readonly view: PlatformConnectionStatus | undefined;
@@ -119,8 +120,8 @@ type GetState = () => {
 };
 
 /** The platform answers, but fails to open or keep this member's tunnel. */
-function findOwnTunnelProblem(access: MemberAccess, hasPollFailed: boolean): Problem | null {
-  const failures = listTunnelsOf(access).map((tunnel) => tunnel.failure ?? (hasPollFailed ? tunnel.findDelay() : null));
+function findOwnTunnelProblem(access: MemberAccess, hasTimedOut: boolean): Problem | null {
+  const failures = listTunnelsOf(access).map((tunnel) => tunnel.failure ?? (hasTimedOut ? tunnel.findDelay() : null));
   const message = failures.find((failure) => failure !== null);
   return message === undefined
     ? null
@@ -129,16 +130,16 @@ function findOwnTunnelProblem(access: MemberAccess, hasPollFailed: boolean): Pro
 
 export const createTunnelProblemCheck =
   (getState: GetState): TunnelProblemCheck =>
-  (access, hasPollFailed = false) => {
+  (access, hasTimedOut = false) => {
     const { endpoint, member } = access;
-    if (!isTunnel(endpoint?.via)) return findOwnTunnelProblem(access, hasPollFailed);
+    if (!isTunnel(endpoint?.via)) return findOwnTunnelProblem(access, hasTimedOut);
 
     const { view, containers } = getState();
     const name = containers.get(member.container)?.host ?? '';
     const host = view?.hosts?.find((candidate) => candidate.name === name);
     const isNodeLost = unreachableHostsOf(view).includes(name);
     if (view?.state === 'connected' && host?.problem == null && !isNodeLost)
-      return findOwnTunnelProblem(access, hasPollFailed);
+      return findOwnTunnelProblem(access, hasTimedOut);
 
     const platform = platformTitleOf(view, 'its container engine');
     const hostTitle = host === undefined ? platform : `host ${name}`;

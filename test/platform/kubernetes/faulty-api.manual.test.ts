@@ -118,6 +118,22 @@ describe('the screen', { timeout: 300_000 }, () => {
     shop = await deploy('shop');
   });
 
+  // It runs alone, because a port-forward that the other cases slow down is rightly reported as such.
+  test('takes a refused connection behind a working port-forward for an outage', async (context) => {
+    const session = await deploy('refusing', `${server}; sleep 600`);
+    const { api, monitor, shown, waitForLevel } = await prepareMonitor(session, context);
+    monitor.start();
+    await waitForLevel('ok');
+    await session.kubectl('exec db-0 -- pg_ctl stop -m immediate');
+    await waitForLevel('down');
+
+    shown.clear();
+    const countForwards = () => api.requests.filter((kind) => kind === forwardKind).length;
+    const count = countForwards();
+    await context.expect.poll(countForwards, pollOptions).toBeGreaterThan(count + 30);
+    context.expect([...shown.keys()], JSON.stringify([...shown])).toEqual(['down']);
+  });
+
   test.concurrent('stays open in a terminal while the whole API fails in each way', async (context) => {
     const api = await openApi(shop, context);
     const terminal = openTerminal({ args: shop.flags(api.kubeconfig), env: createStateHome(context) });
@@ -188,21 +204,6 @@ describe('the screen', { timeout: 300_000 }, () => {
       });
     },
   );
-
-  test.concurrent('takes a refused connection behind a working port-forward for an outage', async (context) => {
-    const session = await deploy('refusing', `${server}; sleep 600`);
-    const { api, monitor, shown, waitForLevel } = await prepareMonitor(session, context);
-    monitor.start();
-    await waitForLevel('ok');
-    await session.kubectl('exec db-0 -- pg_ctl stop -m immediate');
-    await waitForLevel('down');
-
-    shown.clear();
-    const countForwards = () => api.requests.filter((kind) => kind === forwardKind).length;
-    const count = countForwards();
-    await context.expect.poll(countForwards, pollOptions).toBeGreaterThan(count + 30);
-    context.expect([...shown.keys()], JSON.stringify([...shown])).toEqual(['down']);
-  });
 
   test.concurrent.for(listCases([...essentialKinds, ...optionalKinds]))(
     'recovers after %s has met %s',
