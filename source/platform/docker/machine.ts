@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import type Docker from 'dockerode';
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { isContainerInterface, isWildcardAddress, parseEngineHostname, readTextOrNull } from '../address.ts';
 import type { Endpoint, PlatformMachine } from '../platform.ts';
@@ -123,12 +124,23 @@ async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'net
   const running = (await query('/containers/json')) as readonly Running[];
   if (running.length === 0) return 'processes';
 
-  for (const { Id } of running.slice(-maxSampledContainers)) {
-    const inspected = (await query(`/containers/${Id}/json`).catch((error: unknown) => {
-      if (!isNotFoundError(error)) throw error;
-    })) as { State?: { Pid?: number } } | undefined;
-    if (readTextOrNull(`/proc/${inspected?.State?.Pid}/mountinfo`)?.includes(Id)) return 'processes';
+  const failures: unknown[] = [];
+  async function findPid(id: string): Promise<number | string | undefined> {
+    try {
+      return ((await query(`/containers/${id}/json`)) as { State?: { Pid?: number } }).State?.Pid;
+    } catch (error) {
+      if (isNotFoundError(error)) return undefined;
+      failures.push(error);
+    }
+    // One container that cannot be inspected must not hide the whole engine.
+    type Top = { Titles?: readonly string[]; Processes?: readonly (readonly string[])[] };
+    const top = (await query(`/containers/${id}/top`).catch(fallbackOnStackError({}))) as Top;
+    return top.Processes?.[0]?.[top.Titles?.indexOf('PID') ?? -1];
   }
+
+  for (const { Id } of running.slice(-maxSampledContainers))
+    if (readTextOrNull(`/proc/${await findPid(Id)}/mountinfo`)?.includes(Id)) return 'processes';
+  if (failures.length > 0) throw failures[0];
 
   const interfaceTable = readTextOrNull('/proc/net/dev') ?? '';
   const networks = running.flatMap(({ NetworkSettings }) => Object.values(NetworkSettings?.Networks ?? {}));
