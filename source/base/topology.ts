@@ -90,6 +90,8 @@ export type Container = ServiceFacts & {
   /** It has exited, and its definition is that of a server rather than a job. */
   readonly isLongRunning?: true;
   readonly notice?: ContainerNotice;
+  /** Why its processes could not be listed, although only they can show which members it has. */
+  readonly processListFailure?: string;
   /** The host ports that it publishes, but that do not lead to it from this machine. */
   readonly misroutedPorts?: readonly number[];
   /** Its orchestrator lists it, if only as missing, for as long as it should exist. */

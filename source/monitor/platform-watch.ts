@@ -1,6 +1,6 @@
 import { debug, logIgnoredError } from '../base/debug.ts';
 
-import { StackError, toProblem } from '../base/errors.ts';
+import { fallbackOnStackError, StackError, toProblem } from '../base/errors.ts';
 import { reportIfBug, restartOnError } from '../base/internal-errors.ts';
 
 import { pause } from '../base/wait.ts';
@@ -47,6 +47,7 @@ const listAll = (platform: Platform): Promise<readonly ListedContainer[]> => pla
 const batchMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
 const pingIntervalMs = 5_000;
+const pingsPerComparison = 6;
 
 export function watchPlatform(options: PlatformWatcherOptions): PlatformWatcher {
   return new ReconnectingWatcher(options);
@@ -350,12 +351,26 @@ class ReconnectingWatcher implements PlatformWatcher {
     return token;
   }
 
+  /** An event stream can go silent while other requests work, as behind a proxy that has forgotten the connection. */
+  async #markMissedChanges(platform: Platform): Promise<void> {
+    const conditions = await platform.listConditions?.().catch(fallbackOnStackError(undefined));
+    if (conditions === undefined) return;
+
+    for (const id of new Set([...conditions.keys(), ...this.#detailsById.keys()])) {
+      const listed = conditions.get(id);
+      const known = this.#detailsById.get(id)?.container;
+      const isSameHealth = known?.state !== 'running' || listed?.isUnhealthy === (known.health === 'unhealthy');
+      if (listed?.state !== known?.state || !isSameHealth) this.#markForInspection(id);
+    }
+  }
+
   async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<never> {
-    while (!signal.aborted) {
+    for (let count = 1; !signal.aborted; count += 1) {
       await pause(pingIntervalMs, signal);
       if (signal.aborted) break;
 
       await platform.ping();
+      if (count % pingsPerComparison === 0) await this.#markMissedChanges(platform);
       for (const [id, entry] of this.#detailsById) if (mayChangeWithoutEvent(entry)) this.#markForInspection(id);
       await this.resync();
       this.#dying.clear(); // a container that survived the kill may be inspected again

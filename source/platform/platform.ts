@@ -217,6 +217,8 @@ export type Platform = Partial<Capabilities> & {
   list(scope?: ListScope): Promise<readonly ContainerDetails[]>;
   /** Also lists the containers that could not be inspected. Absent if `list` needs no request for each container. */
   listAll?(): Promise<readonly ListedContainer[]>;
+  /** Returns each container's condition by its id, in one request. It shows the changes that `events` has missed. */
+  readonly listConditions?: (() => Promise<ReadonlyMap<string, ContainerCondition>>) | undefined;
   /** The containers that `list` leaves out, because the user lets a change go on without their details. */
   readonly omitted?: readonly UninspectedContainer[];
   /** Returns null if the container no longer exists. */
@@ -369,6 +371,8 @@ export function readOrAbsent<T>(read: () => Promise<T>, absent: T): Promise<T> {
     .catch((error: unknown) => (isFailedRequest(error) ? read() : Promise.reject(error)))
     .catch((error: unknown) => (isFailedRequest(error) ? Promise.reject(error) : fallbackOnStackError(absent)(error)));
 }
+
+export type ContainerCondition = Pick<ContainerDetails['container'], 'state'> & { readonly isUnhealthy: boolean };
 
 export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;
 export const isInspected = (listed: ListedContainer): listed is ContainerDetails => !isUninspected(listed);

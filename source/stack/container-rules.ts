@@ -31,6 +31,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
       ...toReasons(remarks, snapshot),
       ...findNoticeReasons(snapshot.containers),
       ...snapshot.containers.flatMap(findMisroutedPortReasons),
+      ...snapshot.containers.flatMap(findProcessListReasons),
     ],
   };
 }
@@ -39,6 +40,15 @@ export const listOneOffRows = ({ oneOffs = [], at }: Snapshot): readonly Contain
   oneOffs.map((container) =>
     containerRow({ ...container, usage: emptyReading }, judgeService({ container }).state, at),
   );
+
+/** A container that is known to be a member is judged by that member's answers. */
+function findProcessListReasons(container: SnapshotContainer): readonly Finding[] {
+  const { processListFailure, role, state } = container;
+  if (processListFailure === undefined || state !== 'running' || role !== null) return [];
+  const label = formatContainerLabel(container);
+  const text = sanitizeLine(`cannot tell whether ${label} runs a database: ${processListFailure}`);
+  return [createReason('engine.container-not-inspected', 'unknown', label, text)];
+}
 
 function findMisroutedPortReasons(container: SnapshotContainer): readonly Finding[] {
   const { misroutedPorts } = container;

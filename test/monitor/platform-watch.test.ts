@@ -36,6 +36,28 @@ test('containers are listed once, then inspected only when an event affects them
   expect(engine.calls).toEqual({ connect: 1, list: 1, inspect: 1 });
 });
 
+test('changes that a silent event stream has missed are found within 30 s', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const engine = fakeEngine(['a', 'b', 'c', 'd'].map((id) => details(id)));
+  const platform = await engine.connect();
+  const listConditions = async () => {
+    const containers = (await platform.list()).map(({ container }) => container);
+    return new Map(containers.map(({ id, state, health }) => [id, { state, isUnhealthy: health === 'unhealthy' }]));
+  };
+  open({ ...engine, connect: async () => ({ ...platform, listConditions }) });
+  await watch.firstListing;
+
+  engine.put(healthOf('unhealthy'));
+  engine.put(details('b', 'exited'));
+  engine.remove('c');
+  engine.put(details('e'));
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(states()).toEqual({ a: 'running', b: 'exited', d: 'running', e: 'running' });
+  expect(watch.details[0]?.container.health).toBe('unhealthy');
+  expect(engine.calls.inspect).toBe(4);
+});
+
 test('a SIGKILL marks a container as exited immediately, and the heartbeat corrects this if it survives', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());

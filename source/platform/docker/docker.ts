@@ -9,7 +9,16 @@ import type { ContainerDetails, ContainerEvent, ContainerSummary, ListedContaine
 import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
 import { listInspected } from '../listing.ts';
-import type { Capabilities, ClockSkew, ExecOptions, ImageDetails, LogRange, LogStream, Platform } from '../platform.ts';
+import type {
+  Capabilities,
+  ClockSkew,
+  ContainerCondition,
+  ExecOptions,
+  ImageDetails,
+  LogRange,
+  LogStream,
+  Platform,
+} from '../platform.ts';
 import { isFailedRequest, isNotFoundError, isUninspected } from '../platform.ts';
 import {
   parseListeningPorts,
@@ -89,12 +98,25 @@ class ContainerReader {
     }
   }
 
-  async listAll(): Promise<readonly ListedContainer[]> {
+  async #listSummaries(): Promise<readonly Summary[]> {
     const call = { operation: 'list containers', path: '/containers/json', query: { all: 1 }, timeoutMs };
     const summaries = await getJson(this.#docker, call);
     if (!Array.isArray(summaries) || !summaries.every(hasId))
       throw new StackError('garbage', 'the engine sent an invalid container list');
+    return summaries;
+  }
 
+  /** The list shows the health only in a sentence, such as `Up 2 minutes (unhealthy)` (moby container/state.go). */
+  async listConditions(): Promise<ReadonlyMap<string, ContainerCondition>> {
+    const toCondition = (summary: Summary): ContainerCondition => ({
+      state: toContainerSummary(summary).container.state,
+      isUnhealthy: summary.Status?.includes('(unhealthy)') === true,
+    });
+    return new Map((await this.#listSummaries()).map((summary) => [summary.Id, toCondition(summary)]));
+  }
+
+  async listAll(): Promise<readonly ListedContainer[]> {
+    const summaries = await this.#listSummaries();
     // The workers share this iterator, so each container is inspected once.
     const queue = summaries.values();
     const containers: ListedContainer[] = [];
@@ -276,6 +298,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     },
     list: (scope) => listInspected(engine, scope),
     listAll: () => containers.listAll(),
+    listConditions: () => containers.listConditions(),
     inspectImage: (nameOrId) => inspectImage(docker, nameOrId),
     hasVolumes: async (project) => {
       const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
@@ -351,6 +374,7 @@ type Summary = {
   Names?: string[] | null;
   Image?: string;
   State?: string;
+  Status?: string;
   Created?: number;
   Labels?: Labels;
 } & Pick<ContainerInspectResponse, 'NetworkSettings'>;

@@ -13,7 +13,7 @@ import type {
 } from '../../platform/container.ts';
 import { selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { isInspected } from '../../platform/platform.ts';
+import { isFailedRequest, isInspected } from '../../platform/platform.ts';
 import { noteOwnContainers } from '../../trust/own-addresses.ts';
 import type { FileUse } from '../../trust/reach.ts';
 import { chooseStack } from './choose-stack.ts';
@@ -259,11 +259,19 @@ export function attachProcessLists(
   return Promise.all(
     all.map(async (details) => {
       if (!isInScope(details) || !needsProcessList(details)) return details;
-      // If the container has stopped in the meantime, its engine event reports that.
-      const processes = await processCache.read(platform, details).catch(fallbackOnStackError([]));
-      return { ...details, processes };
+      return withProcesses(platform, details);
     }),
   );
+}
+
+async function withProcesses(platform: Platform, details: ContainerDetails): Promise<ContainerDetails> {
+  try {
+    return { ...details, processes: await processCache.read(platform, details) };
+  } catch (error) {
+    // If the container has stopped in the meantime, its engine event reports that.
+    if (!isFailedRequest(error)) return { ...details, processes: fallbackOnStackError([])(error) };
+    return { ...details, processes: [], container: { ...details.container, processListFailure: error.message } };
+  }
 }
 
 /** Whether a member's process may still appear in one of the containers. */

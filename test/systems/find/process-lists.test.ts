@@ -3,9 +3,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import { emptyReading } from '../../../source/base/reading.ts';
+import { problemsOf } from '../../../source/model/finding.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** A container with a custom image, which only its process list identifies as Redis. */
 const supervised = (rest: Partial<ContainerDetails['container']> = {}): ContainerDetails => {
@@ -49,6 +53,20 @@ test('keeps a member when the engine times out once', async () => {
   } finally {
     vi.useRealTimers();
   }
+});
+
+test.each([
+  [new StackError('timeout', 'no answer'), ['engine.container-not-inspected']],
+  [new StackError('rejected', 'failed', { cause: { statusCode: 500, message: 'ps: not found' } }), []],
+])('a first list that fails with %s gives the reasons %j', async (error, codes) => {
+  const { platform: engine } = await runningRedis();
+  engine.processes = () => Promise.reject(error);
+  const { topology } = await runStackDiscovery(engine, [supervised()], { project: 'paws' });
+  const healthy = healthySnapshot();
+  const added = topology.containers.map((container) => ({ ...container, usage: emptyReading }));
+  expect(added).toHaveLength(1);
+  const { verdict } = assessSnapshot({ ...healthy, containers: [...healthy.containers, ...added] });
+  expect(problemsOf(verdict).map(({ code }) => code)).toEqual(codes);
 });
 
 test('remembers a member discovered from its etcd key when etcd is no longer available', async () => {

@@ -65,6 +65,8 @@ export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readon
     },
     list: (scope) => listInspected(swarm, scope),
     listAll: view.listAll,
+    // One engine's containers are not the swarm's slots.
+    listConditions: undefined,
     inspect: view.inspect,
     events: (signal, opened) => watchSwarmEvents(engine, view, signal, opened),
     pastEvents: async (since, until) => (await engine.pastEvents(since, until)).map(toSlotEvent),
