@@ -6,7 +6,7 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { requireCapability } from '../../platform/platform.ts';
+import { readOrAbsent, requireCapability } from '../../platform/platform.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containerNamesByAddress, listLocalAddresses, programNamesBySession } from './names.ts';
@@ -56,7 +56,7 @@ export function createStrandedClientFinder() {
     const inContainers = await Promise.all(
       clientContainers.map(async (container) => ({
         client: container.client,
-        peers: await requireCapability(platform, 'peers')(container).catch(fallbackOnStackError([])),
+        peers: await readOrAbsent(() => requireCapability(platform, 'peers')(container), []),
       })),
     );
 
