@@ -4,6 +4,7 @@ import type { Member } from '../../source/base/topology.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { SeenLinks } from '../../source/monitor/members/members.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
+import { listKnownSets } from '../../source/systems/contract/clusters.ts';
 import { etcdDiscovery } from '../../source/systems/etcd/discovery.ts';
 import type { DiscoveryRules, MemberConfig } from '../../source/systems/find/discovery-types.ts';
 import { postgresDiscovery } from '../../source/systems/postgres/discovery.ts';
@@ -132,6 +133,17 @@ describe('Redis nodes whose Sentinels know only an old master', () => {
     expect(finding?.code).toBe('redis.split-brain');
     expect(finding?.isLasting).toBeUndefined();
   });
+});
+
+test('an earlier link alone makes no cluster of members that have never answered', () => {
+  const member = (name: string, value: unknown, seenSources: string[] = []) => ({
+    name,
+    aliases: [name],
+    seenSources,
+    reading: { value },
+  });
+  expect(listKnownSets([member('a', null), member('b', null, ['a'])])).toEqual([]);
+  expect(listKnownSets([member('a', {}), member('b', null, ['a'])])).toEqual([['b', 'a']]);
 });
 
 test('a PostgreSQL standby that has initialised a cluster of its own is a split brain', () => {

@@ -23,12 +23,18 @@ export function mergeOverlappingGroups(groups: readonly (readonly string[])[]): 
 
 export type ReplicationLink = { readonly member: string; readonly source: string };
 
-type SetMember = Pick<Member, 'name' | 'aliases' | 'declaredSet' | 'seenSources'>;
+type SetMember = Pick<Member, 'name' | 'aliases' | 'declaredSet' | 'seenSources'> & {
+  readonly reading: { readonly value: unknown };
+};
 
 /** Groups the members that belong together whatever they report now, because they are declared or were seen to. */
 export function listKnownSets(members: readonly SetMember[]): readonly (readonly string[])[] {
   const declared = members.map(({ declaredSet = [] }) => declaredSet);
-  const seen = members.map(({ name, seenSources = [] }) => [name, ...seenSources]);
+  const answered = members.filter(({ reading }) => reading.value !== null).map(({ name }) => name);
+  // Members that have never answered may be only a part of their cluster, such as one shard, and form none of their own.
+  const seen = members
+    .map(({ name, seenSources = [] }) => [name, ...seenSources])
+    .filter((names) => names.some((name) => answered.includes(name)));
   return [...declared, ...seen]
     .filter((addresses) => addresses.length > 1)
     .map((addresses) => addresses.map((address) => findMemberByAddress(members, address)?.name))
