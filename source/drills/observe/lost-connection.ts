@@ -13,7 +13,7 @@ const isConnectionLost = ({ snapshot: { engine } }: StackState): boolean =>
   engine.state !== 'connected' || unreachableHostsOf(engine).length > 0;
 
 /** A write may go through a proxy, and may have to ask the Sentinels. Trouble with any other member excuses nothing. */
-function carriesWrites(system: SystemName, written: readonly SystemName[]): boolean {
+function carriesWrites(system: SystemName, written: readonly string[]): boolean {
   if (written.includes(system) || (system === 'sentinel' && written.includes('redis'))) return true;
   return system !== 'patroni' && systemByName(system)?.dependsOn?.some((other) => written.includes(other)) === true;
 }
@@ -22,7 +22,7 @@ function carriesWrites(system: SystemName, written: readonly SystemName[]): bool
 export function watchForLostConnection(
   monitor: DrillMonitor,
   access: readonly MemberAccess[],
-  written: readonly SystemName[],
+  written: readonly string[],
 ) {
   const stopping = new AbortController();
   const tunnels = access.filter(({ member }) => carriesWrites(member.system, written)).flatMap(listTunnelsOf);
