@@ -279,7 +279,7 @@ async function readTargetAddress({ masterName, target }: Plan, sentinel: RedisNo
  * Unpauses writes, then disconnects clients so that they rediscover the master, as a Sentinel does after a role change.
  * The order matters: a client that is disconnected first cannot know whether its write was applied.
  */
-async function releaseClients({ session }: RedisNodeHandle): Promise<void> {
+export async function releaseClients({ session }: RedisNodeHandle): Promise<void> {
   await session.send(['client', 'unpause']);
   await session.send(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
 }

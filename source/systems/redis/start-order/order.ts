@@ -127,7 +127,7 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
   if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
-  if (chosen !== undefined) return orderAfter(chosen, null, group);
+  if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group);
 
   const order = orderByEvidence(group);
   // The included stack's nodes never give up data by themselves, so an accepted loss needs a master too.
@@ -140,7 +140,10 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   const newest = findNewestData(nodes, findSavedMaster(group));
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
   if (isAnyStarted && hasMarkedConflict(nodes, newest)) return refuseUndecided(nodes.filter(holdsKeys));
-  if (newest.kind === 'found') return orderAfter(newest.node, newest.lastMaster, group);
+  if (newest.kind === 'found') {
+    const reason = newest.node === newest.lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
+    return orderAfter(newest.node, reason, group);
+  }
   if (newest.kind === 'nothing' || !isAnyStarted) return anyOrder;
   // Masters that all run already are a split brain, which the verdict reports.
   if (newest.kind === 'undecided')
@@ -186,18 +189,22 @@ function orderAfterChoice(chosen: NodeFacts, group: GroupFacts): StartOrder {
 /** The included stack's start script keeps the priority at 0 until the node has copied a master. */
 const mayBePromoted = (node: NodeFacts): boolean => node.state === 'running' && isLiveCopy(node);
 
+/** The files of a server that has not ended may be much older than its data. */
+function describeAge({ name, state, data }: NodeFacts): string {
+  if (state === 'suspended') return `${name} has its data in memory, but cannot be asked`;
+  if (typeof data === 'string') return `${name}'s files are unknown`;
+  return `${name} last stored data at ${new Date(data.modifiedAt).toISOString().replace('.000', '')}`;
+}
+
 function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {
-  const times = nodes.map(({ name, data }) =>
-    typeof data === 'string'
-      ? `${name}'s files are unknown`
-      : `${name} last stored data at ${new Date(data.modifiedAt).toISOString().replace('.000', '')}`,
-  );
+  const times = nodes.map(describeAge);
   const problem = `cannot tell whether ${nodes.map(({ name }) => name).join(' or ')} has the newest data (${times.join(', ')})`;
-  const fix = 'back up their volumes, and add --leader NAME to paws-top up; the other nodes then copy that one';
+  const save = nodes.some(({ state }) => state !== 'stopped') ? 'run SAVE on those that have not stopped, ' : '';
+  const fix = `${save}back up their volumes, and repeat paws-top up with --leader NAME; the other nodes then copy that one`;
   return { ...refuseStart(`${problem}; ${fix}`), candidates: nodes.map(({ name }) => name) };
 }
 
-function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: GroupFacts): StartOrder {
+function orderAfter(source: NodeFacts, reason: string, group: GroupFacts): StartOrder {
   const { nodes, sentinels } = group;
   const others = nodes.filter((node) => node !== source);
   const started = others.filter(({ isStarted }) => isStarted);
@@ -218,7 +225,6 @@ function orderAfter(source: NodeFacts, lastMaster: NodeFacts | null, group: Grou
   const empty = describeEmptyMembers([...emptied, ...forgetful], `It follows ${source.name}.`);
   if (needsNoOrder(source, group)) return { ...anyOrder, effects: empty.losses };
 
-  const reason = source === lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
   const stages = listStages(source, group, isRoutine ? 'routine' : 'newest');

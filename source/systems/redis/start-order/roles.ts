@@ -10,6 +10,7 @@ import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../con
 import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import type { SentinelMaster } from '../sentinel/types.ts';
+import { handOver } from './hand-over.ts';
 
 type Node = NonNullable<Snapshot['redis']>[number];
 type Polled = { readonly name: string; readonly container: string; readonly reading: Reading<unknown> };
@@ -211,15 +212,31 @@ export class RoleKeeper {
 
       awaitedOffset ??= statusOf(leader)?.offset ?? null;
       const status = statusOf(heir);
-      if (status?.link !== 'up' || status.offset < (awaitedOffset ?? Infinity))
+      const isClose = status?.link === 'up' && status.offset >= (awaitedOffset ?? Infinity);
+      if (!isClose || !(await this.#handOver(context, view, leader, heir)))
         return `${heir.name} has not caught up with ${leader.name}`;
 
-      await this.#send(context, heir, ['replicaof', 'no', 'one']);
-      context.log(`promoted ${heir.name}, which has copied ${leader.name}`);
       const others = view.nodes.filter((node) => node !== heir && node !== leader && statusOf(node) !== null);
-      for (const node of [leader, ...others]) await this.#follow(context, view, node, heir);
+      for (const node of others) await this.#follow(context, view, node, heir);
       return null;
     });
+  }
+
+  /** All that needs the engine comes first, so that the pause of writes is short. */
+  async #handOver(context: StartContext, view: GroupView, leader: Node, successor: Node): Promise<boolean> {
+    const command = await prepareToFollow(context, view, leader, successor);
+    const { log } = context;
+    return withNode(context, leader, (master) =>
+      withNode(context, successor, (heir) => {
+        const swap = async (): Promise<void> => {
+          await this.#setRole(heir, ['replicaof', 'no', 'one']);
+          log(`promoted ${successor.name}, which has copied ${leader.name}`);
+          await this.#setRole(master, command);
+          log(`made ${leader.name} a replica of ${successor.name}`);
+        };
+        return handOver({ master, heir, swap, log });
+      }),
+    );
   }
 
   #createTask(what: string, step: Step): StartTask {
@@ -242,21 +259,33 @@ export class RoleKeeper {
   }
 
   async #follow(context: StartContext, view: GroupView, node: Node, master: Node): Promise<void> {
-    // A Sentinel corrects any other spelling of the address.
-    const opinion = view.opinions.find(({ named }) => named === master);
-    const { ip, port } = opinion ? toAddress(opinion.master) : await readAddress(context, master);
-    await lendLogin(context, node, master);
-    await this.#send(context, node, ['replicaof', ip, port]);
+    await this.#send(context, node, await prepareToFollow(context, view, node, master));
     context.log(`made ${node.name} a replica of ${master.name}`);
   }
 
-  /** The role is saved only where the Sentinels would save it too. */
   #send(context: StartContext, node: Node, command: RedisCommand): Promise<void> {
-    return withNode(context, node, async ({ session }) => {
-      await session.send(command);
-      if (this.#group.sentinels.length > 0) await rewriteConfig(session);
-    });
+    return withNode(context, node, (handle) => this.#setRole(handle, command));
   }
+
+  /** The role is saved only where the Sentinels would save it too. */
+  async #setRole({ session }: RedisNodeHandle, command: RedisCommand): Promise<void> {
+    await session.send(command);
+    if (this.#group.sentinels.length > 0) await rewriteConfig(session);
+  }
+}
+
+/** Gives the node a login for the master, and returns the command that makes it a replica. */
+async function prepareToFollow(
+  context: StartContext,
+  view: GroupView,
+  node: Node,
+  master: Node,
+): Promise<RedisCommand> {
+  // A Sentinel corrects any other spelling of the address.
+  const opinion = view.opinions.find(({ named }) => named === master);
+  const { ip, port } = opinion ? toAddress(opinion.master) : await readAddress(context, master);
+  await lendLogin(context, node, master);
+  return ['replicaof', ip, port];
 }
 
 const describeHalt = (name: string): string =>

@@ -1,8 +1,9 @@
 // @module-tag heavy
 /** `up` brings an ordinary Redis project back with its newest data. */
 import { execa } from 'execa';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { withActions } from '../../../helpers/action-driver.ts';
+import { resolveImage } from '../../../platform/images/stand-ins.ts';
 import { nodes, sentinels, startSentinelProject } from './sentinel-project.ts';
 
 const timeout = 300_000;
@@ -77,6 +78,24 @@ test('an empty master that runs is stopped before its replicas start', { timeout
   await execa('sh', ['-c', fix]);
   await stack.expectRecovery('last');
   expect(await stack.send('redis1', 'role')).toMatch(/^master/);
+});
+
+test('the hand-over to the declared master loses no write of a running client', { timeout }, async () => {
+  const stack = await startSentinelProject('plain');
+  await stack.write('redis1', 'last', 2);
+  await stack.docker('stop', ...nodes);
+  await stack.deleteWithVolume('redis1');
+  const loop =
+    'for host in redis2 redis3; do while sleep 0.1; do redis-cli -h $host -r 2000 -i 0.002 incr n; done & done; wait';
+  const options = ['--detach', '--network', `${stack.name}_default`, '--dns', '127.0.0.1', '--entrypoint', 'sh'];
+  const { stdout: client } = await execa('docker', ['run', ...options, await resolveImage('redis:7.4'), '-c', loop]);
+  onTestFinished(async () => void (await execa('docker', ['rm', '--force', '--volumes', client])));
+
+  expect(await stack.expectRecovery('last')).not.toContain('not paused');
+  const readAnswers = async () => (await execa('docker', ['logs', client])).stdout;
+  await expect.poll(readAnswers).toMatch(/^\d+$[\s\S]*READONLY/m);
+  const acknowledged = (await readAnswers()).match(/^\d+$/gm) ?? [];
+  expect(await stack.send('redis1', 'get n')).toBe(acknowledged.at(-1));
 });
 
 test('paused, disconnected, stopped and removed members return in one plan', { timeout }, async () => {
