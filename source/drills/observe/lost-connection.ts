@@ -12,10 +12,10 @@ const noTimeoutMs = 2 ** 31 - 1;
 const isConnectionLost = ({ snapshot: { engine } }: StackState): boolean =>
   engine.state !== 'connected' || unreachableHostsOf(engine).length > 0;
 
-/** A write may go through a proxy, and may have to ask the Sentinels. Trouble with any other member excuses nothing. */
+/** A write may go through a proxy in front of its system. Trouble with any other member excuses nothing. */
 function carriesWrites(system: SystemName, written: readonly string[]): boolean {
-  if (written.includes(system) || (system === 'sentinel' && written.includes('redis'))) return true;
-  return system !== 'patroni' && systemByName(system)?.dependsOn?.some((other) => written.includes(other)) === true;
+  const { dependsOn = [] } = systemByName(system) ?? {};
+  return [system, ...dependsOn].some((name) => written.includes(name));
 }
 
 /** Test writes through a tunnel pass through the platform. If that fails, the gap in them is not the database's. */
