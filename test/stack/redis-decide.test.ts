@@ -78,6 +78,11 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Situation, string]>([
     { me: 'r2', nodes: { r1: waiting(0), r2: waiting(10, 'r1') }, sentinels: elected('r1') },
     'wait r1',
   ],
+  [
+    'an empty former master beside a node that is starting',
+    { me: 'r1', nodes: { r1: waiting(0, 'r1'), r2: { kind: 'silent' }, r3: waiting(0) }, sentinels: elected('r1') },
+    'wait r1',
+  ],
   ['two empty nodes without the third', { me: 'r1', nodes: { r1: waiting(0), r2: waiting(0) } }, 'wait r1'],
   ['the initial master alone and empty', { me: 'r1', nodes: { r1: waiting(0) } }, 'lead r1 unconfirmed'],
   ['the initial master alone', { me: 'r1', nodes: { r1: waiting(10, 'r1') } }, 'lead r1 unconfirmed'],
