@@ -24,7 +24,7 @@ export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isS
   readonly livePosition?: ReplicationPosition | null;
   /** Its start script waits for the master that it was declared with, so it cannot start before that one. */
   readonly needsDeclaredMaster?: boolean;
-  /** What the included stack's start script has noted: it refuses to copy a master, or no replica has its writes. */
+  /** What the included stack's start script has noted: it refuses to copy a master, or it has writes as an unconfirmed one. */
   readonly marker?: 'diverged' | 'unconfirmed' | null;
   /** If `data` is unknown: the files in the places where images usually keep them. */
   readonly likelyData?: StoredData | null;

@@ -276,7 +276,7 @@ const includedSentinelMajority = 2;
 
 function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
   const heir = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';
-  return `Uses REPLICAOF to make the other nodes copy ${source.name}. After that, ${heir} is the master.`;
+  return `Uses REPLICAOF to make the other nodes copy ${source.name}. After that, ${heir} is the master. A swap of roles pauses writes briefly, and disconnects the former master's clients.`;
 }
 
 function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { isIncluded }: GroupFacts): StartOrder {
