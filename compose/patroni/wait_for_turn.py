@@ -4,8 +4,10 @@ While etcd has the cluster's keys, Patroni is safe by itself. Without them, the 
 empty one runs initdb, and one with old data makes the others rewind. So the members compare their data directories
 first, and the one with the newest goes ahead.
 
-Time never shows that an absent member is gone. A member that goes ahead without one therefore leaves its position in
-etcd, and the latecomer does not start if its own data is newer.
+Time never shows that an absent member is gone. A member that goes ahead without one therefore records a gap: that
+member, and its own position. A latecomer does not start if it has newer data than such a position, and only one of it
+and the cluster knows that gap. Gaps are kept in etcd and, in case that loses its data again, in each data directory,
+with which pg_basebackup and pg_rewind copy them.
 """
 import base64
 import functools
@@ -17,9 +19,12 @@ import socket
 import subprocess
 import threading
 import time
+import uuid
 from pathlib import Path
 
 DATA = Path('/var/lib/postgresql/data')
+GAPS = DATA / 'paws-gaps.json'
+FIRST_GAPS = Path('/tmp') / GAPS.name  # initdb needs an empty directory, so post-bootstrap moves this file there
 GO_AHEAD = Path('/tmp/go-ahead')  # the user creates it to give up on the absent members
 PREFIX = f"/service/{os.environ['PATRONI_SCOPE']}/"
 POSITION_PORT = 8007  # a waiting member sends its position to whoever connects
@@ -136,6 +141,40 @@ def watch(peer):
         time.sleep(0.1)
 
 
+def format_gaps(gaps):
+    return json.dumps({'version': 1, 'gaps': gaps})
+
+
+def read_own_gaps():
+    return json.loads(GAPS.read_text())['gaps'] if GAPS.exists() else {}
+
+
+def save_gaps(gaps):
+    path = FIRST_GAPS if read_position() == EMPTY else GAPS
+    draft = path.with_suffix('.new')
+    with draft.open('w') as file:
+        file.write(format_gaps(gaps))
+        file.flush()
+        os.fsync(file.fileno())
+    draft.replace(path)
+
+
+def read_cluster_gaps():
+    """Returns None if nobody can tell. Patroni restores only its own keys if etcd loses them while it runs."""
+    entries = (call_etcd('range', 'gaps') or {}).get('kvs')
+    if entries:
+        return json.loads(base64.b64decode(entries[0]['value']))['gaps']
+
+    query = f"select pg_read_file('{GAPS}', 0, 1000000, true)"  # null if the file is missing
+    environment = os.environ | {'PGPASSWORD': os.environ['PATRONI_SUPERUSER_PASSWORD'], 'PGCONNECT_TIMEOUT': '2'}
+    for peer in [peer for peer, state in peers.items() if state != 'absent']:
+        command = ['psql', '-XAt', '--host', peer, '--username', 'postgres', '--command', query]
+        answer = subprocess.run(command, env=environment, capture_output=True, text=True)
+        if answer.stdout.strip():
+            return json.loads(answer.stdout)['gaps']
+    return None
+
+
 def find_obstacle(position, states, quiet_seconds):
     """Returns why this member must not go first, or None."""
     for peer, state in states.items():
@@ -172,23 +211,29 @@ def wait_for_turn():
             states, changed_at = dict(peers), time.monotonic()
         obstacle = find_obstacle(position, states, time.monotonic() - changed_at)
         if obstacle is None:
-            for peer, state in states.items():
-                if state == 'absent':
-                    call_etcd('put', f'started-without/{peer}', value=encode(json.dumps(position)))
+            absent = [peer for peer, state in states.items() if state == 'absent']
+            gaps = read_own_gaps() | {str(uuid.uuid4()): {'member': peer, 'position': position} for peer in absent}
+            save_gaps(gaps)
+            call_etcd('put', 'gaps', value=encode(format_gaps(gaps)))
             return
         log(f'waiting: etcd does not know this cluster, and {obstacle}')
         time.sleep(0.2)
 
 
 def would_lose_data():
-    """Returns whether the cluster was started without this member, from older data or from none."""
-    name = f'started-without/{me}'
-    entries = (call_etcd('range', name) or {}).get('kvs')
-    if not entries:
+    """Returns whether this member and the cluster have gone on from different data. If not, it adopts the gaps."""
+    if not (DATA / 'global/pg_control').exists():
         return False
-    if read_position()[:2] > json.loads(base64.b64decode(entries[0]['value']))[:2]:
+    own = read_own_gaps()
+    known = read_cluster_gaps()
+    if known is None:
+        return False
+    unchecked = [gap for name, gap in known.items() if name not in own and gap['member'] == me]
+    unchecked += [gap for name, gap in own.items() if name not in known]
+    if any(read_position()[:2] > gap['position'][:2] for gap in unchecked):
         return True
-    call_etcd('deleterange', name)
+    if known != own:
+        save_gaps(known)
     return False
 
 

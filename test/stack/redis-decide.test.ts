@@ -4,7 +4,15 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 
 /** The fields are those of compose/redis/survey. */
-type Node = { kind: string; written?: number; follows?: string; since?: number; phase?: string; isUntouched?: true };
+type Node = {
+  kind: string;
+  written?: number;
+  follows?: string;
+  since?: number;
+  phase?: string;
+  gaps?: string;
+  isUntouched?: true;
+};
 type Situation = {
   readonly me: string;
   /** The others are absent. */
@@ -14,12 +22,20 @@ type Situation = {
   readonly variables?: string;
 };
 
-async function decide({ me, nodes, sentinels = 'absent', variables = '' }: Situation): Promise<string> {
-  const lines = ['declare -A kind written since is_untouched follows phase run_id sentinel_ids'];
+async function run({ me, nodes, sentinels = 'absent', variables = '' }: Situation, command: string): Promise<string> {
+  const lines = ['declare -A kind written since is_untouched follows phase gaps run_id sentinel_ids'];
   const presence = [`sentinel-${typeof sentinels === 'string' ? sentinels : 'answers'}`];
   for (const name of ['r1', 'r2', 'r3']) {
-    const { kind = 'absent', written = 0, follows = 'none', since = 0, phase, isUntouched } = nodes[name] ?? {};
-    const fields = { kind, written, follows, since, phase, is_untouched: isUntouched ? 1 : 0 };
+    const {
+      kind = 'absent',
+      written = 0,
+      follows = 'none',
+      since = 0,
+      phase,
+      gaps = 'none',
+      isUntouched,
+    } = nodes[name] ?? {};
+    const fields = { kind, written, follows, since, phase, gaps, is_untouched: isUntouched ? 1 : 0 };
     lines.push(...Object.entries(fields).map(([field, value]) => `${field}[${name}]=${value}`));
     if (name !== me) presence.push(`node-${kind}`);
   }
@@ -29,12 +45,17 @@ async function decide({ me, nodes, sentinels = 'absent', variables = '' }: Situa
       : `epoch=${sentinels.epoch} reported=${sentinels.master} sentinel_ids=([s1]=1 [s2]=2)`,
     `me=${me} nodes='r1 r2 r3' sentinels='s1 s2 s3' REDIS_INITIAL_MASTER=r1 presence='${presence.join(' ')}' flags=`,
     `own_written=${nodes[me]?.written ?? 0} own_master=${nodes[me]?.follows ?? 'none'}`,
+    'own_role_at=0 own_gaps=',
     `quiet_seconds=3600 is_connected=1 unconfirmed_written= diverged_master= diverged_since=0 ${variables}`,
-    'source "$0"; decide; : "$reason"; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"',
+    'source "$0/decide"; source "$0/gaps"',
+    command,
   );
-  const script = join(import.meta.dirname, '../../compose/redis/decide');
-  return (await execa('bash', ['-uc', lines.join('\n'), script])).stdout;
+  const folder = join(import.meta.dirname, '../../compose/redis');
+  return (await execa('bash', ['-uc', lines.join('\n'), folder])).stdout;
 }
+
+const decide = (situation: Situation): Promise<string> =>
+  run(situation, 'decide; : "$reason"; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"');
 
 const waiting = (written: number, follows = 'none'): Node => ({ kind: 'waiting', written, follows });
 /** r1 had its last write at `written`, and became master at 100. */
@@ -165,6 +186,50 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Situation, string]>([
     { me: 'r2', nodes: { r1: master('chosen', 0), r2: waiting(20, 'r2') }, variables: 'diverged_master=r1' },
     'join r1',
   ],
+  ...(
+    [
+      ['a successor', waiting(20, 'r2'), 'r1-10-1-100', 0, 'refuse'],
+      ['a replica of a successor', waiting(20, 'r3'), 'r1-10-1-100', 0, 'refuse'],
+      ['a successor whose old master wrote later', waiting(8, 'r2'), 'r1-10-1-100', 5, 'refuse'],
+      ['a successor without writes of its own', waiting(4, 'r2'), 'r1-10-1-100', 5, 'join'],
+      ['a predecessor', waiting(4, 'r2'), 'r1-10-5-100', 1, 'join'],
+      ['a replica of the leader', waiting(11, 'r1'), 'r1-10-1-100', 0, 'join'],
+      ['a replica of a leader that began empty', waiting(11, 'r1'), 'r1-0-1-100', 0, 'refuse'],
+      ['an empty node', waiting(0), 'r1-0-1-100', 0, 'join'],
+      ['a node that has been part of the cluster since', waiting(200, 'r2'), 'r1-10-1-100', 150, 'join'],
+    ] as const
+  ).map(([title, r2, gap, roleAt, action]): [string, Situation, string] => [
+    `${title} beside the elected copy of a master that led without it`,
+    {
+      me: 'r2',
+      nodes: { r2, r3: { ...promoted('r3'), gaps: `v1_r2-${gap}` } },
+      sentinels: elected('r3'),
+      variables: `own_role_at=${roleAt}`,
+    },
+    `${action} r3`,
+  ]),
 ])('%s', async (_, situation, expected) => {
   expect(await decide(situation)).toBe(expected);
+});
+
+test.runIf(Number(bashVersion) >= 4).each<[string, Omit<Situation, 'me'>, string]>([
+  ['has a gap for each absent node', { nodes: { r1: waiting(10, 'r1') } }, 'v1_r2-r1-10-0-99_r3-r1-10-0-99'],
+  ['has none if it was elected', { nodes: { r1: waiting(10, 'r1') }, sentinels: elected('r1') }, ''],
+  [
+    'has one for another former master, but none for its replica',
+    { nodes: { r1: waiting(10, 'r1'), r2: waiting(5, 'r2'), r3: waiting(5, 'r1') } },
+    'v1_r2-r1-10-0-99',
+  ],
+  [
+    'keeps the beginning of an older gap',
+    { nodes: { r1: waiting(50, 'r1'), r3: waiting(0) }, variables: 'own_gaps=v1_r2-r3-10-1-20' },
+    'v1_r2-r3-10-1-99',
+  ],
+  [
+    'keeps an older gap after an election',
+    { nodes: { r1: waiting(50, 'r1') }, sentinels: elected('r1'), variables: 'own_gaps=v1_r2-r3-10-1-20' },
+    'v1_r2-r3-10-1-20',
+  ],
+])('a node that begins to lead %s', async (_, situation, expected) => {
+  expect(await run({ me: 'r1', ...situation }, 'date() { echo 99; }; open_gaps')).toBe(expected);
 });

@@ -145,6 +145,31 @@ describe('Redis', { timeout }, () => {
     await stack.deleteVolumes('redis1');
     await expectMasterWithNewData(stack, 'redis2');
   });
+
+  test('a successor that the Sentinels forgot keeps its writes from the copy of a master that ran alone', async () => {
+    const stack = await startWithData();
+    await stack.compose('stop', 'redis3');
+    await stack.compose('kill', 'redis1');
+    await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
+    await stack.compose('kill');
+    await stack.deleteVolumes(...sentinels);
+    await stack.up('redis1');
+    await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
+    await stack.up('redis3', ...sentinels);
+    await eventually(async () => expect(await read(stack, 'redis3')).toBe('alone'), withinMs);
+    await waitUntilNamed(stack, 'redis1');
+    await stack.compose('kill', 'redis1');
+    await waitUntilNamed(stack, 'redis3');
+
+    await stack.up('redis2');
+    await stack.waitForLog('redis2', /start: refusing/);
+    await stack.deleteVolumes('redis1', 'redis3', ...sentinels);
+    await expectMasterWithNewData(stack, 'redis2');
+    for (const node of nodes) {
+      const gaps = () => stack.exec(node, 'redis-cli', 'config', 'get', 'cluster-announce-human-nodename');
+      await eventually(async () => expect(await gaps()).not.toContain('v1'), withinMs);
+    }
+  });
 });
 
 describe('etcd', { timeout }, () => {
@@ -257,6 +282,12 @@ describe('Patroni without its keys in etcd', { timeout }, () => {
     );
     await stack.compose('kill', 'patroni1');
     await eventually(() => sql(stack, 'patroni2', `create table kept as select 'new' as value`), withinMs);
+    await stack.compose('kill');
+    await stack.deleteVolumes(...store);
+
+    // What it led without must outlive another loss of the keys.
+    await stack.up(...store, 'patroni1');
+    await eventually(() => sql(stack, 'patroni1', 'create table alone as select generate_series(1, 100000)'), withinMs);
     await stack.compose('kill');
     await stack.deleteVolumes(...store);
 
