@@ -17,6 +17,7 @@ import os
 import re
 import socket
 import subprocess
+import sys
 import threading
 import time
 import uuid
@@ -160,19 +161,18 @@ def save_gaps(gaps):
 
 
 def read_cluster_gaps():
-    """Returns None if nobody can tell. Patroni restores only its own keys if etcd loses them while it runs."""
+    """Returns None if etcd has none, as in a cluster that an earlier release has founded."""
     entries = (call_etcd('range', 'gaps') or {}).get('kvs')
-    if entries:
-        return json.loads(base64.b64decode(entries[0]['value']))['gaps']
+    return json.loads(base64.b64decode(entries[0]['value']))['gaps'] if entries else None
 
-    query = f"select pg_read_file('{GAPS}', 0, 1000000, true)"  # null if the file is missing
-    environment = os.environ | {'PGPASSWORD': os.environ['PATRONI_SUPERUSER_PASSWORD'], 'PGCONNECT_TIMEOUT': '2'}
-    for peer in [peer for peer, state in peers.items() if state != 'absent']:
-        command = ['psql', '-XAt', '--host', peer, '--username', 'postgres', '--command', query]
-        answer = subprocess.run(command, env=environment, capture_output=True, text=True)
-        if answer.stdout.strip():
-            return json.loads(answer.stdout)['gaps']
-    return None
+
+def keep_gaps():
+    """Runs beside Patroni, which restores only its own keys if etcd loses them while it runs."""
+    gaps = read_own_gaps()
+    while True:
+        if not has_key('gaps'):
+            call_etcd('put', 'gaps', value=encode(format_gaps(gaps)))
+        time.sleep(1)
 
 
 def find_obstacle(position, states, quiet_seconds):
@@ -220,14 +220,14 @@ def wait_for_turn():
         time.sleep(0.2)
 
 
-def would_lose_data():
+def would_lose_data(has_refused):
     """Returns whether this member and the cluster have gone on from different data. If not, it adopts the gaps."""
     if not (DATA / 'global/pg_control').exists():
         return False
     own = read_own_gaps()
     known = read_cluster_gaps()
     if known is None:
-        return False
+        return has_refused
     unchecked = [gap for name, gap in known.items() if name not in own and gap['member'] == me]
     unchecked += [gap for name, gap in own.items() if name not in known]
     if any(read_position()[:2] > gap['position'][:2] for gap in unchecked):
@@ -238,11 +238,13 @@ def would_lose_data():
 
 
 def wait_until_safe():
+    has_refused = False
     while True:
         if not has_key('initialize'):
             wait_for_turn()
-        if not would_lose_data():
+        if not would_lose_data(has_refused):
             return
+        has_refused = True
         log('refusing to start: the cluster was started without the data of this member. Back up the volumes. '
             'To keep this data, remove the containers and volumes of the members that run PostgreSQL, run '
             f'"etcdctl del --prefix {PREFIX}" in an etcd container, and start all members. '
@@ -250,7 +252,13 @@ def wait_until_safe():
         time.sleep(1)
 
 
+if sys.argv[1:] == ['keep-gaps']:
+    keep_gaps()
+
 for member in peers:
     threading.Thread(target=watch, args=[member], daemon=True).start()
 wait_until_safe()
 GO_AHEAD.unlink(missing_ok=True)
+# A cluster that began empty has another system identifier, which Patroni checks by itself (patroni/ha.py, _run_cycle).
+if any(gap['position'] != EMPTY for gap in read_own_gaps().values()):
+    subprocess.Popen([sys.executable, __file__, 'keep-gaps'])

@@ -221,9 +221,17 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Omit<Situation, 'me'>, string
     'v1_r2-r1-10-0-99',
   ],
   [
-    'keeps the beginning of an older gap',
+    'keeps an older gap',
     { nodes: { r1: waiting(50, 'r1'), r3: waiting(0) }, variables: 'own_gaps=v1_r2-r3-10-1-20' },
-    'v1_r2-r3-10-1-99',
+    'v1_r2-r3-10-1-20_r2-r1-50-0-99',
+  ],
+  [
+    'merges the oldest of many gaps',
+    {
+      nodes: { r1: waiting(50, 'r1'), r3: waiting(0) },
+      variables: 'own_gaps=v1_r2-r3-1-1-2_r2-r1-3-2-4_r2-r1-5-2-6_r2-r1-7-2-8',
+    },
+    'v1_r2-r3-1-1-4_r2-r1-5-2-6_r2-r1-7-2-8_r2-r1-50-0-99',
   ],
   [
     'keeps an older gap after an election',

@@ -157,7 +157,12 @@ describe('Redis', { timeout }, () => {
     await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
     await stack.up('redis3', ...sentinels);
     await eventually(async () => expect(await read(stack, 'redis3')).toBe('alone'), withinMs);
-    await waitUntilNamed(stack, 'redis1');
+    for (const sentinel of sentinels)
+      await eventually(async () => {
+        const view = await stack.exec(sentinel, 'redis-cli', '-p', '26379', '--json', 'sentinel', 'master', 'paws');
+        const ready = { 'num-slaves': '1', 'num-other-sentinels': '2', 'down-after-milliseconds': '2000' };
+        expect(JSON.parse(view)).toMatchObject(ready);
+      }, withinMs);
     await stack.compose('kill', 'redis1');
     await waitUntilNamed(stack, 'redis3');
 
