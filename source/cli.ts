@@ -5,6 +5,7 @@ import { errorCodeOf, StackError, shellExitCodes, toProblem } from './base/error
 import { isUtf8Locale } from './base/locale.ts';
 import {
   enableOptimizingCompiler,
+  enforceHeapBudget,
   keepHeapSmall,
   releaseCompileCacheSoon,
   stopYoungGenerationGrowth,
@@ -118,6 +119,7 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
   const onFirstFrame = (): void => {
     keepHeapSmall();
     releaseCompileCacheSoon();
+    enforceHeapBudget(() => monitor.store.get()?.report.verdict.level === 'ok');
     monitor.start();
   };
 

@@ -3,14 +3,21 @@
  * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Changing its GC threads crashes V8.
  */
 import module from 'node:module';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+
+let keepsHeapSmall = false;
+let shortPauseRequests = 0;
+let isOptimizing = false;
+let hasExceededBudget = false;
 
 /**
  * The launcher (see build.mjs) turns the optimizing compilers off, because polling is barely faster with them. This
  * turns TurboFan on again. Maglev stays off, because a build of Node.js may not include it.
  */
 export function enableOptimizingCompiler(): void {
+  isOptimizing = true;
   setFlagsFromString('--turbofan');
+  applyHeapBudget();
 }
 
 /** Loading modules grows the young generation to 16 MB, and it can stay that large in a flood of log lines. */
@@ -26,14 +33,10 @@ export function releaseCompileCacheSoon(): void {
   for (const ms of cacheReleaseDelaysMs) setTimeout(() => module.flushCompileCache?.(), ms).unref();
 }
 
-let keepsHeapSmall = false;
-let shortPauseRequests = 0;
-
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
 export function keepHeapSmall(): void {
   keepsHeapSmall = true;
   stopYoungGenerationGrowth();
-  // --optimize-for-size would save 13 MB more, but its collections add a third to the screen's CPU time.
   // Frequent collections would also discard the bytecode of functions that run only every few seconds.
   for (const flag of ['--heap-growing-percent=20', '--no-flush-bytecode']) setFlagsFromString(flag);
 }
@@ -46,8 +49,37 @@ export function preferShortPauses(): () => void {
   if (!keepsHeapSmall) return () => {};
   setFlagsFromString('--heap-growing-percent=0');
   shortPauseRequests += 1;
+  applyHeapBudget();
   return () => {
     shortPauseRequests -= 1;
     if (shortPauseRequests === 0) keepHeapSmall();
+    applyHeapBudget();
   };
+}
+
+/** A screen that watches 13 healthy containers has about 51 MB of heap. Node.js itself needs another 70 MB. */
+const heapBudgetBytes = 56e6;
+const budgetCheckIntervalMs = 5_000;
+
+/**
+ * Trades CPU time for memory from the moment that the heap is over its budget during a failure. Failures and their fixes
+ * load and run much more code, which stays. A stack that is always healthy is left alone, however large it is, because
+ * the collections add a third to an idle screen's CPU time.
+ */
+export function enforceHeapBudget(isStackHealthy: () => boolean, budgetBytes = heapBudgetBytes): void {
+  setInterval(() => {
+    // Actions and views load their modules at any time.
+    module.flushCompileCache?.();
+    if (hasExceededBudget || isStackHealthy() || getHeapStatistics().total_physical_size <= budgetBytes) return;
+    hasExceededBudget = true;
+    applyHeapBudget();
+  }, budgetCheckIntervalMs).unref();
+}
+
+/** Work that is limited by CPU, and a drill's measurements, come before the budget. */
+function applyHeapBudget(): void {
+  if (!hasExceededBudget) return;
+  const savesMemory = !isOptimizing && shortPauseRequests === 0;
+  // V8 otherwise lets at least 8 MB of garbage build up, and keeps machine code for every function that ran a few times.
+  setFlagsFromString(savesMemory ? '--optimize-for-size --no-sparkplug' : '--no-optimize-for-size --sparkplug');
 }

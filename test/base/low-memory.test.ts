@@ -20,3 +20,41 @@ test('V8 accepts the flags, and its young generation then stays small', async ()
   expect(small).toMatchObject({ code: 0, stderr: '' });
   expect(Number(small.stdout)).toBeLessThan(Number(normal.stdout) / 4);
 });
+
+const budgetScript = `
+import * as lowMemory from '${new URL('../../source/base/low-memory.ts', import.meta.url)}';
+globalThis.setInterval = (check) => ({ unref: check });
+const compiled = {};
+function noteCompilation(step) {
+  const add = new Function('value', 'return value + ' + JSON.stringify(step));
+  for (let turn = 0; turn < 100; turn++) add(turn);
+  compiled[step] = %ActiveTierIsSparkplug(add);
+}
+lowMemory.keepHeapSmall();
+lowMemory.enforceHeapBudget(() => false, Infinity);
+noteCompilation('withinBudget');
+lowMemory.enforceHeapBudget(() => true, 0);
+noteCompilation('whileHealthy');
+lowMemory.enforceHeapBudget(() => false, 0);
+noteCompilation('overBudget');
+const endDrill = lowMemory.preferShortPauses();
+noteCompilation('duringDrill');
+endDrill();
+noteCompilation('afterDrill');
+lowMemory.enableOptimizingCompiler();
+noteCompilation('withLogs');
+console.log(JSON.stringify(compiled));`;
+
+test('a heap that a failure takes over its budget gets no more machine code, except for a drill or logs', async () => {
+  const flags = ['--allow-natives-syntax', '--no-baseline-batch-compilation', '--input-type=module'];
+  const result = await runCli([...flags, '-e', budgetScript], { command: process.execPath });
+  expect(result).toMatchObject({ code: 0, stderr: '' });
+  expect(JSON.parse(result.stdout)).toEqual({
+    withinBudget: true,
+    whileHealthy: true,
+    overBudget: false,
+    duringDrill: true,
+    afterDrill: false,
+    withLogs: true,
+  });
+});
