@@ -23,7 +23,7 @@ import { reportHandshake } from '../../clients/handshakes.ts';
 import { checkMemberCertificate, memberTlsOptions } from '../../clients/tls.ts';
 import { loginOwnerOf, trackLogin } from '../../find/login-backoff.ts';
 import { countOwnError } from './error-counts.ts';
-import { countOwnCommand } from './own-commands.ts';
+import { countOwnCommand, countOwnSuccess } from './own-commands.ts';
 
 export type RedisCommand = readonly [name: string, ...parameters: (string | Buffer)[]];
 
@@ -131,6 +131,10 @@ export function openRedisClient(
     );
     const results = (await outcome) ?? [];
     for (const [error] of results) if (error !== null && isReply(error)) countOwnError(endpoint, error);
+    for (const [index, [name]] of commands.entries()) {
+      const [error, reply] = results[index] ?? [];
+      if (error === null && reply !== 'QUEUED') countOwnSuccess(access.member.container, name);
+    }
     return results.map(([error, reply]) => error ?? reply);
   };
 

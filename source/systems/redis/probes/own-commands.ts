@@ -13,3 +13,17 @@ export function readOwnCommandCount(member: string | null, command: string): num
   const selected = member === null ? [...countsByMember.values()] : [countsByMember.get(member)];
   return selected.reduce((sum, counts) => sum + (counts?.get(command) ?? 0), 0);
 }
+
+export type CommandCounts = ReadonlyMap<string, number>;
+
+const successesByContainer = new Map<string, Map<string, number>>();
+
+/** Counts a command that the server has certainly run, so that the count never hides another client's. */
+export function countOwnSuccess(container: string, command: string): void {
+  const counts = successesByContainer.get(container) ?? new Map<string, number>();
+  counts.set(command, (counts.get(command) ?? 0) + 1);
+  successesByContainer.set(container, counts);
+}
+
+/** Returns a copy of the present counts. */
+export const readOwnSuccesses = (container: string): CommandCounts => new Map(successesByContainer.get(container));

@@ -4,6 +4,7 @@ import { StackError } from '../../../base/errors.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import { releaseClients } from '../actions/switchover.ts';
+import { fence } from './fence.ts';
 
 /** The pause ends by itself if paws-top dies. */
 const pauseMs = 15_000;
@@ -12,9 +13,8 @@ const catchUpTimeoutMs = 1_500;
 type HandOver = {
   readonly master: RedisNodeHandle;
   readonly heir: RedisNodeHandle;
-  /** Promotes the heir, and demotes the master. */
+  /** Promotes the heir, and makes the former master its replica. */
   swap(): Promise<void>;
-  log(text: string): void;
 };
 
 /** Returns false if the server refuses: the mode WRITE needs Redis 6.2, and CLIENT may be renamed or forbidden. */
@@ -34,23 +34,38 @@ async function waitForCopy({ master, heir }: HandOver): Promise<boolean> {
   return waitUntil(hasCaughtUp, { intervalMs: 10, timeoutMs: catchUpTimeoutMs });
 }
 
-/** Returns false, with the roles unchanged, if the heir does not catch up in time. @throws StackError */
-export async function handOver(request: HandOver): Promise<boolean> {
-  const { master, swap, log } = request;
-  const pausedAt = performance.now();
-  const isPaused = await pauseWrites(master);
+/** Returns whether the master is read-only, and the heir has all its writes. Otherwise it is the master again. */
+async function stepDown(request: HandOver): Promise<boolean> {
+  const { master } = request;
   let isCopied = false;
   try {
+    await fence(master);
     isCopied = await waitForCopy(request);
   } finally {
-    if (isPaused && !isCopied) await master.session.send(['client', 'unpause']).catch(ignoreError('unpause clients'));
+    if (!isCopied) await master.session.send(['replicaof', 'no', 'one']);
   }
-  if (!isCopied) return false;
+  return isCopied;
+}
 
-  // If this fails, there may be two masters, so the pause stays.
+/**
+ * Returns false, with the roles unchanged, if the heir does not catch up in time. The demotion keeps the writes safe,
+ * because a pause can be refused or run out. The pause only spares the clients a failed attempt. @throws StackError
+ */
+export async function handOver(request: HandOver): Promise<boolean> {
+  const { master, swap } = request;
+  const isPaused = await pauseWrites(master);
+  let hasSteppedDown = false;
+  try {
+    if (isPaused && !(await waitForCopy(request))) return false;
+    hasSteppedDown = await stepDown(request);
+  } finally {
+    if (isPaused && !hasSteppedDown)
+      await master.session.send(['client', 'unpause']).catch(ignoreError('unpause clients'));
+  }
+  if (!hasSteppedDown) return false;
+
+  // If this fails, the heir may be the master already, so the former one stays read-only.
   await swap();
-  if (!isPaused || performance.now() - pausedAt > pauseMs)
-    log(`warning: writes were not paused on ${master.member.name} throughout, so its last ones may be lost`);
   if (isPaused) await releaseClients(master);
   return true;
 }

@@ -14,7 +14,12 @@ export type NodeHistory =
       readonly isMaster: boolean;
       /** When it started without any data. */
       readonly emptyAt: number | null;
+      /** paws-top has stopped its writes, and has given it no role since. It may have writes that no other node has. */
+      readonly isFenced?: boolean;
     };
+
+/** No server can listen on port 0. */
+export const fenceAddress = { ip: '127.0.0.1', port: '0' };
 
 /** Valkey says "primary" for "master". */
 const events = {
@@ -22,6 +27,7 @@ const events = {
   loaded: /DB loaded from/,
   ready: /(ready|Ready) to accept connections/,
   promoted: /(MASTER|PRIMARY) MODE enabled/,
+  demoted: /REPLICAOF \S+ enabled/,
   copied: /sync: Finished with success|Successful partial resynchronization with/,
 };
 export const historyLine = new RegExp(
@@ -52,6 +58,12 @@ export function readHistory(lines: readonly TimedLine[], startedAt: number): Nod
       promotedAt = null;
       emptyAt = null;
     }
+  }
+
+  const lastEvent = lines.findLast(({ text }) => historyLine.test(text));
+  if (lastEvent?.text.includes(`REPLICAOF ${fenceAddress.ip}:${fenceAddress.port} enabled`)) {
+    const since = Math.max(promotedAt ?? 0, startedAt);
+    return { kind: 'led', since, promotedAt, isMaster: false, emptyAt, isFenced: true };
   }
 
   const isMaster = lines.map(readRole).findLast(Boolean) === 'M';

@@ -234,7 +234,7 @@ export class RoleKeeper {
           await this.#setRole(master, command);
           log(`made ${leader.name} a replica of ${successor.name}`);
         };
-        return handOver({ master, heir, swap, log });
+        return handOver({ master, heir, swap });
       }),
     );
   }
