@@ -18,7 +18,7 @@ import { type LaunchChoice, rememberLaunch } from '../../platform/compose/projec
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import type { StartTask } from '../../systems/contract/actions/start-order.ts';
+import type { StartContext, StartTask } from '../../systems/contract/actions/start-order.ts';
 import { isImageCall } from './calls.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import type { PreparedChange } from './prepare.ts';
@@ -28,7 +28,10 @@ import { reconnect } from './recovery/networks.ts';
 import type { ComposeCall, PlanStep, ProjectPlan } from './types.ts';
 import { findDeviations, findOutcome } from './verify.ts';
 
-type StepContext = { readonly progress: ChangeProgress; readonly openDependencies: ActionDependenciesOpener };
+type StepContext = Pick<StartContext, 'isAccepted'> & {
+  readonly progress: ChangeProgress;
+  readonly openDependencies: ActionDependenciesOpener;
+};
 
 const callTimeoutMs = 3_600_000;
 /** After a cancellation, a replacement that has begun gets this long to finish, so that the service is not left down. */
@@ -50,7 +53,7 @@ export async function makeImages(change: PreparedChange, progress: ChangeProgres
 /** Changes the containers, after `makeImages`. Returns those that it started, which may not be healthy yet. @throws StackError */
 export async function changeContainers(
   change: PreparedChange,
-  { progress, openDependencies }: StepContext,
+  { progress, openDependencies, isAccepted }: StepContext,
 ): Promise<readonly AwaitedContainer[]> {
   const { engine, launch, facts, request } = change;
   const list = async () =>
@@ -73,7 +76,7 @@ export async function changeContainers(
     for (const call of calls.filter((other) => !isImageCall(other))) {
       if ('awaits' in call && call.awaits.length > 0)
         await waitForContainers(engine.platform, findAwaited(call, await list()), running, acceptClosedPorts);
-      await runStep(change, call, { progress: running, openDependencies });
+      await runStep(change, call, { progress: running, openDependencies, isAccepted });
     }
   } catch (error) {
     hasFailed = true;
@@ -149,11 +152,12 @@ async function runStep(change: PreparedChange, step: PlanStep, context: StepCont
   await reconnect(change.engine.platform, step.reconnections);
 }
 
-async function runTask(project: string, task: StartTask, { progress, openDependencies }: StepContext): Promise<void> {
+async function runTask(project: string, task: StartTask, context: StepContext): Promise<void> {
+  const { progress, openDependencies, isAccepted } = context;
   progress.note(`waiting until ${task.what}`);
   const { dependencies, close } = await openDependencies(project);
   const signal = progress.signal ?? new AbortController().signal;
-  await task.run({ dependencies, log: progress.note, signal }).finally(close);
+  await task.run({ dependencies, log: progress.note, signal, isAccepted }).finally(close);
 }
 
 async function runCall(

@@ -36,7 +36,10 @@ export type StoredMember = {
   findAccess(): Promise<MemberAccess | null>;
 };
 
-export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'>;
+export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'> & {
+  /** Whether the user has accepted a harm that shows only during the start. By default, none is. */
+  readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
+};
 
 /** Work between two stages. `what` completes "waiting until". */
 export type StartTask = { readonly what: string; run(context: StartContext): Promise<void> };

@@ -121,17 +121,21 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
+/** An earlier start has kept its writes from a sync, and the user has not chosen yet. */
+const isFenced = ({ history }: NodeFacts): boolean => history?.kind === 'led' && history.isFenced === true;
+
 /** Pure, apart from the tasks that it returns. */
 export function orderGroup(group: GroupFacts, leader: string | null): StartOrder {
   const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
   if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
-  if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group);
+  if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group, 'chosen');
 
   const order = orderByEvidence(group);
   // The included stack's nodes never give up data by themselves, so an accepted loss needs a master too.
-  const heir = isIncluded && order.dangers.length > 0 ? findHeir(group) : undefined;
+  const needsHeir = isIncluded || nodes.some(isFenced);
+  const heir = needsHeir && order.dangers.length > 0 ? findHeir(group) : undefined;
   return heir === undefined ? order : { ...order, stages: listStages(heir, group, 'chosen') };
 }
 
@@ -140,9 +144,11 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   const newest = findNewestData(nodes, findSavedMaster(group));
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
   if (isAnyStarted && hasMarkedConflict(nodes, newest)) return refuseUndecided(nodes.filter(holdsKeys));
+  if (isAnyStarted && nodes.some(isFenced))
+    return refuseUndecided(nodes.filter((node) => isFenced(node) || isRunningMaster(node) || holdsKeys(node)));
   if (newest.kind === 'found') {
     const reason = newest.node === newest.lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
-    return orderAfter(newest.node, reason, group);
+    return orderAfter(newest.node, reason, group, 'newest');
   }
   if (newest.kind === 'nothing' || !isAnyStarted) return anyOrder;
   // Masters that all run already are a split brain, which the verdict reports.
@@ -204,7 +210,7 @@ function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {
   return { ...refuseStart(`${problem}; ${fix}`), candidates: nodes.map(({ name }) => name) };
 }
 
-function orderAfter(source: NodeFacts, reason: string, group: GroupFacts): StartOrder {
+function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis: 'newest' | 'chosen'): StartOrder {
   const { nodes, sentinels } = group;
   const others = nodes.filter((node) => node !== source);
   const started = others.filter(({ isStarted }) => isStarted);
@@ -223,15 +229,31 @@ function orderAfter(source: NodeFacts, reason: string, group: GroupFacts): Start
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const forgetful = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
   const empty = describeEmptyMembers([...emptied, ...forgetful], `It follows ${source.name}.`);
-  if (needsNoOrder(source, group)) return { ...anyOrder, effects: empty.losses };
+  if (needsNoOrder(source, group)) {
+    const { stages, effects } = orderDemotions(source, group, basis);
+    return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
+  }
 
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
-  const stages = listStages(source, group, isRoutine ? 'routine' : 'newest');
+  const stages = listStages(source, group, isRoutine ? 'routine' : basis);
   if (isRoutine) return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
 
   if (!group.isIncluded) effects.push(describeRoles(source, group));
   return { ...anyOrder, stages, effects: [...empty.effects, ...effects], losses: empty.losses };
+}
+
+/** Beside a master that the Sentinels watch, only a node that starts as a second master needs our attention. */
+function orderDemotions(source: NodeFacts, group: GroupFacts, basis: Basis): StartOrder {
+  const { nodes, sentinels, isIncluded } = group;
+  const isWatched = isRunningMaster(source) && sentinels.some(({ state }) => state === 'running');
+  const masters = nodes.filter((node) => node.isStarted && node.state === 'stopped' && node.startsAsMaster !== false);
+  if (isIncluded || !isWatched || masters.length === 0) return anyOrder;
+
+  const containers = listStartedContainers(masters);
+  const task = createRoleKeeper(source, group, basis).demote(containers);
+  const effects = [`If ${formatNames(masters)} starts as a master, uses REPLICAOF to make it copy ${source.name}.`];
+  return { ...anyOrder, stages: [{ containers, task }], effects };
 }
 
 const mayReturnAsMaster = ({ isStarted, startsAsMaster, history }: NodeFacts): boolean =>
@@ -285,21 +307,14 @@ function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { is
   return refuseStart(`${problem}; start ${source.name} first, or start everything with ${command}`);
 }
 
-/**
- * Sentinels return after the nodes, when every node has the newest data, and every name resolves. They return with the
- * source if some of them run already, because those may need the others' votes to accept it.
- */
-function listStages(
-  source: NodeFacts,
-  group: GroupFacts,
-  basis: 'routine' | 'newest' | 'chosen',
-): readonly StartStage[] {
-  const { nodes, sentinels, isIncluded } = group;
-  const isRoutine = basis === 'routine';
+/** Why the source leads. */
+type Basis = 'routine' | 'newest' | 'chosen';
+
+function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: GroupFacts, basis: Basis): RoleKeeper {
   const informed = sentinels.filter((sentinel) => isActive(sentinel) && sentinel.master !== null);
   const others = nodes.filter((node) => node !== source);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
-  const roles = new RoleKeeper({
+  return new RoleKeeper({
     nodes: nodes.map(({ container }) => container),
     sentinels: sentinels.map(({ container }) => container),
     source,
@@ -307,12 +322,22 @@ function listStages(
       .filter((node) => (isIncluded ? mayBePromoted(node) : node.state === 'running' && node.history?.kind !== 'led'))
       .map(({ container }) => container),
     declaredMaster: declaredMaster?.container ?? null,
-    isRoutine,
+    isRoutine: basis === 'routine',
     isChosen: basis === 'chosen',
     findsOwnRoles: isIncluded,
     canSentinelsDecide: informed.length >= includedSentinelMajority,
   });
+}
 
+/**
+ * Sentinels return after the nodes, when every node has the newest data, and every name resolves. They return with the
+ * source if some of them run already, because those may need the others' votes to accept it.
+ */
+function listStages(source: NodeFacts, group: GroupFacts, basis: Basis): readonly StartStage[] {
+  const { nodes, sentinels, isIncluded } = group;
+  const isRoutine = basis === 'routine';
+  const others = nodes.filter((node) => node !== source);
+  const roles = createRoleKeeper(source, group, basis);
   const areSentinelsEarly = isIncluded || sentinels.some(({ state }) => state === 'running');
   const early = areSentinelsEarly ? listStartedContainers(sentinels) : [];
   const late = areSentinelsEarly ? [] : listStartedContainers(sentinels);

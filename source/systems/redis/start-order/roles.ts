@@ -9,8 +9,10 @@ import type { Snapshot } from '../../../model/snapshot.ts';
 import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../contract/actions/start-order.ts';
 import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
+import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
 import type { SentinelMaster } from '../sentinel/types.ts';
 import { handOver } from './hand-over.ts';
+import { releaseReturnedMaster } from './returned-master.ts';
 
 type Node = NonNullable<Snapshot['redis']>[number];
 type Polled = { readonly name: string; readonly container: string; readonly reading: Reading<unknown> };
@@ -100,6 +102,8 @@ type Step = (view: GroupView, context: StartContext) => Promise<string | null>;
 export class RoleKeeper {
   readonly #group: StartedGroup;
   #leader: string;
+  /** By container: what this process had run before the other nodes returned. Without it, our writes count as a client's. */
+  readonly #ownCommands = new Map<string, CommandCounts>();
 
   constructor(group: StartedGroup) {
     this.#group = group;
@@ -110,6 +114,7 @@ export class RoleKeeper {
   lead(sentinels: readonly string[]): StartTask {
     const { source, isRoutine } = this.#group;
     return this.#createTask(`${source.name} is the master`, async (view, context) => {
+      for (const container of this.#group.nodes) this.#ownCommands.set(container, readOwnSuccesses(container));
       if (view.hasExited(source.container)) throw createStartError(`${source.name} has exited`, source.name);
       if (view.listSilent([source.container]).length > 0) return `there is no answer from ${source.name}`;
 
@@ -136,7 +141,8 @@ export class RoleKeeper {
       await this.#send(context, node, ['replicaof', 'no', 'one']);
       context.log(`promoted ${node.name}`);
     }
-    if (isMaster && this.#group.isChosen && !(await announceChoice(context, node)))
+    const { isChosen, findsOwnRoles } = this.#group;
+    if (isMaster && isChosen && findsOwnRoles && !(await announceChoice(context, node)))
       return `the start script of ${node.name} has not finished`;
     if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
     return isMaster ? this.#findObjection(view, node) : `${node.name} has not been promoted`;
@@ -190,13 +196,49 @@ export class RoleKeeper {
         // It may have accepted writes since the plan was made.
         if (statusOf(node)?.role === 'master' && !returned.includes(node.container))
           throw createStartError(`${node.name} is running as a second master`, node.name);
-        await this.#follow(context, view, node, leader);
+        await this.#admit(context, view, node, leader);
       }
 
       if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
       const behind = others.filter((node) => !view.follows(node, leader) || statusOf(node)?.link !== 'up');
       return behind.length === 0 ? null : `${formatList(behind.map(({ name }) => name))} cannot copy ${leader.name}`;
     });
+  }
+
+  /**
+   * Demotes the nodes that have returned as masters beside the Sentinels' master. The Sentinels would do so only after
+   * 8 s, whatever the node has accepted by then (src/sentinel.c, sentinelRefreshInstanceInfo). The rest is left to them.
+   */
+  demote(returned: readonly string[]): StartTask {
+    const pending = new Set(returned);
+    return this.#createTask('no other Redis node is a master', async (view, context) => {
+      const leader = view.find(this.#leader);
+      if (leader === undefined || statusOf(leader)?.role !== 'master' || view.opinions[0]?.named !== leader)
+        return null;
+
+      for (const container of pending) {
+        const node = view.find(container);
+        if (view.listSilent([container]).length > 0 || statusOf(node)?.loading) continue;
+        if (node !== undefined && statusOf(node)?.role === 'master') await this.#admit(context, view, node, leader);
+        pending.delete(container);
+      }
+      return pending.size === 0 ? null : `there is no answer from ${formatList([...pending])}`;
+    });
+  }
+
+  /** Makes a node a replica of the leader, unless that would erase writes. Our start script guards its own node. */
+  async #admit(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
+    const { isChosen, findsOwnRoles } = this.#group;
+    if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#follow(context, view, node, leader);
+
+    // A failure of this step must not leave the node without a role.
+    const command = await prepareToFollow(context, view, node, leader);
+    const ownAtStart = this.#ownCommands.get(node.container) ?? new Map<string, number>();
+    await withNode(context, node, async (handle) => {
+      await releaseReturnedMaster(context, { node: handle, leader: leader.name, ownAtStart, isChosen });
+      await this.#setRole(handle, command);
+    });
+    context.log(`made ${node.name} a replica of ${leader.name}`);
   }
 
   /** Hands the role over to the node that clients will be sent to, which has copied the newest data by now. */

@@ -91,11 +91,37 @@ test('the hand-over to the declared master loses no write of a running client', 
   const { stdout: client } = await execa('docker', ['run', ...options, await resolveImage('redis:7.4'), '-c', loop]);
   onTestFinished(async () => void (await execa('docker', ['rm', '--force', '--volumes', client])));
 
-  expect(await stack.expectRecovery('last')).not.toContain('not paused');
+  await stack.expectRecovery('last');
   const readAnswers = async () => (await execa('docker', ['logs', client])).stdout;
   await expect.poll(readAnswers).toMatch(/^\d+$[\s\S]*READONLY/m);
   const acknowledged = (await readAnswers()).match(/^\d+$/gm) ?? [];
   expect(await stack.send('redis1', 'get n')).toBe(acknowledged.at(-1));
+});
+
+test('a write to a node that has returned as a master is kept until the user chooses', { timeout }, async () => {
+  const stack = await startSentinelProject('plain');
+  await stack.write('redis1', 'last', 2);
+  await stack.docker('stop', ...nodes);
+  await stack.deleteWithVolume('redis1');
+  // The client shares the network with redis1, and tries its address until a write succeeds.
+  const loop = 'until timeout 1 redis-cli -h redis1 set early kept | grep OK; do sleep 0.02; done';
+  const options = ['--detach', '--network', `${stack.name}_default`, '--dns', '127.0.0.1', '--entrypoint', 'sh'];
+  const { stdout: client } = await execa('docker', ['run', ...options, await resolveImage('redis:7.4'), '-c', loop]);
+  onTestFinished(async () => void (await execa('docker', ['rm', '--force', '--volumes', client])));
+
+  const { code, stderr } = await stack.paws('up . --yes');
+  expect(code, stderr).toBe(1);
+  expect(stderr).toContain('redis1 was stopped again');
+  expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
+  const [, leader] = /--leader (redis[23])/.exec(stderr) ?? [];
+  await stack.expectRecovery('last', `--leader ${leader}`);
+});
+
+test('a former master that returns beside its successor is demoted at once', { timeout }, async () => {
+  const stack = await startSentinelProject('saved');
+  const master = await stack.failOver();
+  await stack.write(master, 'last', 1);
+  expect(await stack.expectRecovery('last')).toContain(`made redis1 a replica of ${master}`);
 });
 
 test('paused, disconnected, stopped and removed members return in one plan', { timeout }, async () => {

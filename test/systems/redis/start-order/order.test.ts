@@ -89,11 +89,6 @@ test.each([
   ['a first start', { r1: lost, r2: lost, r3: lost }, forgotten],
   ['replication without Sentinels', {}, []],
   [
-    'a former master beside its successor',
-    { r3: { ...running, history: promoted(60) } },
-    three({ ...running, master: 'r3', epoch: 1 }),
-  ],
-  [
     'a cache without persistence',
     { r1: { data: 'volatile' }, r2: { data: 'volatile' }, r3: { data: snapshot(1, 'a', 1) } },
     [],
@@ -111,6 +106,20 @@ describe('after a failover', () => {
     ['missed it', [{}, { epoch: null }, { epoch: null }]],
   ])('the promoted node is first, if the Sentinels %s', (_, sentinels) => {
     expect(order(failedOver, sentinels)).toEqual(first('r3'));
+  });
+
+  const informed = three({ ...running, master: 'r3', epoch: 1 });
+  const successor = { ...running, history: promoted(60) };
+
+  test('the plan watches the return of a former master beside its successor', () => {
+    expect(order({ r3: successor }, informed)).toBe('r1');
+    expect(order({ r1: { startsAsMaster: false }, r3: successor }, informed)).toBe('');
+  });
+
+  test('the user decides about a former master that an earlier start has stopped for its writes', () => {
+    const changes = { r1: { history: led({ isMaster: false, isFenced: true }) }, r3: successor };
+    expect(order(changes, informed)).toBe('refused, or else  | r1 r2 | ');
+    expect(order(changes, informed, 'r3')).toBe('r1');
   });
 
   const withoutLogs = { r1: { ...removed, data: log(50) }, r2: removed, r3: removed };
@@ -289,6 +298,14 @@ describe('a log', () => {
       isMaster: false,
     });
     expect(read('1:S 03 Jan 2027 * Connecting to MASTER')).toBeNull();
+  });
+
+  test('shows that paws-top has stopped the writes, until the node gets a role', () => {
+    const fenced = '1:S 03 Jan 2027 * REPLICAOF 127.0.0.1:0 enabled (user request)';
+    const exit = '1:S 03 Jan 2027 # Redis is now ready to exit, bye bye...';
+    expect(read(sync, ...start, fenced, exit)).toMatchObject({ kind: 'led', isMaster: false, isFenced: true });
+    for (const later of [start, [promotion], [sync], ['1:S 03 Jan 2027 * REPLICAOF r2:6379 enabled (user request)']])
+      expect(read(sync, fenced, ...later)).not.toHaveProperty('isFenced');
   });
 
   test('shows a start without data', () => {

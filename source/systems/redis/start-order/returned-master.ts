@@ -1,0 +1,66 @@
+/** Keeps the writes of a node that has returned as a master, which its first sync as a replica would erase. */
+import { StackError } from '../../../base/errors.ts';
+import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { requireCapability } from '../../../platform/platform.ts';
+import type { StartContext } from '../../contract/actions/start-order.ts';
+import type { RedisNodeHandle } from '../actions/nodes.ts';
+import type { CommandCounts } from '../probes/own-commands.ts';
+import { fence, listForeignWrites, saveData } from './fence.ts';
+
+type ReturnedMaster = {
+  readonly node: RedisNodeHandle;
+  /** The name of the node that it is about to copy. */
+  readonly leader: string;
+  /** The commands that this process had run on it before it returned. */
+  readonly ownAtStart: CommandCounts;
+  /** The user has chosen the leader's data. */
+  readonly isChosen: boolean;
+};
+
+/**
+ * Stops the node's writes, and returns if it may copy the leader.
+ * @throws StackError `precondition`, after stopping the node, if that could erase a write without the user's consent
+ */
+export async function releaseReturnedMaster(context: StartContext, request: ReturnedMaster): Promise<void> {
+  const { node, leader, isChosen } = request;
+  const { name } = node.member;
+  await fence(node);
+  const problem = await describeWrites(request);
+  if (problem === null) return;
+  if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem })) {
+    context.log(`warning: ${problem}; it now copies ${leader}, as you chose`);
+    return;
+  }
+
+  const outcome = await stopWithData(context, node);
+  const fix = `back up both volumes, and run paws-top up with --leader ${leader} to discard those writes, or with --leader ${name} to keep only its data`;
+  throw new StackError('precondition.volatile-data', `${problem}; ${outcome}; ${fix}`);
+}
+
+/** Returns null if no client has written. */
+async function describeWrites({ node, leader, ownAtStart }: ReturnedMaster): Promise<string | null> {
+  const { name } = node.member;
+  try {
+    const commands = await listForeignWrites(node, ownAtStart);
+    if (commands.length === 0) return null;
+    return sanitizeLine(
+      `${name} returned as a master, and accepted writes that ${leader} may lack (${formatList(commands)})`,
+    );
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return `${name} returned as a master, and may have accepted writes that ${leader} lacks (${error.message})`;
+  }
+}
+
+/** The Sentinels would make a running node copy their master. Returns what has become of the node, as a clause. */
+async function stopWithData({ dependencies }: StartContext, node: RedisNodeHandle): Promise<string> {
+  const { name, container } = node.member;
+  try {
+    await saveData(node);
+    await requireCapability(dependencies.platform, 'control').stop(container);
+    return `${name} was stopped again, and keeps its data`;
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return `${name} is read-only now, but cannot be stopped with its data (${error.message}); save its data and stop it before a Sentinel makes it sync`;
+  }
+}
