@@ -133,6 +133,17 @@ function describeAbsentMember(
     const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
     return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
   };
+  async function hasMountedFiles(): Promise<boolean> {
+    const readOnly = (resolved.volumes ?? []).filter((volume) => volume.read_only).map(({ target }) => target);
+    // The folder with its start script or its settings has files before the first start too.
+    const words = startup.argv.flatMap((arg) => arg.split(/\s+/));
+    const isProgramFolder = (path: string): boolean =>
+      mounts.get(path)?.type === 'bind' && words.some((word) => word.startsWith(`${path}/`));
+    const entries = await readFiles(
+      [...mounts.keys()].filter((path) => !readOnly.includes(path) && !isProgramFolder(path)),
+    );
+    return entries.some((entry) => entry !== null && entry.kind !== 'file' && !entry.isEmpty);
+  }
   return {
     name: declared.name,
     container: change?.container ?? `${project.name}-${declared.name}-1`,
@@ -146,6 +157,7 @@ function describeAbsentMember(
     readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: true }),
     readFiles,
     isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),
+    hasMountedFiles,
     readLog: async () => [],
     findAccess: async () => null,
   };

@@ -30,6 +30,8 @@ export type StoredMember = {
   readonly readFiles: (paths: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
   /** Whether it is stopped, and its data directory is known to be missing or empty. */
   isEmpty(): Promise<boolean>;
+  /** Set if it has no container: whether a new one would find files in a mount that may be its data directory. */
+  hasMountedFiles?(): Promise<boolean>;
   /** Returns those of its latest log lines that match, and the last line. */
   readLog(pattern: RegExp): Promise<readonly TimedLine[]>;
   /** Null unless it can be queried. */

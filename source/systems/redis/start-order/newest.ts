@@ -28,6 +28,8 @@ export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isS
   readonly marker?: 'diverged' | 'unconfirmed' | null;
   /** If `data` is unknown: the files in the places where images usually keep them. */
   readonly likelyData?: StoredData | null;
+  /** If no data was found there either: it has no container, and its mounts have files that may be its data. */
+  readonly hasMountedFiles?: boolean;
   /** `volatile`: it saves nothing, by design. `unknown`: its settings do not show where it saves. */
   readonly data: StoredData | 'missing' | 'volatile' | 'unknown';
 };
@@ -105,10 +107,13 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
  */
 export function listDisputedNodes(unknown: readonly NodeFacts[], mayHaveFailedOver: boolean): readonly NodeFacts[] {
   const nodes = unknown.map((node) => ({ ...node, data: node.likelyData ?? node.data }));
-  // A new container has no data outside its mounts, and none was found in the usual ones.
-  const holders = nodes.filter((node) => (node.data === 'unknown' ? node.run !== null : holdsKeys(node)));
+  // A new container has no data outside its mounts.
+  const mayHoldKeys = (node: NodeFacts): boolean =>
+    node.data === 'unknown' ? node.run !== null || node.hasMountedFiles === true : holdsKeys(node);
+  const holders = nodes.filter(mayHoldKeys);
   const masters = nodes.filter(({ startsAsMaster }) => startsAsMaster !== false);
-  if (masters.some(({ missingVolume }) => missingVolume !== null)) return holders;
+  const mayMasterBeEmpty = masters.some(({ missingVolume }) => missingVolume !== null) || !masters.some(mayHoldKeys);
+  if (masters.length > 0 && mayMasterBeEmpty) return holders;
   if (!mayHaveFailedOver || holders.length < 2) return [];
 
   function mayBeOverwritten(copy: NodeFacts, master: NodeFacts): boolean {

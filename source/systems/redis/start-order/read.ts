@@ -50,7 +50,9 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
     readNodeData(member, setup),
     readIsRoleSaved(member, setup),
   ]);
-  const likelyData = data === 'unknown' && history === null ? await readLikelyData(member, setup) : null;
+  const isUnknown = data === 'unknown' && history === null;
+  const likelyData = isUnknown ? await readLikelyData(member, setup) : null;
+  const hasMountedFiles = isUnknown && likelyData === null && (await member.hasMountedFiles?.()) === true;
   const startsAsMaster = findFirstRole({ member, setup, master });
   // Bitnami's script waits for that master's port (bitnami/containers, libredis.sh, redis_configure_replication).
   const needsDeclaredMaster = master !== null && setup.master === undefined;
@@ -67,6 +69,7 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
     history,
     marker: marker ?? null,
     likelyData,
+    hasMountedFiles,
     data,
   };
 }

@@ -240,12 +240,23 @@ describe('if no setting, log or Sentinel shows the last master', () => {
     );
 
   test.each([
-    ['no files are found in the volumes', {}, {}, forgotten],
+    ['the volumes are empty', {}, {}, forgotten],
     ['the nodes were taken down in step', { likelyData: log(100) }, { likelyData: log(101) }, forgotten],
     ['the replicas are behind', { likelyData: log(100) }, { likelyData: log(50) }, forgotten],
     ['nothing could have promoted a replica', { likelyData: log(50) }, { likelyData: log(100) }, []],
   ])('the plan only warns if %s', (_, master, replica, sentinels) => {
     expect(withFiles(master, replica, sentinels)).toBe('warned');
+  });
+
+  test('the user decides if the volumes have files in unknown places', () => {
+    const mounted = { hasMountedFiles: true };
+    expect(withFiles(mounted, mounted)).toBe('choose r1 r2 r3');
+    expect(withFiles(mounted, mounted, [])).toBe('warned');
+  });
+
+  test('the user decides if only the replicas have files, also without Sentinels', () => {
+    expect(withFiles({}, { hasMountedFiles: true }, [])).toBe('choose r2 r3');
+    expect(withFiles({}, { likelyData: log(100) }, [])).toBe('choose r2 r3');
   });
 
   test('the user decides if a replica may have later writes', () => {
