@@ -39,7 +39,7 @@ export async function orderStart(
 ): Promise<StartOrder> {
   const reads = checkReads(platform);
   const members = listMembers(reads.platform);
-  if (leader === null && !members.some(({ isStarted }) => isStarted)) return anyOrder;
+  if (leader === null && !members.some(({ isStarted, isAwaited }) => isStarted || isAwaited)) return anyOrder;
 
   const orders = [...dataRulesBySystem].map(async ([system, { loadStartOrder }]): Promise<StartOrder> => {
     if (loadStartOrder === undefined || !members.some((member) => member.system === system)) return anyOrder;

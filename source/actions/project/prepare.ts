@@ -115,7 +115,7 @@ export async function prepareChange(
     planProjectChange(toFacts(new Map()), request, dryRun),
   ]);
   const unordered = await planProjectChange(toFacts(differences), request, dryRun);
-  const order = await orderPlannedStart({ engine, services, containers: all, plan: unordered }, request.leader ?? null);
+  const order = await orderPlannedStart({ engine, services, containers: all, plan: unordered }, request);
   const facts = { ...toFacts(differences), order };
   const plan = await planProjectChange(facts, request, dryRun);
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');

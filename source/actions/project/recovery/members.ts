@@ -20,7 +20,7 @@ import { anyOrder, type StartOrder, type StoredMember } from '../../../systems/c
 import { runStackDiscovery } from '../../../systems/find/stack-discovery.ts';
 import { isImageCall } from '../calls.ts';
 import { createNextReader, predictStartup } from '../next-container.ts';
-import type { PlannedChange, ProjectPlan } from '../types.ts';
+import type { PlannedChange, ProjectPlan, ProjectRequest } from '../types.ts';
 
 type Project = {
   readonly engine: ProjectEngine;
@@ -30,8 +30,9 @@ type Project = {
   readonly plan: ProjectPlan;
 };
 
-/** `leader` is the member that the user has named. @throws StackError */
-export async function orderPlannedStart(project: Project, leader: string | null): Promise<StartOrder> {
+/** @throws StackError */
+export async function orderPlannedStart(project: Project, request: ProjectRequest): Promise<StartOrder> {
+  const leader = request.leader ?? null;
   const { engine, plan, containers } = project;
   const services = project.services.filter(
     (service) => !service.isJob && findSystem(service.containers[0] ?? predictStartup(service)) !== undefined,
@@ -47,7 +48,8 @@ export async function orderPlannedStart(project: Project, leader: string | null)
   );
   const canRead = engine.platform.openFiles !== undefined;
   // A member that waits for the user's choice runs already.
-  const needsOrder = leader !== null || (changes.length > 0 && (isAnyDown || isAnyStopped));
+  const awaited = listAwaitedContainers(services, request);
+  const needsOrder = leader !== null || awaited.length > 0 || (changes.length > 0 && (isAnyDown || isAnyStopped));
   if (services.length < 2 || !needsOrder || !canRead) return anyOrder;
 
   // A volume is read through its service's image. The plan is made again once that has been pulled or built.
@@ -60,8 +62,20 @@ export async function orderPlannedStart(project: Project, leader: string | null)
   const hasAllContainers = services.every((service) => service.containers.length > 0);
   const volumes = hasAllContainers ? [] : await (await openEngineInventory(engine.cli)).listAllVolumes();
   const list = (platform: Platform): readonly StoredMember[] =>
-    services.flatMap((service) => listMembers({ platform, access }, service, changes, volumes));
+    services
+      .flatMap((service) => listMembers({ platform, access }, service, changes, volumes))
+      .map((member) => ({ ...member, isAwaited: awaited.includes(member.container) }));
   return orderStart(engine.platform, list, leader);
+}
+
+/** Lists the requested containers that run without being healthy. Only our own start scripts wait for a choice. */
+function listAwaitedContainers(services: readonly ResolvedLaunchService[], request: ProjectRequest): readonly string[] {
+  if (request.starts !== 'all' || request.held?.length) return [];
+  return services
+    .filter(({ project, declared }) => project.isShipped && (request.services?.includes(declared.name) ?? true))
+    .flatMap(({ containers }) => containers)
+    .filter(({ container }) => container.state === 'running' && container.health !== 'healthy')
+    .map(({ container }) => container.name);
 }
 
 function assertIsMember(leader: string | null, services: readonly ResolvedLaunchService[]): void {

@@ -20,6 +20,8 @@ export type StoredMember = {
   readonly state: 'running' | 'suspended' | 'stopped';
   /** The change starts, unpauses or reconnects it. */
   readonly isStarted: boolean;
+  /** It runs, but is not healthy, and the change would wait for it. */
+  readonly isAwaited?: boolean;
   readonly startup: Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin'>;
   /** Its last run, in epoch ms; null if it has no container that has run. */
   readonly run: { readonly startedAt: number; readonly endedAt: number | null; readonly isCleanExit: boolean } | null;

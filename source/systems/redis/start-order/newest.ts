@@ -14,7 +14,10 @@ export type StoredData = {
   readonly position: ReplicationPosition | null;
 };
 
-export type NodeFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 'isStarted' | 'run' | 'missingVolume'> & {
+export type NodeFacts = Pick<
+  StoredMember,
+  'name' | 'container' | 'state' | 'isStarted' | 'isAwaited' | 'run' | 'missingVolume'
+> & {
   /** Null if its settings cannot be read. */
   readonly startsAsMaster: boolean | null;
   /** Its role is in a file that Redis rewrites, so the role that it starts in is the one that it had last. */

@@ -53,7 +53,8 @@ export const orderRedisStart: OrderStart = async (members, leader) => {
   const nodes = members.filter(({ system }) => system === 'redis');
   const sentinels = members.filter(({ system }) => system === 'sentinel');
   const all = [...nodes, ...sentinels];
-  if (nodes.length < 2 || (leader === null && !all.some(({ isStarted }) => isStarted))) return anyOrder;
+  const isAffected = all.some(({ isStarted }) => isStarted) || nodes.some(({ isAwaited }) => isAwaited);
+  if (nodes.length < 2 || (leader === null && !isAffected)) return anyOrder;
 
   const isIncluded = nodes.every(({ startup }) => startup.origin.isShipped);
   // The rules of a profile decide whether its only node may run without the others (last-master.ts).
@@ -121,6 +122,9 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
+/** It refuses to copy its master, so waiting for it cannot help. */
+const awaitsChoice = ({ isAwaited, marker }: NodeFacts): boolean => isAwaited === true && marker === 'diverged';
+
 /** An earlier start has kept its writes from a sync, and the user has not chosen yet. */
 const isFenced = ({ history }: NodeFacts): boolean => history?.kind === 'led' && history.isFenced === true;
 
@@ -129,7 +133,7 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
-  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted)) return anyOrder;
+  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted) && !nodes.some(awaitsChoice)) return anyOrder;
   if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group, 'chosen');
 
   const order = orderByEvidence(group);
@@ -143,6 +147,8 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   const { nodes, sentinels } = group;
   const newest = findNewestData(nodes, findSavedMaster(group));
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
+  if (nodes.some(awaitsChoice))
+    return refuseUndecided(nodes.filter((node) => holdsKeys(node) || isRunningMaster(node)));
   if (isAnyStarted && hasMarkedConflict(nodes, newest)) return refuseUndecided(nodes.filter(holdsKeys));
   if (isAnyStarted && nodes.some(isFenced))
     return refuseUndecided(nodes.filter((node) => isFenced(node) || isRunningMaster(node) || holdsKeys(node)));

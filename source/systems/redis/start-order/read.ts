@@ -61,6 +61,7 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
     container,
     state,
     isStarted,
+    isAwaited: member.isAwaited === true,
     run,
     missingVolume,
     startsAsMaster,

@@ -276,6 +276,13 @@ describe('on the included stack', () => {
     expect(orderIncluded({ ...diverged, r3: {} })).toBe('refused, or else  | r3 | ');
   });
 
+  test('a start that would wait for such a node offers the choice, although every container runs', () => {
+    const awaited = { ...diverged, r3: { ...refusing, isAwaited: true } };
+    expect(orderIncluded(awaited)).toBe('refused, or else  |  | ');
+    expect(orderIncluded(awaited, 'r1')).toBe(' |  | ');
+    expect(orderIncluded({ r1: running, r2: running, r3: { ...running, isAwaited: true } })).toBe('');
+  });
+
   test('--leader has a stage although every container runs', () => {
     expect(orderIncluded(diverged)).toBe('');
     expect(orderIncluded(diverged, 'r1')).toBe(' |  | ');
