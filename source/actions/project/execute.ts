@@ -13,10 +13,17 @@ import { isImageCall } from './calls.ts';
 import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
-import { listStartedMembers, moveLeadersAway, startsWholeCluster, waitForMembers } from './members.ts';
+import {
+  listQuorumSystems,
+  listStartedMembers,
+  moveLeadersAway,
+  startsWholeCluster,
+  waitForMembers,
+} from './members.ts';
 import { isCovered } from './plan.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
+import { waitForQuorum } from './quorum.ts';
 import { type AwaitedContainer, waitForContainers, waitUnlessFailing } from './readiness.ts';
 
 export type AppliedChange = PreparedChange & { readonly started: readonly AwaitedContainer[] };
@@ -169,16 +176,19 @@ export async function waitForChange(
 ): Promise<void> {
   const { engine, plan, started } = applied;
   const acceptance = createAcceptanceCheck(plan.project, openDependencies);
-  if (listStartedMembers(applied).length === 0)
+  const quorumSystems = listQuorumSystems(applied);
+  if (listStartedMembers(applied).length === 0 && quorumSystems.length === 0)
     return waitForContainers(engine.platform, started, progress, acceptance);
 
   const { signal = new AbortController().signal } = progress;
   const { dependencies, close } = await openDependencies(plan.project);
   async function wait(stopped: AbortSignal): Promise<void> {
     await waitForContainers(engine.platform, started, { ...progress, signal: stopped }, acceptance);
-    await waitUnlessFailing(engine.platform, started, acceptance, (failed) =>
-      waitForMembers(applied, { dependencies, signal: AbortSignal.any([failed, stopped]) }, progress),
-    );
+    await waitUnlessFailing(engine.platform, started, acceptance, async (failed) => {
+      const context = { dependencies, signal: AbortSignal.any([failed, stopped]) };
+      await waitForMembers(applied, context, progress);
+      for (const system of quorumSystems) await waitForQuorum(system, context);
+    });
   }
   // A health check may take minutes to give up on a member that the verdict has already explained.
   const waiting = startsWholeCluster(applied) ? waitUnlessLasting({ dependencies, signal }, wait) : wait(signal);

@@ -3,6 +3,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import { dataRulesBySystem } from '../../guard/rules.ts';
 import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
@@ -12,6 +13,7 @@ import { listMovableSystems } from '../operable-systems.ts';
 import { waitForOkVerdict } from '../stack-healthy.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
+import { isAnswer } from './quorum.ts';
 
 type MemberService = { readonly service: string; readonly system: SystemName; readonly isRunning: boolean };
 
@@ -79,6 +81,15 @@ export function startsWholeCluster(change: PreparedChange): boolean {
   return systems.some((system) => systemByName(system)?.dependsOn?.some((other) => systems.includes(other)));
 }
 
+/** Lists the systems, such as an etcd without Patroni, whose quorum no wait for the verdict covers. */
+export function listQuorumSystems(change: PreparedChange): readonly SystemName[] {
+  const { services, starts, held = [] } = change.request;
+  if (services !== null || starts !== 'all' || held.length > 0 || startsWholeCluster(change)) return [];
+  const running = listMemberServices(change).filter(({ isRunning }) => isRunning);
+  const systems = new Set([...listStartedMembers(change), ...running].map(({ system }) => system));
+  return [...systems].filter((system) => dataRulesBySystem.get(system)?.quorum !== undefined);
+}
+
 const answerTimeoutMs = 30_000;
 
 /** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
@@ -106,16 +117,12 @@ export async function waitForMembers(
   });
 }
 
-/** A rejected login is an answer too. A container in which no member was found is not waited for. */
+/** A container in which no member was found is not waited for. */
 function hasAnswered({ service, system }: MemberService, { snapshot }: StackState): boolean {
   const rows = snapshot.containers.filter((row) => row.service === service);
   if (rows.length === 0 || rows.some(({ state }) => state === 'missing' || state === 'created')) return false;
 
   const names = rows.filter(({ state }) => state === 'running').map(({ name }) => name);
   const members = (snapshot[system] ?? []).filter(({ container }) => names.includes(container));
-  return members.every(
-    ({ reading }) =>
-      reading.status === 'ok' ||
-      !['timeout', 'refused', 'closed', 'not-running'].includes(reading.problem?.kind ?? 'timeout'),
-  );
+  return members.every(({ reading }) => isAnswer(reading));
 }

@@ -59,3 +59,14 @@ test('the last write before a crash survives the loss of two volumes', { timeout
   expect(code, stderr).toBe(0);
   await expectKeyOnAll();
 });
+
+test('up fails if the members run without a quorum', { timeout: 300_000 }, async () => {
+  // No member can reach another, because each listens for its peers on its own loopback.
+  const definition = JSON.stringify(defineProject([])).replaceAll('http://0.0.0.0:2380', 'http://127.0.0.1:2380');
+  const project = createProject({ 'compose.yaml': JSON.parse(definition) });
+  onTestFinished(project.remove, 120_000);
+
+  const { code, stderr } = await project.paws('up . --yes');
+  expect(code, stderr).toBe(1);
+  expect(stderr).toContain('etcd has a quorum');
+});
