@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../base/errors.ts';
+import { createObstacleReporter } from '../base/wait.ts';
 import { serverProblemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
+import { orderByCause } from '../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../stack/causes/lasting.ts';
 import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
@@ -12,7 +14,7 @@ import { OutputError } from './project/progress.ts';
 const healthyTimeoutMs = 180_000;
 const checkIntervalMs = 2_000;
 
-type Context = Pick<ActionRunContext, 'dependencies' | 'signal'>;
+type Context = Pick<ActionRunContext, 'dependencies' | 'signal'> & Partial<Pick<ActionRunContext, 'log'>>;
 
 /**
  * Waits for an ok verdict on a snapshot taken after `since` (epoch ms).
@@ -22,14 +24,23 @@ export const waitForStackHealthy = (context: Context, since: number): Promise<vo
   waitUnlessLasting(context, (signal) => waitForOkVerdict({ ...context, signal }, since));
 
 /** For a caller that looks for lasting causes itself. @throws StackError with the causes and their fixes, on timeout */
-export async function waitForOkVerdict({ dependencies, signal }: Context, since: number): Promise<void> {
+export async function waitForOkVerdict(
+  { dependencies, signal, log = () => {} }: Context,
+  since: number,
+): Promise<void> {
   const recoveryChecks = (await loadSystemOperations()).flatMap(({ pauseImpact }) => pauseImpact?.isRecovering ?? []);
   const isHealthy = ({ snapshot, report }: StackState): boolean =>
     snapshot.at >= since &&
     serverProblemsOf(report.verdict).length === 0 &&
-    !recoveryChecks.some((check) => check(report));
+    !recoveryChecks.some((isRecovering) => isRecovering(report));
+  const reportObstacle = createObstacleReporter(log);
+  function check(state: StackState): boolean {
+    const [problem] = orderByCause(serverProblemsOf(state.report.verdict));
+    if (problem !== undefined) reportObstacle(problem.text);
+    return isHealthy(state);
+  }
   try {
-    await dependencies.waitUntil(isHealthy, { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal });
+    await dependencies.waitUntil(check, { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal });
   } catch (error) {
     if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
     const causes = diagnose(dependencies)?.causes ?? [];

@@ -115,3 +115,17 @@ export async function pollUntilTrue(isMet: () => Promise<boolean>, options: Poll
 
 /** Retries once on failure, because a busy member can miss a timeout. @throws StackError from the second attempt */
 export const retryOnce = <T>(request: () => Promise<T>): Promise<T> => request().catch(request);
+
+const obstacleIntervalMs = 10_000;
+
+/** Returns a function that takes what a wait still lacks. It logs that once the wait is long, and again if it changes. */
+export function createObstacleReporter(log: (text: string) => void): (obstacle: string) => void {
+  let reportedAt = performance.now();
+  let reported: string | null = null;
+  return (obstacle) => {
+    if (obstacle === reported || performance.now() - reportedAt < obstacleIntervalMs) return;
+    reportedAt = performance.now();
+    reported = obstacle;
+    log(`still waiting: ${obstacle}`);
+  };
+}

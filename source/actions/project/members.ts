@@ -103,7 +103,7 @@ export async function waitForMembers(
 
   const since = Date.now();
   detail(`waiting for ${formatList(started.map(({ service }) => service))}`);
-  if (startsWholeCluster(change)) return waitForOkVerdict(context, since);
+  if (startsWholeCluster(change)) return waitForOkVerdict({ ...context, log: note }, since);
 
   const what = `there is an answer from ${formatList(started.map(({ service }) => service))}`;
   const haveAnswered = (state: StackState): boolean =>

@@ -2,9 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
-import { formatList } from '../../../base/format.ts';
+import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { Reading } from '../../../base/reading.ts';
+import { createObstacleReporter } from '../../../base/wait.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../contract/actions/start-order.ts';
 import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
@@ -145,7 +146,8 @@ export class RoleKeeper {
     if (isMaster && isChosen && findsOwnRoles && !(await announceChoice(context, node)))
       return `the start script of ${node.name} has not finished`;
     if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
-    return isMaster ? this.#findObjection(view, node) : `${node.name} has not been promoted`;
+    if (isMaster) return this.#findObjection(view, node);
+    return view.needsFailover(node) ? describeDispute(view, node) : `${node.name} has not been promoted`;
   }
 
   /** Returns whether the Sentinels have failed over to a replica that was running. That one is the leader then. */
@@ -170,10 +172,10 @@ export class RoleKeeper {
     const isDisputed = this.#group.findsOwnRoles
       ? view.opinions.some(({ named }) => named !== node)
       : view.needsFailover(node);
-    if (isDisputed) return 'the Sentinels name another master';
+    if (isDisputed) return describeDispute(view, node);
     // A Sentinel that takes the master for down promotes the first replica that appears.
     const isDoubted = view.opinions.some(({ master, named }) => named === node && (master.sdown || master.odown));
-    return isDoubted ? 'the Sentinels still take it for down' : null;
+    return isDoubted ? `the Sentinels still take ${node.name} for down` : null;
   }
 
   /** Makes the nodes that have returned replicas of the leader. */
@@ -285,6 +287,7 @@ export class RoleKeeper {
     const run = async (context: StartContext): Promise<void> => {
       const { dependencies, signal } = context;
       const deadline = performance.now() + startTaskTimeoutMs;
+      const report = createObstacleReporter(context.log);
       for (;;) {
         await dependencies.refresh();
         const snapshot = dependencies.stackState()?.snapshot;
@@ -294,6 +297,7 @@ export class RoleKeeper {
           const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
           throw new StackError('timeout.condition', `${problem}; ${describeHalt(this.#group.source.name)}`);
         }
+        report(obstacle);
         await sleep(intervalMs, undefined, { signal });
       }
     };
@@ -328,6 +332,12 @@ async function prepareToFollow(
   const { ip, port } = opinion ? toAddress(opinion.master) : await readAddress(context, master);
   await lendLogin(context, node, master);
   return ['replicaof', ip, port];
+}
+
+function describeDispute({ opinions }: GroupView, node: Node): string {
+  const others = opinions.filter(({ named }) => named !== node);
+  const names = new Set(others.map(({ named, master }) => named?.name ?? sanitizeLine(master.address)));
+  return `a Sentinel names ${formatList([...names])} as the master, and has yet to switch to ${node.name}`;
 }
 
 const describeHalt = (name: string): string =>
