@@ -156,7 +156,7 @@ function describeAbsentMember(
     const entries = await readFiles(
       [...mounts.keys()].filter((path) => !readOnly.includes(path) && !isProgramFolder(path)),
     );
-    return entries.some((entry) => entry !== null && entry.kind !== 'file' && !entry.isEmpty);
+    return entries.some((entry) => entry?.kind === 'folder' && !entry.isEmpty);
   }
   return {
     name: declared.name,

@@ -101,7 +101,13 @@ export type ResolvedService = Readonly<
     command: readonly string[] | null;
     environment: Readonly<Record<string, string | null>>;
     ports: readonly { host_ip?: string; target: number; published?: string; protocol?: string }[];
-    volumes: readonly { type: string; source?: string; target: string; volume?: { subpath?: string } }[];
+    volumes: readonly {
+      type: string;
+      source?: string;
+      target: string;
+      read_only?: boolean;
+      volume?: { subpath?: string };
+    }[];
     tmpfs: readonly string[];
     entrypoint: readonly string[] | null;
     working_dir: string;
