@@ -49,7 +49,7 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
   const canRead = engine.platform.openFiles !== undefined;
   // A member that waits for the user's choice runs already.
   const awaited = listAwaitedContainers(services, request);
-  const needsOrder = leader !== null || awaited.length > 0 || (changes.length > 0 && (isAnyDown || isAnyStopped));
+  const needsOrder = leader !== null || (changes.length > 0 ? isAnyDown || isAnyStopped : awaited.length > 0);
   if (services.length < 2 || !needsOrder || !canRead) return anyOrder;
 
   // A volume is read through its service's image. The plan is made again once that has been pulled or built.

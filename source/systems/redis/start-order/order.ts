@@ -122,8 +122,9 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
-/** It refuses to copy its master, so waiting for it cannot help. */
-const awaitsChoice = ({ isAwaited, marker }: NodeFacts): boolean => isAwaited === true && marker === 'diverged';
+/** Whether a running node refuses to copy another's data, so that waiting for it cannot help. */
+const awaitsChoice = (nodes: readonly NodeFacts[]): boolean =>
+  nodes.some(({ isAwaited, marker }) => isAwaited && marker === 'diverged') && nodes.filter(holdsKeys).length > 1;
 
 /** An earlier start has kept its writes from a sync, and the user has not chosen yet. */
 const isFenced = ({ history }: NodeFacts): boolean => history?.kind === 'led' && history.isFenced === true;
@@ -133,7 +134,7 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
-  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted) && !nodes.some(awaitsChoice)) return anyOrder;
+  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted) && !awaitsChoice(nodes)) return anyOrder;
   if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group, 'chosen');
 
   const order = orderByEvidence(group);
@@ -147,9 +148,8 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   const { nodes, sentinels } = group;
   const newest = findNewestData(nodes, findSavedMaster(group));
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
-  if (nodes.some(awaitsChoice))
-    return refuseUndecided(nodes.filter((node) => holdsKeys(node) || isRunningMaster(node)));
-  if (isAnyStarted && hasMarkedConflict(nodes, newest)) return refuseUndecided(nodes.filter(holdsKeys));
+  if (awaitsChoice(nodes) || (isAnyStarted && hasMarkedConflict(nodes, newest)))
+    return refuseUndecided(nodes.filter(holdsKeys));
   if (isAnyStarted && nodes.some(isFenced))
     return refuseUndecided(nodes.filter((node) => isFenced(node) || isRunningMaster(node) || holdsKeys(node)));
   if (newest.kind === 'found') {

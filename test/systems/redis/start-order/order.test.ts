@@ -283,6 +283,10 @@ describe('on the included stack', () => {
     expect(orderIncluded({ r1: running, r2: running, r3: { ...running, isAwaited: true } })).toBe('');
   });
 
+  test('there is no choice once the volumes with the other data are gone', () => {
+    expect(orderIncluded({ r1: lost, r2: lost, r3: { ...refusing, isAwaited: true } })).not.toContain('refused');
+  });
+
   test('--leader has a stage although every container runs', () => {
     expect(orderIncluded(diverged)).toBe('');
     expect(orderIncluded(diverged, 'r1')).toBe(' |  | ');
