@@ -88,7 +88,9 @@ export async function changeContainers(
       .filter(({ container }) => container.state === 'created')
       .map(({ container }) => container.name);
     if (heldUp.length > 0) progress.note(`not running now: ${formatList(heldUp)}`);
-    if (!progress.signal?.aborted) await assertNoneFailed(engine.platform, outcomes.filter(hasRun));
+    // A step that protects data has stopped a container itself, and has said why.
+    const isRefusal = error instanceof StackError && error.kind === 'precondition';
+    if (!progress.signal?.aborted && !isRefusal) await assertNoneFailed(engine.platform, outcomes.filter(hasRun));
     throw error;
   } finally {
     after = await list();

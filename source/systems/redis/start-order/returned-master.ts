@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { StartContext } from '../../contract/actions/start-order.ts';
-import type { RedisNodeHandle } from '../actions/nodes.ts';
+import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import type { CommandCounts } from '../probes/own-commands.ts';
 import { fence, listForeignWrites, saveData } from './fence.ts';
 
@@ -24,6 +24,8 @@ type ReturnedMaster = {
 export async function releaseReturnedMaster(context: StartContext, request: ReturnedMaster): Promise<void> {
   const { node, leader, isChosen } = request;
   const { name } = node.member;
+  // A Sentinel may have demoted it since the poll. A replica's statistics include its master's writes.
+  if ((await readReplicationStatus(node)).role !== 'master') return;
   await fence(node);
   const problem = await describeWrites(request);
   if (problem === null) return;
