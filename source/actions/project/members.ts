@@ -86,8 +86,10 @@ export function listQuorumSystems(change: PreparedChange): readonly SystemName[]
   const { services, starts, held = [] } = change.request;
   if (services !== null || starts !== 'all' || held.length > 0 || startsWholeCluster(change)) return [];
   const running = listMemberServices(change).filter(({ isRunning }) => isRunning);
-  const systems = new Set([...listStartedMembers(change), ...running].map(({ system }) => system));
-  return [...systems].filter((system) => dataRulesBySystem.get(system)?.quorum !== undefined);
+  const members = [...listStartedMembers(change), ...running];
+  const isCluster = (system: SystemName): boolean =>
+    new Set(members.filter((member) => member.system === system).map(({ service }) => service)).size > 1;
+  return systemNames.filter((system) => dataRulesBySystem.get(system)?.quorum !== undefined && isCluster(system));
 }
 
 const answerTimeoutMs = 30_000;
