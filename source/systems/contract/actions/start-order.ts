@@ -20,6 +20,8 @@ export type StoredMember = {
   readonly state: 'running' | 'suspended' | 'stopped';
   /** The change starts, unpauses or reconnects it. */
   readonly isStarted: boolean;
+  /** It runs, but is not healthy, and the change would wait for it. */
+  readonly isAwaited?: boolean;
   readonly startup: Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin'>;
   /** Its last run, in epoch ms; null if it has no container that has run. */
   readonly run: { readonly startedAt: number; readonly endedAt: number | null; readonly isCleanExit: boolean } | null;
@@ -30,13 +32,18 @@ export type StoredMember = {
   readonly readFiles: (paths: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
   /** Whether it is stopped, and its data directory is known to be missing or empty. */
   isEmpty(): Promise<boolean>;
+  /** Set if it has no container: whether a new one would find files in a mount that may be its data directory. */
+  hasMountedFiles?(): Promise<boolean>;
   /** Returns those of its latest log lines that match, and the last line. */
   readLog(pattern: RegExp): Promise<readonly TimedLine[]>;
   /** Null unless it can be queried. */
   findAccess(): Promise<MemberAccess | null>;
 };
 
-export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'>;
+export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'> & {
+  /** Whether the user has accepted a harm that shows only during the start. By default, none is. */
+  readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
+};
 
 /** Work between two stages. `what` completes "waiting until". */
 export type StartTask = { readonly what: string; run(context: StartContext): Promise<void> };

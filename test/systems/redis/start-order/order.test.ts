@@ -89,11 +89,6 @@ test.each([
   ['a first start', { r1: lost, r2: lost, r3: lost }, forgotten],
   ['replication without Sentinels', {}, []],
   [
-    'a former master beside its successor',
-    { r3: { ...running, history: promoted(60) } },
-    three({ ...running, master: 'r3', epoch: 1 }),
-  ],
-  [
     'a cache without persistence',
     { r1: { data: 'volatile' }, r2: { data: 'volatile' }, r3: { data: snapshot(1, 'a', 1) } },
     [],
@@ -111,6 +106,20 @@ describe('after a failover', () => {
     ['missed it', [{}, { epoch: null }, { epoch: null }]],
   ])('the promoted node is first, if the Sentinels %s', (_, sentinels) => {
     expect(order(failedOver, sentinels)).toEqual(first('r3'));
+  });
+
+  const informed = three({ ...running, master: 'r3', epoch: 1 });
+  const successor = { ...running, history: promoted(60) };
+
+  test('the plan watches the return of a former master beside its successor', () => {
+    expect(order({ r3: successor }, informed)).toBe('r1');
+    expect(order({ r1: { startsAsMaster: false }, r3: successor }, informed)).toBe('');
+  });
+
+  test('the user decides about a former master that an earlier start has stopped for its writes', () => {
+    const changes = { r1: { history: led({ isMaster: false, isFenced: true }) }, r3: successor };
+    expect(order(changes, informed)).toBe('refused, or else  | r1 r2 | ');
+    expect(order(changes, informed, 'r3')).toBe('r1');
   });
 
   const withoutLogs = { r1: { ...removed, data: log(50) }, r2: removed, r3: removed };
@@ -231,12 +240,23 @@ describe('if no setting, log or Sentinel shows the last master', () => {
     );
 
   test.each([
-    ['no files are found in the volumes', {}, {}, forgotten],
+    ['the volumes are empty', {}, {}, forgotten],
     ['the nodes were taken down in step', { likelyData: log(100) }, { likelyData: log(101) }, forgotten],
     ['the replicas are behind', { likelyData: log(100) }, { likelyData: log(50) }, forgotten],
     ['nothing could have promoted a replica', { likelyData: log(50) }, { likelyData: log(100) }, []],
   ])('the plan only warns if %s', (_, master, replica, sentinels) => {
     expect(withFiles(master, replica, sentinels)).toBe('warned');
+  });
+
+  test('the user decides if the volumes have files in unknown places', () => {
+    const mounted = { hasMountedFiles: true };
+    expect(withFiles(mounted, mounted)).toBe('choose r1 r2 r3');
+    expect(withFiles(mounted, mounted, [])).toBe('warned');
+  });
+
+  test('the user decides if only the replicas have files, also without Sentinels', () => {
+    expect(withFiles({}, { hasMountedFiles: true }, [])).toBe('choose r2 r3');
+    expect(withFiles({}, { likelyData: log(100) }, [])).toBe('choose r2 r3');
   });
 
   test('the user decides if a replica may have later writes', () => {
@@ -254,6 +274,17 @@ describe('on the included stack', () => {
 
   test('a node that has refused its master leaves the choice to the user', () => {
     expect(orderIncluded({ ...diverged, r3: {} })).toBe('refused, or else  | r3 | ');
+  });
+
+  test('a start that would wait for such a node offers the choice, although every container runs', () => {
+    const awaited = { ...diverged, r3: { ...refusing, isAwaited: true } };
+    expect(orderIncluded(awaited)).toBe('refused, or else  |  | ');
+    expect(orderIncluded(awaited, 'r1')).toBe(' |  | ');
+    expect(orderIncluded({ r1: running, r2: running, r3: { ...running, isAwaited: true } })).toBe('');
+  });
+
+  test('there is no choice once the volumes with the other data are gone', () => {
+    expect(orderIncluded({ r1: lost, r2: lost, r3: { ...refusing, isAwaited: true } })).not.toContain('refused');
   });
 
   test('--leader has a stage although every container runs', () => {
@@ -289,6 +320,14 @@ describe('a log', () => {
       isMaster: false,
     });
     expect(read('1:S 03 Jan 2027 * Connecting to MASTER')).toBeNull();
+  });
+
+  test('shows that paws-top has stopped the writes, until the node gets a role', () => {
+    const fenced = '1:S 03 Jan 2027 * REPLICAOF 127.0.0.1:0 enabled (user request)';
+    const exit = '1:S 03 Jan 2027 # Redis is now ready to exit, bye bye...';
+    expect(read(sync, ...start, fenced, exit)).toMatchObject({ kind: 'led', isMaster: false, isFenced: true });
+    for (const later of [start, [promotion], [sync], ['1:S 03 Jan 2027 * REPLICAOF r2:6379 enabled (user request)']])
+      expect(read(sync, fenced, ...later)).not.toHaveProperty('isFenced');
   });
 
   test('shows a start without data', () => {
