@@ -231,6 +231,7 @@ export class RoleKeeper {
   /** Makes a node a replica of the leader, unless that would erase writes. Our start script guards its own node. */
   async #admit(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
     const { isChosen, findsOwnRoles } = this.#group;
+    if (findsOwnRoles && !isChosen && (await mustCheckGaps(context, node, leader))) return;
     if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#follow(context, view, node, leader);
 
     // A failure of this step must not leave the node without a role.
@@ -361,18 +362,32 @@ async function withNode<Result>(
 /** A busy node needs longer for a change of role and a rewrite of its file than for a poll. */
 const commandTimeoutMs = 10_000;
 
+/** The included stack's start scripts publish their state in these settings (compose/redis/survey). */
+const labelSetting = 'cluster-announce-hostname';
+const gapSetting = 'cluster-announce-human-nodename';
+
+const readSetting = (context: StartContext, node: Node, setting: string): Promise<string> =>
+  withNode(context, node, async ({ session }) => {
+    const [reply] = await session.send(['config', 'get', setting]);
+    return String(arrayOrEmpty(reply)[1] ?? '');
+  });
+
+const isWaiting = async (context: StartContext, node: Node): Promise<boolean> =>
+  (await readSetting(context, node, labelSetting)).startsWith('waiting.');
+
+/** Whether the master has led without some nodes. Only their start scripts compare the data then (compose/redis/gaps). */
+const mustCheckGaps = async (context: StartContext, node: Node, master: Node): Promise<boolean> =>
+  (await readSetting(context, master, gapSetting)) !== '' && (await isWaiting(context, node));
+
 /**
  * Lets the included stack's nodes copy this master although they have other data (compose/redis/survey). Returns false
  * while its own start script has yet to write the same setting.
  */
-const announceChoice = (context: StartContext, master: Node): Promise<boolean> =>
-  withNode(context, master, async ({ session }) => {
-    const setting = 'cluster-announce-hostname';
-    const [reply] = await session.send(['config', 'get', setting]);
-    if (String(arrayOrEmpty(reply)[1]).startsWith('waiting.')) return false;
-    await session.send(['config', 'set', setting, 'chosen']);
-    return true;
-  });
+async function announceChoice(context: StartContext, master: Node): Promise<boolean> {
+  if (await isWaiting(context, master)) return false;
+  await withNode(context, master, ({ session }) => session.send(['config', 'set', labelSetting, 'chosen']));
+  return true;
+}
 
 /** A node that was declared as the master may have no login with which to replicate. */
 async function lendLogin(context: StartContext, node: Node, master: Node): Promise<void> {
