@@ -25,6 +25,8 @@ export type Fault = {
 
 export type Sequence = {
   readonly name: string;
+  /** A sequence that is written by hand has none. */
+  readonly seed?: number;
   readonly faults: readonly Fault[];
   readonly recovery: 'screen' | 'up';
 };
@@ -73,7 +75,7 @@ export function generateSequence(seed: number, { mode, restartsEngine }: Sequenc
     noteEffect(members, fault);
     faults.push({ settles: random.chance(0.25), ...fault });
   }
-  return { name: `${mode} ${seed}`, faults, recovery };
+  return { name: `${mode} ${seed}`, seed, faults, recovery };
 }
 
 /** Fixes the faults at some positions. The others are drawn later. */

@@ -56,7 +56,9 @@ export function readStack(): Stack {
 export async function openSeries(): Promise<Series> {
   const stack = readStack();
   const busyProcesses = Number(process.env.PAWS_TEST_LOAD ?? 0);
-  const slowness = busyProcesses > 0 ? 3 : 1;
+  const { PAWS_TEST_LOADED_DAYS } = process.env;
+  const loadedSeeds = PAWS_TEST_LOADED_DAYS === undefined ? null : parseSeeds(PAWS_TEST_LOADED_DAYS);
+  let slowness = busyProcesses > 0 && loadedSeeds === null ? 3 : 1;
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-bad-days-'));
   const connect = () => createClient(stack, folder, 2_000 * slowness);
   let client = await connect();
@@ -78,6 +80,15 @@ export async function openSeries(): Promise<Series> {
     isHealthy = true;
   }
 
+  /** The client's time limit is set when it starts. */
+  async function setSlowness(factor: number): Promise<void> {
+    if (factor === slowness) return;
+    slowness = factor;
+    await client.ask('drop');
+    await client.close();
+    client = await connect();
+  }
+
   /** Returns what went wrong with the screen since the last sequence, because a rebuild is no excuse for it. */
   async function prepare(): Promise<Problem[]> {
     if (!isHealthy) await rebuild();
@@ -91,8 +102,10 @@ export async function openSeries(): Promise<Series> {
 
   async function run(sequence: Sequence): Promise<DayResult> {
     const earlierProblems = await prepare();
+    const isLoaded = busyProcesses > 0 && (loadedSeeds?.includes(sequence.seed ?? 0) ?? true);
+    await setSlowness(isLoaded ? 3 : 1);
     const begun = performance.now();
-    const stopLoad = startLoad(busyProcesses);
+    const stopLoad = startLoad(isLoaded ? busyProcesses : 0);
     const result = await runDay(sequence, { stack, client, screen, slowness }).finally(stopLoad);
     const seconds = Math.round((performance.now() - begun) / 1000);
     isHealthy = result.isHealthy;
