@@ -187,7 +187,7 @@ export async function waitForChange(
     await waitUnlessFailing(engine.platform, started, acceptance, async (failed) => {
       const context = { dependencies, signal: AbortSignal.any([failed, stopped]) };
       await waitForMembers(applied, context, progress);
-      for (const system of quorumSystems) await waitForQuorum(system, context);
+      for (const system of quorumSystems) await waitForQuorum(system, { ...context, log: progress.note });
     });
   }
   // A health check may take minutes to give up on a member that the verdict has already explained.

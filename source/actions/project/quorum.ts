@@ -13,32 +13,34 @@ export const isAnswer = (reading: Reading<unknown>): boolean =>
   reading.status === 'ok' ||
   !['timeout', 'refused', 'closed', 'not-running'].includes(reading.problem?.kind ?? 'timeout');
 
-/** Says why the system has no quorum; null if it has one, or if its members do not let us check. Pure. */
-export function findQuorumProblem(system: SystemName, { snapshot, report }: StackState): string | null {
-  const codes = [`${system}.no-quorum`, `${system}.no-leader`];
-  const problem = problemsOf(report.verdict).find(({ code }) => codes.includes(code));
-  if (problem !== undefined) return problem.text;
-
-  // A starting etcd serves no client until it has joined a quorum (etcd, server/embed/serve.go, ReadyNotify).
+/** Whether paws-top reaches no member. That says nothing about the quorum: the members may listen where it cannot go. */
+function isOutOfReach(system: SystemName, { snapshot }: StackState): boolean {
   const members = snapshot[system] ?? [];
-  const isSilent = members.length > 0 && !members.some(({ reading }) => isAnswer(reading));
-  return isSilent ? 'no member answers' : null;
+  return members.length > 0 && !members.some(({ reading }) => isAnswer(reading));
 }
 
-/** @throws StackError `timeout` */
+function findQuorumProblem(system: SystemName, { report }: StackState): string | null {
+  const codes = [`${system}.no-quorum`, `${system}.no-leader`];
+  return problemsOf(report.verdict).find(({ code }) => codes.includes(code))?.text ?? null;
+}
+
+/** Only warns if no member answers. @throws StackError `timeout` if members answer, and have no quorum */
 export async function waitForQuorum(
   system: SystemName,
-  { dependencies, signal }: Pick<ActionRunContext, 'dependencies' | 'signal'>,
+  { dependencies, signal, log }: Pick<ActionRunContext, 'dependencies' | 'signal' | 'log'>,
 ): Promise<void> {
   await dependencies.refresh();
   let problem: string | null = null;
-  function hasQuorum(state: StackState): boolean {
-    problem = findQuorumProblem(system, state);
+  function isSettled(state: StackState): boolean {
+    // A poll without answers leaves the earlier evidence standing.
+    if (!isOutOfReach(system, state)) problem = findQuorumProblem(system, state);
     return problem === null;
   }
   const options = { timeoutMs: quorumTimeoutMs, what: `${system} has a quorum`, signal };
-  await dependencies.waitUntil(hasQuorum, options).catch((error: unknown) => {
+  const state = await dependencies.waitUntil(isSettled, options).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'timeout' || problem === null) throw error;
     throw new StackError(error.code, `${error.message}: ${problem}; \`paws-top status\` shows the cause`);
   });
+  if (isOutOfReach(system, state))
+    log(`warning: cannot tell whether ${system} has a quorum: no member answers; \`paws-top status\` shows the cause`);
 }

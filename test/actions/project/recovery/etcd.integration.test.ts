@@ -60,11 +60,15 @@ test('the last write before a crash survives the loss of two volumes', { timeout
   await expectKeyOnAll();
 });
 
-test('up fails if the members run without a quorum', { timeout: 300_000 }, async () => {
-  // No member can reach another, because each listens for its peers on its own loopback.
-  const definition = JSON.stringify(defineProject([])).replaceAll('http://0.0.0.0:2380', 'http://127.0.0.1:2380');
-  const project = createProject({ 'compose.yaml': JSON.parse(definition) });
+test('up fails if a member reports that there is no quorum', { timeout: 300_000 }, async () => {
+  const project = createProject({ 'compose.yaml': defineProject([]) });
   onTestFinished(project.remove, 120_000);
+  await project.compose('up -d');
+  await eventually(() => project.exec('etcd1', 'etcdctl', 'put', 'key', 'kept'), withinMs);
+  // The engine still reports these containers as running, so the plan has nothing to repair.
+  await project.compose('kill --signal SIGSTOP etcd2 etcd3');
+  const readStatus = () => project.exec('etcd1', 'etcdctl', 'endpoint', 'status', '--write-out', 'json');
+  await eventually(async () => expect(await readStatus()).toContain('no leader'), withinMs);
 
   const { code, stderr } = await project.paws('up . --yes');
   expect(code, stderr).toBe(1);
