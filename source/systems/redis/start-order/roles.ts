@@ -88,6 +88,11 @@ class GroupView {
   hasExited = (container: string): boolean =>
     this.#snapshot.containers.some(({ name, state }) => name === container && state === 'exited');
 
+  listRunning = (containers: readonly string[]): readonly string[] =>
+    containers.filter((container) =>
+      this.#snapshot.containers.some(({ name, state }) => name === container && state === 'running'),
+    );
+
   /** Lists those of the containers that may still answer. The wait at the end of the start reports one that has exited. */
   listSilent(containers: readonly string[]): readonly string[] {
     const members: readonly Polled[] = [...this.nodes, ...(this.#snapshot.sentinel ?? [])];
@@ -103,19 +108,24 @@ type Step = (view: GroupView, context: StartContext) => Promise<string | null>;
 export class RoleKeeper {
   readonly #group: StartedGroup;
   #leader: string;
-  /** By container: what this process had run before the other nodes returned. Without it, our writes count as a client's. */
+  /** By container: what this process had run before the node returned. A server counts only the commands since then. */
   readonly #ownCommands = new Map<string, CommandCounts>();
 
   constructor(group: StartedGroup) {
     this.#group = group;
     this.#leader = group.source.container;
+    this.#noteOwnCommands();
+  }
+
+  #noteOwnCommands(): void {
+    for (const container of this.#group.nodes) this.#ownCommands.set(container, readOwnSuccesses(container));
   }
 
   /** Makes the source the master, once no running Sentinel would turn it into a replica again. */
   lead(sentinels: readonly string[]): StartTask {
     const { source, isRoutine } = this.#group;
     return this.#createTask(`${source.name} is the master`, async (view, context) => {
-      for (const container of this.#group.nodes) this.#ownCommands.set(container, readOwnSuccesses(container));
+      this.#noteOwnCommands();
       if (view.hasExited(source.container)) throw createStartError(`${source.name} has exited`, source.name);
       if (view.listSilent([source.container]).length > 0) return `there is no answer from ${source.name}`;
 
@@ -214,6 +224,10 @@ export class RoleKeeper {
   demote(returned: readonly string[]): StartTask {
     const pending = new Set(returned);
     return this.#createTask('no other Redis node is a master', async (view, context) => {
+      if (view.listSilent([this.#leader]).length > 0) return `there is no answer from ${this.#leader}`;
+      const silent = view.listSilent(view.listRunning(this.#group.sentinels));
+      if (view.opinions.length === 0 && silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+
       const leader = view.find(this.#leader);
       if (leader === undefined || statusOf(leader)?.role !== 'master' || view.opinions[0]?.named !== leader)
         return null;
