@@ -1,9 +1,10 @@
 /** Swaps the roles of a master and its replica while the master acknowledges no write, so that none is lost. */
 import { ignoreError } from '../../../base/debug.ts';
-import { StackError } from '../../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import { releaseClients } from '../actions/switchover.ts';
+import type { RedisCommand } from '../probes/client.ts';
 import { fence } from './fence.ts';
 
 /** The pause ends by itself if paws-top dies. */
@@ -13,6 +14,8 @@ const catchUpTimeoutMs = 1_500;
 type HandOver = {
   readonly master: RedisNodeHandle;
   readonly heir: RedisNodeHandle;
+  /** The REPLICAOF command that makes a node copy the heir. */
+  readonly command: RedisCommand;
   /** Promotes the heir, and makes the former master its replica. */
   swap(): Promise<void>;
 };
@@ -47,6 +50,22 @@ async function stepDown(request: HandOver): Promise<boolean> {
   return isCopied;
 }
 
+/** Gives the master its role back only if the heir is seen to be a replica. Returns the outcome and the fix, as clauses. */
+async function recoverFromSwap({ master, heir, command }: HandOver): Promise<string> {
+  const masterName = master.member.name;
+  const heirName = heir.member.name;
+  const status = await readReplicationStatus(heir).catch(fallbackOnStackError(null));
+  const finish = `run ${command.join(' ').replace('replicaof', 'REPLICAOF')} on ${masterName}`;
+  const undo = `run REPLICAOF NO ONE on ${masterName}`;
+  if (status === null)
+    return `${masterName} is read-only, and the role of ${heirName} is unknown; if ROLE shows that ${heirName} is a master, ${finish}, and otherwise ${undo}`;
+  if (status.role === 'master') return `${heirName} is the master now; ${finish}`;
+
+  const replies = await master.session.send(['replicaof', 'no', 'one']).catch(fallbackOnStackError(null));
+  if (replies === null) return `neither node accepts writes; ${undo}`;
+  return `${masterName} is the master again, but clients may still be sent to ${heirName}`;
+}
+
 /**
  * Returns false, with the roles unchanged, if the heir does not catch up in time. The demotion keeps the writes safe,
  * because a pause can be refused or run out. The pause only spares the clients a failed attempt. @throws StackError
@@ -64,8 +83,15 @@ export async function handOver(request: HandOver): Promise<boolean> {
   }
   if (!hasSteppedDown) return false;
 
-  // If this fails, the heir may be the master already, so the former one stays read-only.
-  await swap();
+  try {
+    await swap();
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    const outcome = await recoverFromSwap(request);
+    if (isPaused) await master.session.send(['client', 'unpause']).catch(ignoreError('unpause clients'));
+    const problem = `cannot make ${request.heir.member.name} the master: ${error.message}`;
+    throw new StackError(error.code, `${problem}; ${outcome}`, { cause: error });
+  }
   if (isPaused) await releaseClients(master);
   return true;
 }

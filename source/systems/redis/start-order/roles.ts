@@ -293,7 +293,7 @@ export class RoleKeeper {
           await this.#setRole(master, command);
           log(`made ${leader.name} a replica of ${successor.name}`);
         };
-        return handOver({ master, heir, swap });
+        return handOver({ master, heir, command, swap });
       }),
     );
   }

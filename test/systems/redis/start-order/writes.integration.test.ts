@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { StackError } from '../../../../source/base/errors.ts';
 import type { StartContext } from '../../../../source/systems/contract/actions/start-order.ts';
 import { openRedisWriteTest } from '../../../../source/systems/redis/heartbeat.ts';
 import { readOwnSuccesses } from '../../../../source/systems/redis/probes/own-commands.ts';
@@ -109,7 +110,7 @@ describe.each([
       await sleep(100);
       await master.call('replicaof', '127.0.0.1', heir.port);
     }
-    return { master, heir, swap };
+    return { master, heir, command: ['replicaof', '127.0.0.1', String(heir.port)] as const, swap };
   }
 
   test('loses no write of a running client', async () => {
@@ -127,6 +128,28 @@ describe.each([
     await expect.poll(() => handOver(pair)).toBe(true);
     await writing;
     expect(await pair.heir.call('get', 'n')).toBe(String(acknowledged));
+  });
+
+  test('gives the master its role back if the heir rejects its promotion', async () => {
+    const pair = await startPair();
+    await pair.heir.call('acl', 'setuser', 'default', '-replicaof');
+    const swap = async () => void (await pair.heir.session.send(['replicaof', 'no', 'one']));
+
+    await expect(handOver({ ...pair, swap })).rejects.toThrow('r1 is the master again');
+    expect(await pair.master.call('incr', 'n')).toBe(1);
+    await expect.poll(() => pair.heir.call('get', 'n')).toBe('1');
+  });
+
+  test.each(['is a master', 'does not answer'])('stays read-only if the swap fails, and the heir %s', async (state) => {
+    const pair = await startPair();
+    async function swap(): Promise<void> {
+      await pair.heir.call('replicaof', 'no', 'one');
+      if (state === 'does not answer') await pair.heir.kill();
+      throw new StackError('timeout.condition', 'no answer');
+    }
+
+    await expect(handOver({ ...pair, swap })).rejects.toThrow(`REPLICAOF 127.0.0.1 ${pair.heir.port} on r1`);
+    await expect(pair.master.call('incr', 'n')).rejects.toThrow('READONLY');
   });
 
   test('leaves the master in place if the heir lacks a write', async () => {
