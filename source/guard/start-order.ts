@@ -125,6 +125,7 @@ export function describeStoredMember(
   return {
     name: displayName(container),
     container: container.name,
+    project: container.project,
     system,
     aliases: aliases.map((alias) => alias.toLowerCase()),
     state,

@@ -9,6 +9,7 @@ function member(name: string, more: Partial<StoredMember> = {}): StoredMember {
   return {
     name,
     container: name,
+    project: null,
     system: name.startsWith('etcd') ? 'etcd' : 'patroni',
     aliases: [name],
     state: 'stopped',

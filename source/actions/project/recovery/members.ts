@@ -161,6 +161,7 @@ function describeAbsentMember(
   return {
     name: declared.name,
     container: change?.container ?? `${project.name}-${declared.name}-1`,
+    project: project.name,
     system,
     aliases: listDeclaredNames(service),
     state: 'stopped',

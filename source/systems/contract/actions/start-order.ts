@@ -13,6 +13,7 @@ export type StoredMember = {
   readonly name: string;
   /** The name that its container has, or will have. */
   readonly container: string;
+  readonly project: string | null;
   readonly system: SystemName;
   /** The names and addresses by which its peers may know it, in lower case. */
   readonly aliases: readonly string[];

@@ -16,7 +16,7 @@ export type StoredData = {
 
 export type NodeFacts = Pick<
   StoredMember,
-  'name' | 'container' | 'state' | 'isStarted' | 'isAwaited' | 'run' | 'missingVolume'
+  'name' | 'container' | 'project' | 'state' | 'isStarted' | 'isAwaited' | 'run' | 'missingVolume'
 > & {
   /** Null if its settings cannot be read. */
   readonly startsAsMaster: boolean | null;
@@ -29,6 +29,8 @@ export type NodeFacts = Pick<
   readonly needsDeclaredMaster?: boolean;
   /** What the included stack's start script has noted: it refuses to copy a master, or it has writes as an unconfirmed one. */
   readonly marker?: 'diverged' | 'unconfirmed' | null;
+  /** An earlier start has recorded that it has writes that its leader lacks. */
+  readonly hasConflict?: boolean;
   /** If `data` is unknown: the files in the places where images usually keep them. */
   readonly likelyData?: StoredData | null;
   /** If no data was found there either: it has no container, and its mounts have files that may be its data. */

@@ -127,7 +127,8 @@ const awaitsChoice = (nodes: readonly NodeFacts[]): boolean =>
   nodes.some(({ isAwaited, marker }) => isAwaited && marker === 'diverged') && nodes.filter(holdsKeys).length > 1;
 
 /** An earlier start has kept its writes from a sync, and the user has not chosen yet. */
-const isFenced = ({ history }: NodeFacts): boolean => history?.kind === 'led' && history.isFenced === true;
+const isFenced = ({ history, hasConflict }: NodeFacts): boolean =>
+  hasConflict === true || (history?.kind === 'led' && history.isFenced === true);
 
 /** Pure, apart from the tasks that it returns. */
 export function orderGroup(group: GroupFacts, leader: string | null): StartOrder {
@@ -178,7 +179,10 @@ function hasMarkedConflict(nodes: readonly NodeFacts[], newest: NewestData): boo
 
 /** Returns the best master among the nodes that will run. */
 function findHeir(group: GroupFacts): NodeFacts | undefined {
-  const nodes = group.nodes.filter(isActive);
+  const active = group.nodes.filter(isActive);
+  // A fenced node has the latest files, but may have nothing else than its few writes.
+  const unfenced = active.filter((node) => !isFenced(node));
+  const nodes = !group.isIncluded && unfenced.some(holdsKeys) ? unfenced : active;
   const newest = findNewestData(nodes, findSavedMaster({ ...group, nodes }));
   return nodes.find(isRunningMaster) ?? (newest.kind === 'found' ? newest.node : (nodes.find(holdsKeys) ?? nodes[0]));
 }
@@ -235,13 +239,16 @@ function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis:
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const forgetful = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
   const empty = describeEmptyMembers([...emptied, ...forgetful], `It follows ${source.name}.`);
-  if (needsNoOrder(source, group)) {
+  // Only the full stages confirm that every node has copied the chosen one, which ends the conflict.
+  const endsConflict = basis === 'chosen' && !group.isIncluded && nodes.some(isFenced);
+  if (!endsConflict && needsNoOrder(source, group)) {
     const { stages, effects } = orderDemotions(source, group, basis);
     return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
   }
 
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
-  const isRoutine = source.startsAsMaster === true && !others.some(mayReturnAsMaster) && isNamedByAll(source, group);
+  const isOnlyMaster = source.startsAsMaster === true && !others.some(mayReturnAsMaster);
+  const isRoutine = !endsConflict && isOnlyMaster && isNamedByAll(source, group);
   const stages = listStages(source, group, isRoutine ? 'routine' : basis);
   if (isRoutine) return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
 
@@ -321,6 +328,7 @@ function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: G
   const others = nodes.filter((node) => node !== source);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
   return new RoleKeeper({
+    project: source.project,
     nodes: nodes.map(({ container }) => container),
     sentinels: sentinels.map(({ container }) => container),
     source,

@@ -12,6 +12,7 @@ import { parseRedisInfo } from '../probes/probe.ts';
 import { type ReplicationPosition, readPosition } from '../snapshot-keys.ts';
 import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import type { RedisProbeResult } from '../types.ts';
+import { clearConflict, hasSavedConflict } from './conflicts.ts';
 import { historyLine, type NodeHistory, readHistory } from './history.ts';
 import type { NodeFacts, StoredData } from './newest.ts';
 
@@ -44,7 +45,7 @@ export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
 }
 
 async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
-  const { name, container, state, isStarted, run, missingVolume } = member;
+  const { name, container, project, state, isStarted, run, missingVolume } = member;
   const [history, { data, marker }, isRoleSaved] = await Promise.all([
     readNodeHistory(member),
     readNodeData(member, setup),
@@ -59,6 +60,7 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
   return {
     name,
     container,
+    project,
     state,
     isStarted,
     isAwaited: member.isAwaited === true,
@@ -117,9 +119,22 @@ async function askPosition(member: StoredMember): Promise<ReplicationPosition | 
   return status === null || id === undefined ? null : { id, offset: status.offset };
 }
 
+/** Adds the recorded conflicts. Removes the record of one that has ended, because one side's data is gone. */
+async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeFacts[]> {
+  const isReplaced = ({ data, history }: NodeFacts): boolean => data === 'missing' || history?.kind === 'copied';
+  async function addConflict(node: NodeFacts): Promise<NodeFacts> {
+    const key = { project: node.project, name: node.container };
+    if (!hasSavedConflict(key)) return node;
+    const hasEnded = isReplaced(node) || nodes.every((other) => other === node || isReplaced(other));
+    if (hasEnded) await clearConflict(key);
+    return { ...node, hasConflict: !hasEnded };
+  }
+  return Promise.all(nodes.map(addConflict));
+}
+
 /** Running nodes are asked for their positions only beside a snapshot, because that takes a discovery. */
 export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly NodeFacts[]> {
-  const nodes = await Promise.all(setups.map(readNodeFacts));
+  const nodes = await addConflicts(await Promise.all(setups.map(readNodeFacts)));
   const hasSnapshot = nodes.some(
     ({ state, data }) => state === 'stopped' && typeof data !== 'string' && !data.isAppendOnly,
   );

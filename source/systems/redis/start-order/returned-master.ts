@@ -5,10 +5,12 @@ import { requireCapability } from '../../../platform/platform.ts';
 import type { StartContext } from '../../contract/actions/start-order.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import type { CommandCounts } from '../probes/own-commands.ts';
+import { saveConflict } from './conflicts.ts';
 import { fence, listForeignWrites, saveData } from './fence.ts';
 
 type ReturnedMaster = {
   readonly node: RedisNodeHandle;
+  readonly project: string | null;
   /** The name of the node that it is about to copy. */
   readonly leader: string;
   /** The commands that this process had run on it before it returned. */
@@ -34,9 +36,23 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
     return;
   }
 
+  const warning = await recordConflict(request);
   const outcome = await stopWithData(context, node);
   const fix = `back up both volumes, and run paws-top up with --leader ${leader} to discard those writes, or with --leader ${name} to keep only its data`;
-  throw new StackError('precondition.volatile-data', `${problem}; ${outcome}; ${fix}`);
+  throw new StackError('precondition.volatile-data', `${problem}; ${outcome}; ${fix}; ${warning}`);
+}
+
+/** Returns what the user must avoid until they have chosen, as a clause. */
+async function recordConflict({ node, project, leader }: ReturnedMaster): Promise<string> {
+  const { name, container } = node.member;
+  const warning = `until then, do not run docker compose up, which may overwrite the data of ${leader} or ${name}`;
+  try {
+    await saveConflict({ project, name: container }, leader);
+    return warning;
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return `${warning}; do not remove the container of ${name} either, because only its log shows the conflict (${error.message})`;
+  }
 }
 
 /** Returns null if no client has written. */

@@ -12,6 +12,7 @@ import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig 
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
 import type { SentinelMaster } from '../sentinel/types.ts';
+import { clearConflict } from './conflicts.ts';
 import { handOver } from './hand-over.ts';
 import { releaseReturnedMaster } from './returned-master.ts';
 
@@ -20,6 +21,7 @@ type Polled = { readonly name: string; readonly container: string; readonly read
 
 /** A replication group. Its members are named by their containers. */
 export type StartedGroup = {
+  readonly project: string | null;
   readonly nodes: readonly string[];
   readonly sentinels: readonly string[];
   /** The node with the newest data. */
@@ -45,6 +47,8 @@ const intervalMs = 200;
 const silentKinds: readonly string[] = ['timeout', 'refused', 'closed', 'not-running'];
 
 const statusOf = (node: Node | null | undefined) => (node?.reading.status === 'ok' ? node.reading.value : null);
+
+const isMasterNode = (node: Node): boolean => statusOf(node)?.role === 'master';
 
 /** A rejected login is an answer, and so is the lack of a route, because waiting would change neither. */
 const hasAnswered = (member: Polled | undefined): boolean =>
@@ -204,17 +208,38 @@ export class RoleKeeper {
 
       const others = view.nodes.filter((node) => node !== leader && statusOf(node) !== null);
       // A node that is loading its data rejects REPLICAOF.
-      for (const node of others.filter((other) => !view.follows(other, leader) && !statusOf(other)?.loading)) {
-        // It may have accepted writes since the plan was made.
-        if (statusOf(node)?.role === 'master' && !returned.includes(node.container))
-          throw createStartError(`${node.name} is running as a second master`, node.name);
+      const strays = others.filter((other) => !view.follows(other, leader) && !statusOf(other)?.loading);
+      for (const node of this.#orderAdmissions(strays, returned)) {
+        assertNoSecondMaster(node, returned);
         await this.#admit(context, view, node, leader);
       }
 
       if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
       const behind = others.filter((node) => !view.follows(node, leader) || statusOf(node)?.link !== 'up');
-      return behind.length === 0 ? null : `${formatList(behind.map(({ name }) => name))} cannot copy ${leader.name}`;
+      if (behind.length > 0) return `${formatList(behind.map(({ name }) => name))} cannot copy ${leader.name}`;
+
+      await this.#endConflicts(leader, others);
+      return null;
     });
+  }
+
+  async #endConflicts(leader: Node, copies: readonly Node[]): Promise<void> {
+    const { project, isChosen } = this.#group;
+    const settled = isChosen ? [leader, ...copies] : copies;
+    for (const { container } of settled) await clearConflict({ project, name: container });
+  }
+
+  /**
+   * A second master that ran already ends the start before anything changes. One that has returned comes last, so that
+   * its refusal leaves no replica following it.
+   */
+  #orderAdmissions(nodes: readonly Node[], returned: readonly string[]): readonly Node[] {
+    if (this.#group.findsOwnRoles) return nodes;
+    function rank(node: Node): number {
+      if (!isMasterNode(node)) return 1;
+      return returned.includes(node.container) ? 2 : 0;
+    }
+    return nodes.toSorted((a, b) => rank(a) - rank(b));
   }
 
   /**
@@ -244,7 +269,7 @@ export class RoleKeeper {
 
   /** Makes a node a replica of the leader, unless that would erase writes. Our start script guards its own node. */
   async #admit(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
-    const { isChosen, findsOwnRoles } = this.#group;
+    const { project, isChosen, findsOwnRoles } = this.#group;
     if (findsOwnRoles && !isChosen && (await mustCheckGaps(context, node, leader))) return;
     if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#follow(context, view, node, leader);
 
@@ -252,7 +277,7 @@ export class RoleKeeper {
     const command = await prepareToFollow(context, view, node, leader);
     const ownAtStart = this.#ownCommands.get(node.container) ?? new Map<string, number>();
     await withNode(context, node, async (handle) => {
-      await releaseReturnedMaster(context, { node: handle, leader: leader.name, ownAtStart, isChosen });
+      await releaseReturnedMaster(context, { node: handle, project, leader: leader.name, ownAtStart, isChosen });
       await this.#setRole(handle, command);
     });
     context.log(`made ${node.name} a replica of ${leader.name}`);
@@ -333,6 +358,12 @@ export class RoleKeeper {
     await session.send(command);
     if (this.#group.sentinels.length > 0) await rewriteConfig(session);
   }
+}
+
+/** One that ran already may have accepted writes since the plan was made. */
+function assertNoSecondMaster(node: Node, returned: readonly string[]): void {
+  if (isMasterNode(node) && !returned.includes(node.container))
+    throw createStartError(`${node.name} is running as a second master`, node.name);
 }
 
 /** Gives the node a login for the master, and returns the command that makes it a replica. */

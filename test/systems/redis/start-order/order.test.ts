@@ -38,6 +38,7 @@ function order(
     (name): NodeFacts => ({
       name,
       container: name,
+      project: null,
       state: 'stopped',
       isStarted: true,
       run: { startedAt: 0, endedAt: seconds(100), isCleanExit: true },
@@ -119,7 +120,7 @@ describe('after a failover', () => {
   test('the user decides about a former master that an earlier start has stopped for its writes', () => {
     const changes = { r1: { history: led({ isMaster: false, isFenced: true }) }, r3: successor };
     expect(order(changes, informed)).toBe('refused, or else  | r1 r2 | ');
-    expect(order(changes, informed, 'r3')).toBe('r1');
+    expect(order(changes, informed, 'r3')).toBe(' | r1 r2 | ');
   });
 
   const withoutLogs = { r1: { ...removed, data: log(50) }, r2: removed, r3: removed };
@@ -139,6 +140,19 @@ describe('after a failover', () => {
 
   test('the promoted node does not start beside a former master that runs', () => {
     expect(order({ ...failedOver, r1: { ...running, data: log(50) } }, forgotten)).toBe('refused');
+  });
+});
+
+describe('a recorded conflict, after the containers were removed,', () => {
+  const changes = { r1: { ...removed, data: log(200), hasConflict: true }, r2: removed, r3: removed };
+
+  test('is left to the user, and an accepted loss keeps the full copy', () => {
+    expect(order({ ...changes, r1: { ...changes.r1, hasConflict: false } }, [])).toBe('');
+    expect(order(changes, [])).toBe('refused, or else r2 | r1 r3 | ');
+  });
+
+  test.each(['r1', 'r2'])('is ended in stages by the choice of %s', (leader) => {
+    expect(order(changes, [], leader)).toEqual(first(leader));
   });
 });
 

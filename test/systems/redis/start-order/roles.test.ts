@@ -19,6 +19,7 @@ test('a long wait says once what it waits for, and again when that changes', asy
     return { snapshot: { containers: [], redis, sentinel: [answer('s1', { masters: [master] })] } };
   }
   const roles = new RoleKeeper({
+    project: null,
     nodes: ['r1', 'r2'],
     sentinels: ['s1'],
     source: { name: 'r1', container: 'r1' },

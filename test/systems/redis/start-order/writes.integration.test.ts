@@ -32,7 +32,7 @@ describe('a node that has returned as a master', () => {
     const stop = vi.fn();
     const log = vi.fn();
     const context = { dependencies: { platform: { control: { stop } } }, log, isAccepted: () => isAccepted };
-    const request = { node, leader: 'r2', ownAtStart: new Map(), isChosen };
+    const request = { node, project: 'shop', leader: 'r2', ownAtStart: new Map(), isChosen };
     return { stop, log, result: releaseReturnedMaster(context as unknown as StartContext, request) };
   }
 
