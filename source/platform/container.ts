@@ -84,7 +84,13 @@ export type ContainerConfiguration = {
   readonly variables?: readonly Readonly<{ name: string; value: string } | { name: string; source: string }>[];
   readonly mounts: readonly (readonly [path: string, source: string])[];
   readonly dependencies: readonly (readonly [name: string, condition: string])[];
-  readonly healthCheck: Readonly<{ argv: readonly string[]; result: string; output: string }> | null;
+  readonly healthCheck: {
+    readonly argv: readonly string[];
+    readonly result: string;
+    readonly output: string;
+    /** The shortest time between two runs, if the platform reports it. */
+    readonly minIntervalMs?: number;
+  } | null;
 };
 
 /** The settings of an operator that decide how long a failover takes, and whether commits go on afterwards. */

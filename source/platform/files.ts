@@ -4,6 +4,8 @@ import type { TarHeader } from './tar.ts';
 export type FileEntry = TarHeader & {
   readonly head: Buffer;
   readonly isEmpty: boolean;
+  /** In bytes; 0 for a folder. */
+  readonly size: number;
   /** `head` is all of the file. */
   readonly isWhole: boolean;
   /** In epoch ms, rounded to a second. */

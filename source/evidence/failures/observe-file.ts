@@ -8,7 +8,7 @@ import { isWithinFolder } from '../../platform/storage.ts';
 import type { FileSubject } from './types.ts';
 
 export type Mount = NonNullable<ContainerDetails['mounts']>[number];
-export type FoundFile = Omit<FileEntry, 'isWhole' | 'modifiedAt'> & { readonly path: string };
+export type FoundFile = Omit<FileEntry, 'isWhole' | 'modifiedAt' | 'size'> & { readonly path: string };
 export type UserIds = { readonly uid: number; readonly gid: number };
 
 /** The optional facts are read only for the complaints that need them. */

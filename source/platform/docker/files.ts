@@ -43,14 +43,15 @@ async function readEntry(
 
   const isWhole = archive.length < maxBytes;
   const [header, child] = readTarHeaders(archive);
-  if (header?.kind === 'folder') return { ...header, isWhole, head: Buffer.alloc(0), isEmpty: child === undefined };
+  if (header?.kind === 'folder')
+    return { ...header, isWhole, size: 0, head: Buffer.alloc(0), isEmpty: child === undefined };
 
   const entry = firstTarEntry(archive);
   if (entry?.kind === 'link' && linksLeft > 0)
     return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.target), maxBytes, linksLeft - 1);
   if (header === undefined || entry?.kind !== 'file')
     throw new StackError('rejected.not-a-file', `${path} in the container is neither a file nor a folder`);
-  return { ...header, isWhole, head: entry.content, isEmpty: entry.size === 0 };
+  return { ...header, isWhole, size: entry.size, head: entry.content, isEmpty: entry.size === 0 };
 }
 
 async function findInImage(docker: Docker, imageId: string, paths: readonly string[]): Promise<readonly string[]> {

@@ -4,6 +4,8 @@ import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '.
 import { classifyRedisWriteError, isRedisMaster, openRedisMemberClient } from './drills/ledger.ts';
 
 const key = 'paws-top:heartbeat';
+const testKey = 'paws-top:proof';
+export const probeKeys: readonly string[] = [key, testKey];
 /** This timeout matters only for a client that is shutting down. */
 const timeoutMs = 5_000;
 
@@ -59,7 +61,6 @@ function toFailedOutcome(error: unknown): HeartbeatOutcome {
 /** Verifies that writes work by setting a key and deleting it in the same round trip. */
 export const openRedisWriteTest: OpenWriteTest = (access) => {
   const client = openRedisMemberClient(access, timeoutMs, 'heartbeat');
-  const testKey = 'paws-top:proof';
   return {
     ready: () => client.send([['ping']]).then(() => true),
     async write() {

@@ -24,6 +24,7 @@ const file = (text: string, more: Partial<FileEntry> = {}): FileEntry => ({
   gid: 0,
   head: Buffer.from(text, 'latin1'),
   isEmpty: false,
+  size: text.length,
   isWhole: true,
   modifiedAt: 0,
   ...more,

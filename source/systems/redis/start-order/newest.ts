@@ -10,6 +10,8 @@ export type StoredData = {
   readonly modifiedAt: number;
   /** When the append-only file got its last command; null if it has none. */
   readonly loggedAt: number | null;
+  /** The size of the append-only file, without its manifest. */
+  readonly logBytes?: number | null;
   /** Null unless the snapshot is the newest file, and says where it was in its master's stream. */
   readonly position: ReplicationPosition | null;
 };

@@ -18,6 +18,7 @@ import {
   type StoredMember,
 } from '../../contract/actions/start-order.ts';
 import { mergeOverlappingGroups } from '../../contract/clusters.ts';
+import type { StoredState } from './foreign-writes.ts';
 import {
   comparePositions,
   findNewestData,
@@ -323,14 +324,22 @@ function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { is
 /** Why the source leads. */
 type Basis = 'routine' | 'newest' | 'chosen';
 
+const describeStoredState = (node: NodeFacts): StoredState => ({
+  isEmpty: !holdsKeys(node),
+  logBytes: typeof node.data === 'string' ? null : (node.data.logBytes ?? null),
+});
+
 function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: GroupFacts, basis: Basis): RoleKeeper {
   const informed = sentinels.filter((sentinel) => isActive(sentinel) && sentinel.master !== null);
   const others = nodes.filter((node) => node !== source);
+  // A node that the plan replaces still runs, and its files may change.
+  const stopped = others.filter(({ state, run }) => state === 'stopped' && run?.endedAt !== null);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
   return new RoleKeeper({
     project: source.project,
     nodes: nodes.map(({ container }) => container),
     sentinels: sentinels.map(({ container }) => container),
+    stored: new Map(stopped.map((node) => [node.container, describeStoredState(node)])),
     source,
     successors: others
       .filter((node) => (isIncluded ? mayBePromoted(node) : node.state === 'running' && node.history?.kind !== 'led'))

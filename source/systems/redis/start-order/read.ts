@@ -208,6 +208,7 @@ async function readStoredData(
     isAppendOnly: log.length > 0,
     modifiedAt,
     loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),
+    logBytes: log.length > 0 ? loaded.reduce((sum, file) => sum + file.size, 0) : null,
     position: saved && saved.modifiedAt > modifiedAt - (log.length > 0 ? 0 : 1) ? readPosition(saved.head) : null,
   };
 }

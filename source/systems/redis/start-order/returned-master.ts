@@ -4,17 +4,16 @@ import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { StartContext } from '../../contract/actions/start-order.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
-import type { CommandCounts } from '../probes/own-commands.ts';
 import { saveConflict } from './conflicts.ts';
-import { fence, listForeignWrites, saveData } from './fence.ts';
+import { fence, saveData } from './fence.ts';
+import { type Baseline, listForeignWrites } from './foreign-writes.ts';
 
 type ReturnedMaster = {
   readonly node: RedisNodeHandle;
   readonly project: string | null;
   /** The name of the node that it is about to copy. */
   readonly leader: string;
-  /** The commands that this process had run on it before it returned. */
-  readonly ownAtStart: CommandCounts;
+  readonly baseline: Baseline;
   /** The user has chosen the leader's data. */
   readonly isChosen: boolean;
 };
@@ -29,7 +28,7 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
   // A Sentinel may have demoted it since the poll. A replica's statistics include its master's writes.
   if ((await readReplicationStatus(node)).role !== 'master') return;
   await fence(node);
-  const problem = await describeWrites(request);
+  const problem = await describeWrites(context, request);
   if (problem === null) return;
   if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem })) {
     context.log(`warning: ${problem}; it now copies ${leader}, as you chose`);
@@ -56,10 +55,11 @@ async function recordConflict({ node, project, leader }: ReturnedMaster): Promis
 }
 
 /** Returns null if no client has written. */
-async function describeWrites({ node, leader, ownAtStart }: ReturnedMaster): Promise<string | null> {
+async function describeWrites({ dependencies }: StartContext, request: ReturnedMaster): Promise<string | null> {
+  const { node, leader, baseline } = request;
   const { name } = node.member;
   try {
-    const commands = await listForeignWrites(node, ownAtStart);
+    const commands = await listForeignWrites(dependencies.platform, node, baseline);
     if (commands.length === 0) return null;
     return sanitizeLine(
       `${name} returned as a master, and accepted writes that ${leader} may lack (${formatList(commands)})`,

@@ -13,6 +13,7 @@ import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
 import type { SentinelMaster } from '../sentinel/types.ts';
 import { clearConflict } from './conflicts.ts';
+import type { StoredState } from './foreign-writes.ts';
 import { handOver } from './hand-over.ts';
 import { releaseReturnedMaster } from './returned-master.ts';
 
@@ -24,6 +25,8 @@ export type StartedGroup = {
   readonly project: string | null;
   readonly nodes: readonly string[];
   readonly sentinels: readonly string[];
+  /** The nodes that are stopped when the plan is made. */
+  readonly stored: ReadonlyMap<string, StoredState>;
   /** The node with the newest data. */
   readonly source: { readonly name: string; readonly container: string };
   /** The running replicas. The Sentinels may be promoting one of them already. */
@@ -275,9 +278,10 @@ export class RoleKeeper {
 
     // A failure of this step must not leave the node without a role.
     const command = await prepareToFollow(context, view, node, leader);
-    const ownAtStart = this.#ownCommands.get(node.container) ?? new Map<string, number>();
+    const stored = this.#group.stored.get(node.container) ?? { isEmpty: false, logBytes: null };
+    const baseline = { ...stored, ownCommands: this.#ownCommands.get(node.container) ?? new Map<string, number>() };
     await withNode(context, node, async (handle) => {
-      await releaseReturnedMaster(context, { node: handle, project, leader: leader.name, ownAtStart, isChosen });
+      await releaseReturnedMaster(context, { node: handle, project, leader: leader.name, baseline, isChosen });
       await this.#setRole(handle, command);
     });
     context.log(`made ${node.name} a replica of ${leader.name}`);

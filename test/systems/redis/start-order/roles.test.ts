@@ -20,6 +20,7 @@ test('a long wait says once what it waits for, and again when that changes', asy
   }
   const roles = new RoleKeeper({
     project: null,
+    stored: new Map(),
     nodes: ['r1', 'r2'],
     sentinels: ['s1'],
     source: { name: 'r1', container: 'r1' },

@@ -1,21 +1,40 @@
 /** A change of roles loses no acknowledged write. The servers are plain processes. */
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../../source/base/errors.ts';
+import { toContainerConfiguration } from '../../../../source/platform/docker/configuration.ts';
 import type { StartContext } from '../../../../source/systems/contract/actions/start-order.ts';
+import { readReplicationStatus } from '../../../../source/systems/redis/actions/nodes.ts';
 import { openRedisWriteTest } from '../../../../source/systems/redis/heartbeat.ts';
 import { readOwnSuccesses } from '../../../../source/systems/redis/probes/own-commands.ts';
 import { openRedisSession } from '../../../../source/systems/redis/probes/session.ts';
+import { hasSavedConflict } from '../../../../source/systems/redis/start-order/conflicts.ts';
+import type { StoredState } from '../../../../source/systems/redis/start-order/foreign-writes.ts';
 import { handOver } from '../../../../source/systems/redis/start-order/hand-over.ts';
 import { releaseReturnedMaster } from '../../../../source/systems/redis/start-order/returned-master.ts';
+import { RoleKeeper } from '../../../../source/systems/redis/start-order/roles.ts';
 import { startRedis } from '../../../drills/measure/servers.ts';
 import { accessTo } from '../../fake-server.ts';
+
+function createFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-writes-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+beforeEach(() => {
+  vi.stubEnv('XDG_STATE_HOME', createFolder());
+  return () => vi.unstubAllEnvs();
+});
 
 async function startNode(name: string, lines: readonly string[] = []) {
   const server = await startRedis(lines);
   const given = accessTo(server.port);
-  const member = { ...given.member, name, container: `${name}-${server.port}` };
+  const member = { ...given.member, system: 'redis' as const, name, container: `${name}-${server.port}` };
   const access = { ...given, member, credentials: { username: null, password: null } };
   const session = openRedisSession(access, 10_000);
   onTestFinished(() => {
@@ -28,11 +47,18 @@ async function startNode(name: string, lines: readonly string[] = []) {
 type Node = Awaited<ReturnType<typeof startNode>>;
 
 describe('a node that has returned as a master', () => {
-  function release(node: Node, { isChosen = false, isAccepted = false } = {}) {
+  type Options = Partial<StoredState & { isChosen: boolean; isAccepted: boolean; check: string; interval: number }>;
+
+  function release(node: Node, options: Options = {}) {
+    const { isChosen = false, isAccepted = false, isEmpty = false, logBytes = null, check, interval = 1e6 } = options;
     const stop = vi.fn();
     const log = vi.fn();
-    const context = { dependencies: { platform: { control: { stop } } }, log, isAccepted: () => isAccepted };
-    const request = { node, project: 'shop', leader: 'r2', ownAtStart: new Map(), isChosen };
+    const Healthcheck = check === undefined ? null : { Test: ['CMD-SHELL', check], Interval: interval };
+    const configuration = async () => toContainerConfiguration({ Config: { Healthcheck } });
+    const platform = { control: { stop }, configuration };
+    const context = { dependencies: { platform }, log, isAccepted: () => isAccepted };
+    const baseline = { isEmpty, logBytes, ownCommands: new Map() };
+    const request = { node, project: 'shop', leader: 'r2', baseline, isChosen };
     return { stop, log, result: releaseReturnedMaster(context as unknown as StartContext, request) };
   }
 
@@ -71,6 +97,89 @@ describe('a node that has returned as a master', () => {
     expect(await node.readInfo()).toMatch(/^rdb_changes_since_last_save:0/m);
   });
 
+  async function pollQueues(node: Node): Promise<void> {
+    await node.call('brpop', 'jobs', 0.01);
+    await node.call('blmove', 'jobs', 'active', 'left', 'left', 0.01);
+  }
+
+  test('may copy the leader after the polls of an idle worker, beside our test write', async () => {
+    const node = await startNode('r1');
+    await node.session.send(['set', 'paws-top:proof', '1'], ['del', 'paws-top:proof']);
+    await pollQueues(node);
+    await expect(release(node).result).resolves.toBeUndefined();
+  });
+
+  test.each([
+    ['a save', 'save'],
+    ['FLUSHALL', 'flushall'],
+  ])('is stopped if %s has reset its count of changes', async (_, command) => {
+    const node = await startNode('r1', ['save 3600 1']);
+    await node.call('set', 'key', 'kept');
+    await node.call(command);
+    await expect(release(node).result).rejects.toMatchObject({ code: 'precondition.volatile-data' });
+  });
+
+  describe('with a replayed log', () => {
+    async function restart() {
+      const folder = createFolder();
+      const lines = ['appendonly yes', 'appendfsync always', `dir ${folder}`];
+      const former = await startNode('r1', lines);
+      await former.call('xgroup', 'create', 'events', 'workers', '$', 'mkstream');
+      await former.call('xgroup', 'createconsumer', 'events', 'workers', 'w1');
+      await former.call('rpush', 'mail', 'a');
+      await former.kill();
+      const names = readdirSync(join(folder, 'appendonlydir')).filter((name) => !name.endsWith('.manifest'));
+      const logBytes = names.reduce((sum, name) => sum + statSync(join(folder, 'appendonlydir', name)).size, 0);
+      return { node: await startNode('r1', lines), logBytes };
+    }
+
+    test('may copy the leader after the polls of an idle worker', async () => {
+      const { node, logBytes } = await restart();
+      await pollQueues(node);
+      await node.call('xreadgroup', 'group', 'workers', 'w1', 'block', 10, 'streams', 'events', '>');
+      await expect(release(node, { logBytes }).result).resolves.toBeUndefined();
+    });
+
+    test('is stopped if a worker has taken a job', async () => {
+      const { node, logBytes } = await restart();
+      await node.call('brpop', 'mail', 1);
+      await expect(release(node, { logBytes }).result).rejects.toThrow('(BRPOP)');
+    });
+  });
+
+  const check = 'redis-cli --raw incr ping';
+
+  test('may copy the leader after its own health check, beside an idle worker', async () => {
+    const node = await startNode('r1');
+    await node.call('incr', 'ping');
+    await pollQueues(node);
+    await expect(release(node, { check }).result).resolves.toBeUndefined();
+  });
+
+  test.each([
+    ['its health check runs none', 'ping', { check: 'redis-cli ping' }],
+    ['of another key', 'visits', { check, isEmpty: true }],
+    ['more often than its health check can have run', 'ping', { check, interval: 3_600e9 }],
+  ])('is stopped after an INCR: %s', async (_, key, options) => {
+    const node = await startNode('r1');
+    await node.call('incr', 'ping');
+    await node.call('incr', key);
+    await expect(release(node, options).result).rejects.toThrow('(INCR)');
+  });
+
+  test("may copy the leader if it started empty, and has only another paws-top's heartbeat", async () => {
+    const node = await startNode('r1');
+    await node.call('hset', 'paws-top:heartbeat', 'other', 1);
+    await expect(release(node, { isEmpty: true }).result).resolves.toBeUndefined();
+  });
+
+  test('is stopped if it started empty, and has a key in another database', async () => {
+    const node = await startNode('r1');
+    await node.call('hset', 'paws-top:heartbeat', 'other', 1);
+    await node.call('move', 'paws-top:heartbeat', 1);
+    await expect(release(node, { isEmpty: true }).result).rejects.toThrow('was stopped again');
+  });
+
   test('is stopped if its writes cannot be checked', async () => {
     const node = await startNode('r1', ['rename-command COMMAND ""']);
     await expect(release(node).result).rejects.toThrow(/may have accepted writes.*was stopped again/);
@@ -91,6 +200,87 @@ describe('a node that has returned as a master', () => {
     await result;
     expect(stop).not.toHaveBeenCalled();
     expect(log).toHaveBeenCalledWith(expect.stringContaining('accepted writes'));
+  });
+});
+
+describe('the tasks of a start', () => {
+  /** r2 leads. `missed` names the members that miss the first poll. */
+  function createStart(nodes: readonly Node[], { isChosen = false, missed = '' } = {}) {
+    const addressOf = ({ port }: Node): string => `127.0.0.1:${port}`;
+    const leader = nodes.find(({ member }) => member.name === 'r2') as Node;
+    let polls = 0;
+    let snapshot: object = {};
+    const toReading = (name: string, value: object) =>
+      polls === 1 && name === missed ? { status: 'error', problem: { kind: 'timeout' } } : { status: 'ok', value };
+    async function poll(node: Node) {
+      const status = await readReplicationStatus(node);
+      // The nodes share an address, so their ports stand for their names.
+      const masterAddress = status.masterAddress?.endsWith(`:${leader.port}`) ? addressOf(leader) : null;
+      const aliases = node === leader ? ['127.0.0.1'] : [];
+      return { ...node.member, aliases, reading: toReading(node.member.name, { ...status, masterAddress }) };
+    }
+    async function refresh(): Promise<void> {
+      polls++;
+      const masters = [{ address: addressOf(leader), replicas: [], configEpoch: 1 }];
+      const sentinel = [{ name: 's1', container: 's1', reading: toReading('s1', { masters }) }];
+      const containers = [{ name: 's1', state: 'running' }];
+      snapshot = { containers, sentinel, redis: await Promise.all(nodes.map(poll)) };
+    }
+    const dependencies = {
+      platform: { control: { stop: vi.fn() } },
+      access: async () => nodes.map(({ access }) => access),
+      stackState: () => ({ snapshot }),
+      refresh,
+    };
+    const roles = new RoleKeeper({
+      project: 'shop',
+      nodes: nodes.map(({ member }) => member.container),
+      sentinels: ['s1'],
+      stored: new Map(),
+      source: leader.member,
+      successors: [],
+      declaredMaster: null,
+      isRoutine: false,
+      isChosen,
+      findsOwnRoles: false,
+      canSentinelsDecide: false,
+    });
+    return { roles, context: { dependencies, log: vi.fn() } as unknown as StartContext };
+  }
+  const refusal = { code: 'precondition.volatile-data' };
+
+  test("our writes to an earlier run do not hide a client's", async () => {
+    const returned = await startNode('r1');
+    await returned.session.send(['set', 'paws-top:proof', '1'], ['config', 'resetstat']);
+    const { roles, context } = createStart([returned, await startNode('r2')]);
+    await returned.call('set', 'key', 'kept');
+    await expect(roles.demote([returned.member.container]).run(context)).rejects.toMatchObject(refusal);
+  });
+
+  test.each(['r2', 's1'])('a poll that %s misses does not end the watch', async (missed) => {
+    const returned = await startNode('r1');
+    const { roles, context } = createStart([returned, await startNode('r2')], { missed });
+    await returned.call('set', 'key', 'kept');
+    await expect(roles.demote([returned.member.container]).run(context)).rejects.toMatchObject(refusal);
+  });
+
+  test('a refusal leaves no replica behind, and is remembered until the choice is carried out', async () => {
+    const returned = await startNode('r1');
+    const leader = await startNode('r2');
+    const replica = await startNode('r3', [`replicaof 127.0.0.1 ${returned.port}`]);
+    const nodes = [returned, leader, replica];
+    const containers = [returned.member.container, replica.member.container];
+    const key = { project: 'shop', name: returned.member.container };
+    await returned.call('set', 'key', 'kept');
+
+    const refused = createStart(nodes);
+    await expect(refused.roles.join(containers).run(refused.context)).rejects.toThrow('docker compose up');
+    expect(await replica.readInfo()).toContain(`master_port:${leader.port}`);
+    expect(hasSavedConflict(key)).toBe(true);
+
+    const chosen = createStart(nodes, { isChosen: true });
+    await chosen.roles.join(containers).run(chosen.context);
+    expect(hasSavedConflict(key)).toBe(false);
   });
 });
 

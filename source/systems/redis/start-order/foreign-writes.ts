@@ -1,0 +1,111 @@
+/** Finds out whether clients have changed a node's data since its start. Functions throw StackError. */
+import { arrayOrEmpty } from '../../../base/fields.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import type { RedisNodeHandle } from '../actions/nodes.ts';
+import { probeKeys } from '../heartbeat.ts';
+import { parseInfoReply } from '../probes/client.ts';
+import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
+
+/** What a stopped node's files held. `logBytes` is the size of its append-only file; null if that is unknown. */
+export type StoredState = { readonly isEmpty: boolean; readonly logBytes: number | null };
+
+/** The state before the node's start. `ownCommands` is what this process had run on it by then. */
+export type Baseline = StoredState & { readonly ownCommands: CommandCounts };
+
+type Info = ReadonlyMap<string, string>;
+
+/** Redis counts `failed_calls` from 6.2 on. A rejected command is no call (redis.io, INFO, "commandstats"). */
+const statisticsLine = /^cmdstat_([^:]+):calls=(\d+)(?:.*failed_calls=(\d+))?/gm;
+/** FLUSHALL may reset the count of changes (src/db.c, flushAllDataAndResetRDB), and a function is no key. */
+const untracedCommand = /^(flushall|function)/;
+
+/** Lists the write commands of other clients, unless they are seen to have changed no data. The node must be fenced. */
+export async function listForeignWrites(
+  platform: Platform,
+  node: RedisNodeHandle,
+  baseline: Baseline,
+): Promise<readonly string[]> {
+  const own = countOwnCalls(node, baseline);
+  const calls = await countForeignCalls(node, own);
+  if (calls.size === 0) return [];
+
+  const [reply] = await node.session.send(['info']);
+  const info = parseInfoReply(String(reply));
+  const check = calls.has('incr') ? await readHealthCheck(platform, node, info) : null;
+  const increments = calls.get('incr') ?? 0;
+  const checkRuns = increments <= (check?.maxRuns ?? 0) ? increments : 0;
+  const names = [...calls.keys()].filter((name) => name !== 'incr' || checkRuns === 0);
+  if (names.length === 0) return [];
+
+  const isUnchanged =
+    hasOnlyChanges(info, countOwnChanges(own) + checkRuns) ||
+    isLogUnchanged(info, baseline) ||
+    (baseline.isEmpty && (await hasOnlyKeys(node, info, check === null ? probeKeys : [...probeKeys, check.key])));
+  const isHarmless = isUnchanged && !names.some((name) => untracedCommand.test(name));
+  return isHarmless ? [] : names.map((name) => name.toUpperCase());
+}
+
+function countOwnCalls({ member }: RedisNodeHandle, { ownCommands }: Baseline): CommandCounts {
+  const totals = [...readOwnSuccesses(member.container)];
+  return new Map(totals.map(([name, total]) => [name, total - (ownCommands.get(name) ?? 0)]));
+}
+
+/**
+ * The statistics include the commands of scripts, but not the replay of an append-only file, or the expiry of keys
+ * (src/server.c, call). A Sentinel's hello message is a PUBLISH, which is no write command.
+ */
+async function countForeignCalls({ session }: RedisNodeHandle, own: CommandCounts): Promise<CommandCounts> {
+  const [statistics] = await session.send(['info', 'commandstats']);
+  const calls = new Map<string, number>();
+  for (const [, name = '', total, failures = 0] of String(statistics).matchAll(statisticsLine)) {
+    const count = Number(total) - Number(failures) - (own.get(name) ?? 0);
+    if (count > 0) calls.set(name, count);
+  }
+  if (calls.size === 0) return calls;
+
+  const [reply] = await session.send(['command', 'info', ...calls.keys()]);
+  const descriptions = arrayOrEmpty(reply);
+  return new Map([...calls].filter((_, index) => mayWrite(descriptions[index])));
+}
+
+/** A renamed command has no description. The flags are the third item (redis.io, COMMAND). */
+const mayWrite = (description: unknown): boolean =>
+  !Array.isArray(description) || arrayOrEmpty(description[2]).includes('write');
+
+/** For a health check such as `redis-cli incr ping`: returns its key, and how often it can have run since the start. */
+async function readHealthCheck(platform: Platform, { member, session }: RedisNodeHandle, info: Info) {
+  const check = (await platform.configuration?.(member.container))?.healthCheck;
+  const [, key] = /-cli\b.*\sincr\s+["']?([\w:.-]+)/i.exec(check?.argv.join(' ') ?? '') ?? [];
+  if (key === undefined || check?.minIntervalMs === undefined) return null;
+
+  const [value] = await session.send(['get', key]);
+  // The uptime is the difference of two times in whole seconds.
+  const maxUptimeMs = (Number(info.get('uptime_in_seconds')) + 1) * 1_000;
+  return { key, maxRuns: Math.min(Number(value), Math.floor(maxUptimeMs / check.minIntervalMs) + 1) };
+}
+
+/** A heartbeat changes one field. A test write sets a key, and deletes it. */
+function countOwnChanges(own: CommandCounts): number {
+  const sets = own.get('set') ?? 0;
+  return (own.get('hset') ?? 0) + sets + Math.min(sets, own.get('del') ?? 0);
+}
+
+/**
+ * The count leaves out expiries and a loaded snapshot, and a save resets it. It includes the replayed commands of an
+ * append-only file, so it is too high after those (measured with Redis 7.0). `rdb_saves` exists from 7.0 on.
+ */
+const hasOnlyChanges = (info: Info, count: number): boolean =>
+  info.get('rdb_saves') === '0' && Number(info.get('rdb_changes_since_last_save')) <= count;
+
+/** Every change and every expiry is appended to the file. */
+const isLogUnchanged = (info: Info, { logBytes }: StoredState): boolean =>
+  info.get('aof_rewrites') === '0' &&
+  info.get('aof_buffer_length') === '0' &&
+  Number(info.get('aof_current_size')) === logBytes;
+
+async function hasOnlyKeys({ session }: RedisNodeHandle, info: Info, keys: readonly string[]): Promise<boolean> {
+  const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
+  const total = databases.reduce((sum, [, counts]) => sum + Number(/^keys=(\d+)/.exec(counts)?.[1]), 0);
+  const [existing] = await session.send(['exists', ...new Set(keys)]);
+  return total === existing;
+}
