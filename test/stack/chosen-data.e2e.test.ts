@@ -60,10 +60,13 @@ test('--leader keeps the data of a node that has refused its master', { timeout 
   await expectOnAll('old');
 });
 
-test('--leader makes such a node copy the master, also if every container runs', { timeout }, async () => {
+test('up offers --leader, and makes such a node copy the master, also if every container runs', {
+  timeout,
+}, async () => {
   await diverge(...sentinels);
   await docker('start', 'redis3', ...sentinels);
   await eventually(() => shell('redis3', 'cat /data/diverged'), withinMs);
+  expect(await up()).toMatchObject({ code: 1, stderr: expect.stringContaining('--leader NAME') });
   await expectUp('--leader', 'redis1');
   await expectOnAll('alone');
 });

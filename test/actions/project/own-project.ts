@@ -53,8 +53,9 @@ export function createProject(
       write(file, readFileSync(join(folder, file), 'utf8').replaceAll(from, to)),
     compose: (line: string, env: Variables = {}) =>
       execa('docker', ['compose', ...line.split(' ')], { cwd: folder, env, stdin: 'ignore' }),
+    // Longer than the wait for the verdict, so that a failure comes with its message.
     paws: (line: string, env: Variables = {}) =>
-      runCli(line.split(' '), { cwd: folder, env: { PAWS_PROJECT: undefined, ...env }, timeoutMs: 180_000 }),
+      runCli(line.split(' '), { cwd: folder, env: { PAWS_PROJECT: undefined, ...env }, timeoutMs: 240_000 }),
     exec: async (service: string, ...argv: string[]) =>
       (await execa('docker', ['exec', `${name}-${service}-1`, ...argv])).stdout,
     variablesOf: async (service: string) => (await containerOf(service).inspect()).Config.Env,

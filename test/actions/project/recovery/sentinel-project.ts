@@ -7,12 +7,18 @@ import { createProject, type OwnProject } from '../own-project.ts';
 
 /**
  * `saved`: static addresses, append-only files, and Sentinels that keep their state in volumes. `forgetful`: names,
- * snapshots, and Sentinels that start from a template each time. `plain`: no Sentinels.
+ * snapshots, and Sentinels that start from a template each time. `plain`: no Sentinels. `gated`: as `plain`, but a
+ * start of redis1 and a replica does not end until redis1 has the key `last` or `early`.
  */
-export type Layout = 'saved' | 'forgetful' | 'plain';
+export type Layout = 'saved' | 'forgetful' | 'plain' | 'gated';
 
 export const nodes = ['redis1', 'redis2', 'redis3'];
 export const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
+
+const listSentinels = (layout: Layout): readonly string[] =>
+  layout === 'plain' || layout === 'gated' ? [] : sentinels;
+
+const gate = { test: "redis-cli exists last early | grep -q '^[12]'", interval: '1s', retries: 200 };
 
 function defineFiles(layout: Layout, image: string, prefix: string) {
   const isSaved = layout === 'saved';
@@ -20,6 +26,7 @@ function defineFiles(layout: Layout, image: string, prefix: string) {
   const place = (address: string) =>
     isSaved ? { networks: { default: { ipv4_address: `${prefix}.${address}` } } } : {};
   const persistence = `--appendonly ${layout === 'forgetful' ? 'no' : 'yes'} --repl-diskless-sync-delay 0`;
+  const condition = layout === 'gated' ? 'service_healthy' : 'service_started';
   const services: Record<string, object> = {};
   for (const [index, name] of nodes.entries()) {
     const role = index === 0 ? '' : ` --replicaof ${master} 6379`;
@@ -27,14 +34,15 @@ function defineFiles(layout: Layout, image: string, prefix: string) {
       image,
       command: `redis-server --protected-mode no ${persistence}${role}`,
       volumes: [`${name}:/data`],
-      depends_on: index === 0 ? [] : ['redis1'],
+      depends_on: index === 0 ? [] : { redis1: { condition } },
+      ...(layout === 'gated' && index === 0 && { healthcheck: gate }),
       ...place(`1.${index + 1}`),
     };
   }
 
   const file = isSaved ? '/data/sentinel.conf' : '/tmp/sentinel.conf';
   const copy = `cp ${isSaved ? '-n ' : ''}/etc/template.conf ${file}`;
-  for (const [index, name] of (layout === 'plain' ? [] : sentinels).entries()) {
+  for (const [index, name] of listSentinels(layout).entries()) {
     services[name] = {
       image,
       command: ['sh', '-c', `${copy}; exec redis-server ${file} --sentinel`],
@@ -60,9 +68,13 @@ export async function startSentinelProject(layout: Layout) {
   const project = createProject(defineFiles(layout, await resolveImage('redis:7.4'), subnetPrefix));
   onTestFinished(project.remove, 120_000);
   const stack = { ...project, ...createOperations(project), subnetPrefix };
+  if (layout === 'gated') {
+    await project.compose('up -d redis1');
+    await expect.poll(() => stack.send('redis1', 'set last kept')).toBe('OK');
+  }
   await project.compose('up -d');
   await stack.waitForReplicas('redis1', 2);
-  for (const sentinel of layout === 'plain' ? [] : sentinels)
+  for (const sentinel of listSentinels(layout))
     await expect
       .poll(() => stack.send(sentinel, '-p 26379 info sentinel'), { timeout: 60_000 })
       .toMatch(/slaves=2,sentinels=3/);
@@ -95,12 +107,18 @@ function createOperations(project: OwnProject) {
       const { stdout } = await execa('docker', ['exec', '-i', nameOf(master), 'redis-cli'], { input });
       expect(stdout.split('\n')).toEqual(['OK', `${replicas}`]);
     },
-    /** Stops redis1, and returns the node that replaces it. */
+    /** Stops redis1, and returns the node that replaces it, once every Sentinel names that one. */
     async failOver(): Promise<string> {
       await docker('stop', 'redis1');
       await expect.poll(() => listMasters(['redis2', 'redis3']), { timeout: 60_000 }).toHaveLength(1);
       const [master = ''] = await listMasters(['redis2', 'redis3']);
       await waitForReplicas(master, 1);
+      const format = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
+      const { stdout: address } = await execa('docker', ['inspect', '--format', format, nameOf(master)]);
+      for (const sentinel of sentinels)
+        await expect
+          .poll(() => send(sentinel, '-p 26379 info sentinel'), { timeout: 60_000 })
+          .toContain(`status=ok,address=${address}:6379`);
       return master;
     },
     async deleteWithVolume(...services: string[]): Promise<void> {

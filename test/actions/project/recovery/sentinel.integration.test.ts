@@ -98,23 +98,39 @@ test('the hand-over to the declared master loses no write of a running client', 
   expect(await stack.send('redis1', 'get n')).toBe(acknowledged.at(-1));
 });
 
-test('a write to a node that has returned as a master is kept until the user chooses', { timeout }, async () => {
-  const stack = await startSentinelProject('plain');
-  await stack.write('redis1', 'last', 2);
-  await stack.docker('stop', ...nodes);
-  await stack.deleteWithVolume('redis1');
-  // The client shares the network with redis1, and tries its address until a write succeeds.
-  const loop = 'until timeout 1 redis-cli -h redis1 set early kept | grep OK; do sleep 0.02; done';
-  const options = ['--detach', '--network', `${stack.name}_default`, '--dns', '127.0.0.1', '--entrypoint', 'sh'];
-  const { stdout: client } = await execa('docker', ['run', ...options, await resolveImage('redis:7.4'), '-c', loop]);
-  onTestFinished(async () => void (await execa('docker', ['rm', '--force', '--volumes', client])));
+describe('a write to a node that has returned as a master', () => {
+  /** Returns the stack after the refusal, and the name of the node with the full copy. */
+  async function refuseWrite() {
+    const stack = await startSentinelProject('gated');
+    await stack.write('redis1', 'last', 2);
+    await stack.docker('stop', ...nodes);
+    await stack.deleteWithVolume('redis1');
 
-  const { code, stderr } = await stack.paws('up . --yes');
-  expect(code, stderr).toBe(1);
-  expect(stderr).toContain('redis1 was stopped again');
-  expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
-  const [, leader] = /--leader (redis[23])/.exec(stderr) ?? [];
-  await stack.expectRecovery('last', `--leader ${leader}`);
+    const writing = expect.poll(() => stack.send('redis1', 'set early kept'), { timeout: 120_000 }).toBe('OK');
+    const [{ code, stderr }] = await Promise.all([stack.paws('up . --yes'), writing]);
+    expect(code, stderr).toBe(1);
+    expect(stderr).toContain('redis1 was stopped again');
+    const [, leader = ''] = /--leader (redis[23])/.exec(stderr) ?? [];
+    return { stack, leader };
+  }
+
+  test('is kept if the user chooses that node', { timeout }, async () => {
+    const { stack, leader } = await refuseWrite();
+    expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
+    await stack.docker('stop', leader);
+    await stack.expectRecovery('early', '--leader redis1');
+  });
+
+  test('does not overwrite the full copy after the containers were removed', { timeout }, async () => {
+    const { stack, leader } = await refuseWrite();
+    await stack.compose('down');
+    expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
+    await stack.expectRecovery('last', `--leader ${leader}`);
+
+    // The choice has ended the conflict.
+    await stack.compose('down');
+    await stack.expectRecovery('last');
+  });
 });
 
 test('a former master that returns beside its successor is demoted at once', { timeout }, async () => {
