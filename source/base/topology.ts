@@ -38,6 +38,63 @@ export type ServiceFacts = {
   readonly ports?: readonly { readonly hostIp: string | null; readonly hostPort: number; readonly port: number }[];
 };
 
+/**
+ * What a service's definition says about its kind.
+ * - `awaited`: another service waits for it to complete.
+ * - `server`: it publishes a port, is kept running, or is a server that another service needs.
+ * - `image-server`: it runs the command of an image that exposes a port.
+ * - `health-check`: it has one, which a job may have inherited from a shared definition.
+ */
+export type ServiceSign = 'awaited' | 'server' | 'image-server' | 'health-check';
+
+type EndedRun = {
+  readonly exitCode: number | null;
+  /** Null if the engine has forgotten whether it was asked to stop. */
+  readonly wasStopped: boolean | null;
+  readonly ranMs: number;
+};
+
+type KindEvidence = {
+  readonly sign: ServiceSign | undefined;
+  /** Null unless its container has exited. */
+  readonly run: EndedRun | null;
+  /** Another service depends on its start. */
+  readonly hasDependents: boolean;
+  readonly hasProfile?: boolean;
+};
+
+/** The engine takes a run of this length for a successful start (moby restartmanager). */
+const shortestServerMs = 10_000;
+/** Between these two, the length of a run shows nothing, because a restore or a download takes long too. */
+const usualJobMs = 600_000;
+const longestJobMs = 3 * 3_600_000;
+/**
+ * A stop sends SIGTERM, or the image's own signal, and then SIGKILL. A process that dies of it exits with 128 + n.
+ * The engine reports 255 for the containers that ran when it went down (moby, daemon/daemon.go).
+ */
+const stopExitCodes: readonly (number | null)[] = [130, 131, 137, 143, 255];
+
+/**
+ * Says whether a service runs to completion, for plans and for the verdict. Compose has no kind of service for jobs,
+ * and a server that was stopped may exit with 0 just like one. A plan starts an `unknown` service, as Compose does,
+ * and the verdict does not miss it.
+ */
+export function classifyService({ sign, run, hasDependents, hasProfile }: KindEvidence): 'job' | 'server' | 'unknown' {
+  if (sign === 'awaited') return 'job';
+  if (sign === 'server' || run === null || run.wasStopped || stopExitCodes.includes(run.exitCode)) return 'server';
+
+  const { exitCode, wasStopped, ranMs } = run;
+  if (hasDependents && ranMs >= longestJobMs) return 'server';
+  const mayHaveBeenStopped = wasStopped === null && ranMs >= shortestServerMs;
+  if (sign === 'image-server') return mayHaveBeenStopped ? 'server' : 'unknown';
+  if (exitCode === 0 && wasStopped === false) return 'job';
+
+  const mayBeCrash = exitCode !== 0 && !hasProfile;
+  if (mayBeCrash || ranMs >= longestJobMs) return 'server';
+  if (sign === 'health-check') return mayHaveBeenStopped ? 'server' : 'unknown';
+  return ranMs < usualJobMs ? 'job' : 'unknown';
+}
+
 /** A Compose project as a whole. */
 export type ProjectStatus = {
   readonly state: 'stopped' | 'starting' | 'running' | 'stopping';
@@ -87,7 +144,9 @@ export type Container = ServiceFacts & {
   readonly host?: string;
   /** The services that its Compose file requires to be running. */
   readonly dependencies?: readonly string[];
-  /** It has exited, and its definition is that of a server rather than a job. */
+  /** It has exited, and its definition says this about its kind. */
+  readonly sign?: ServiceSign;
+  /** Older recordings have this instead of `sign`, for any sign of a server. */
   readonly isLongRunning?: true;
   readonly notice?: ContainerNotice;
   /** Why its processes could not be listed, although only they can show which members it has. */

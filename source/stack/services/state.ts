@@ -1,5 +1,6 @@
 /** The one judge of a service's state, for its row, the verdict, the doctor and every wait. Pure. */
 import { formatDuration, formatList, plural } from '../../base/format.ts';
+import { classifyService } from '../../base/topology.ts';
 import { describeContainerProblem } from '../../model/presence.ts';
 import type { ServiceExit, ServiceObservation, ServiceState } from '../../model/service.ts';
 import { judgePorts } from './ports.ts';
@@ -11,7 +12,6 @@ const stopExitCodes: readonly (number | null)[] = [130, 143];
 const stableMs = 10_000;
 /** Crashes that are further apart are no loop. */
 const maxLoopMs = 300_000;
-const longestJobMs = 3 * 3_600_000;
 export const recentExitMs = 600_000;
 
 const toProblem = (state: ServiceState, text: string, more: Partial<ServiceRemark> = {}): ServiceJudgement => ({
@@ -55,9 +55,10 @@ function endsByDesign({ container, observed }: ServiceInput): boolean {
 /** A job that has finished, a server that was stopped and a server that has given up may all exit with 0. */
 function judgeCleanExit({ container, observed, dependents = [], isProjectStopped }: ServiceInput): ServiceJudgement {
   const isPublished = observed?.isPublished ?? container.ports !== undefined;
-  const mayBeServer = isPublished || container.isLongRunning === true;
+  const declaredSign = container.sign ?? (container.isLongRunning && 'health-check');
+  const sign = isPublished ? 'server' : declaredSign;
   const exit = observed?.exits.at(-1);
-  if (exit === undefined) return { state: mayBeServer ? 'stopped' : 'finished', remarks: [] };
+  if (exit === undefined) return { state: sign === undefined ? 'finished' : 'stopped', remarks: [] };
 
   const ranMs = exit.ranMs ?? stableMs;
   const hasEndedByItself = exit.wasRequested === null ? ranMs < stableMs : !exit.wasRequested;
@@ -69,8 +70,9 @@ function judgeCleanExit({ container, observed, dependents = [], isProjectStopped
     return toProblem('failing', text, loggedError ? { loggedError } : { fix });
   }
 
-  const isServer = exit.wasRequested === true || ranMs >= (mayBeServer && !hasEndedByItself ? stableMs : longestJobMs);
-  if (!isServer) return { state: 'finished', remarks: [] };
+  const run = { exitCode: 0, wasStopped: exit.wasRequested, ranMs };
+  const kind = classifyService({ sign, run, hasDependents: dependents.length > 0 });
+  if (kind !== 'server') return { state: kind === 'job' ? 'finished' : 'stopped', remarks: [] };
   if (isProjectStopped) return toProblem('stopped', 'is stopped (exit 0)');
   if (dependents.length === 0) return toProblem('stopped', 'is stopped', { code: 'containers.stopped', level: 'ok' });
   const verb = dependents.length === 1 ? 'depends' : 'depend';

@@ -196,7 +196,7 @@ test.each([
 ] as const)('whether a container that %s is a job', (_, settings, exitCode, cause, finishedAt, expected) => {
   const file = parse(`task: { ${settings} }`);
   const details = containerWith({ lastStartAt: 0, container: { state: 'exited', exitCode, finishedAt } });
-  expect(isJob(file, file.services[0] as ComposeService, details, cause)).toBe(expected);
+  expect(isJob({ file, declared: file.services[0] as ComposeService, details, all: [details] }, cause)).toBe(expected);
 });
 
 test.each([

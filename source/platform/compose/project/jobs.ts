@@ -1,12 +1,8 @@
-/** Compose has no kind of service for jobs, and a server that was stopped may exit with 0 just like one. */
+/** Collects what a project's files and containers say about its jobs. Pure. */
+import { classifyService, type ServiceSign } from '../../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent } from '../../container.ts';
 import type { ComposeFile, ComposeService } from '../compose-file.ts';
 import type { ExitCause } from './last-start.ts';
-
-/** Without other evidence, a container that lasted longer than this is taken for a server. */
-const longestJobMs = 600_000;
-/** A stop sends SIGTERM, or the image's own signal, and then SIGKILL. A process that dies of it exits with 128 + n. */
-const signalExitCodes = [130, 131, 137, 143];
 
 export const isAwaitedJob = ({ services }: Pick<ComposeFile, 'services'>, name: string): boolean =>
   services.some(({ dependsOn }) =>
@@ -21,32 +17,59 @@ export function findExitCause(events: readonly ContainerEvent[], containerId: st
   return lastRun.includes('exited') ? 'ended-by-itself' : null;
 }
 
-/**
- * Whether the service runs to completion. In doubt it does, because a stopped service can be started by name, whereas
- * a job that ran again may have reset a database. Pure.
- */
-export function isJob(
-  file: ComposeFile,
-  service: ComposeService,
-  details: ContainerDetails | undefined,
-  exitCause: ExitCause | null = null,
-): boolean {
-  if (isAwaitedJob(file, service.name)) return true;
-  if (details?.container.state !== 'exited' || details.origin.isShipped || exitCause === 'stopped') return false;
+/** A service of a project, with the container that stands for it. `all` has the containers of every service. */
+type Subject = {
+  readonly file: ComposeFile;
+  readonly declared: ComposeService;
+  readonly details: ContainerDetails | undefined;
+  readonly all: readonly ContainerDetails[];
+};
 
-  const { exitCode, finishedAt } = details.container;
-  const isKeptRunning = service.restart === 'always' || service.restart === 'unless-stopped';
-  if (isKeptRunning || signalExitCodes.includes(exitCode ?? 0)) return false;
-  // The engine reports 255 for the containers that ran when it went down (moby, daemon/daemon.go).
-  if (exitCode === 255) return false;
+const listDependents = ({ file, declared, all }: Subject): readonly ComposeService[] =>
+  file.services
+    .filter(({ name }) => all.some(({ container }) => container.service === name))
+    .filter(({ dependsOn }) => dependsOn.some(({ service, isRequired }) => isRequired && service === declared.name));
 
-  // An image that exposes a port starts its server, unless it is given another program.
-  const [program] = service.argv;
-  const runsImageServer = details.ports.length > 0 && (program === undefined || program.startsWith('-'));
-  if (service.ports.length > 0 || runsImageServer) return false;
-  if (exitCode === 0 && exitCause === 'ended-by-itself') return true;
+/** A short `depends_on` may also name a job, and a job often exposes the port of the server whose image it shares. */
+function isNeededRunning(subject: Subject): boolean {
+  const { declared, details, all } = subject;
+  const { name } = declared;
+  const exposed = details?.ports.map(({ port }) => port) ?? [];
+  const otherPorts = all.filter(({ container }) => container.service !== name).flatMap(({ ports }) => ports);
+  const hasOwnPort = exposed.some((port) => !otherPorts.some((other) => other.port === port));
+  const isAddress = (word: string): boolean => exposed.some((port) => word === `${name}:${port}`);
+  return listDependents(subject).some(
+    ({ dependsOn, environment }) =>
+      hasOwnPort ||
+      dependsOn.some(({ service, condition }) => service === name && condition === 'healthy') ||
+      Object.values(environment).some((value) => value.split(/[^\w.:-]/).some(isAddress)),
+  );
+}
 
-  const lifetimeMs = (finishedAt ?? 0) - (details.lastStartAt ?? 0);
-  const mayBeCrash = exitCode !== 0 && service.profiles.length === 0;
-  return !mayBeCrash && !service.hasHealthCheck && lifetimeMs < longestJobMs;
+export function findServiceSign(subject: Subject): ServiceSign | undefined {
+  const { file, declared, details } = subject;
+  if (isAwaitedJob(file, declared.name)) return 'awaited';
+  const isKeptRunning = declared.restart === 'always' || declared.restart === 'unless-stopped';
+  if (isKeptRunning || declared.ports.length > 0 || isNeededRunning(subject)) return 'server';
+
+  const [program] = declared.argv;
+  if (details?.ports.length && (program === undefined || program.startsWith('-'))) return 'image-server';
+  return declared.hasHealthCheck ? 'health-check' : undefined;
+}
+
+export function isJob(subject: Subject, exitCause: ExitCause | null = null): boolean {
+  const { declared, details } = subject;
+  const hasEnded = details?.container.state === 'exited' && !details.origin.isShipped;
+  const run = {
+    exitCode: details?.container.exitCode ?? null,
+    wasStopped: exitCause === null ? null : exitCause === 'stopped',
+    ranMs: (details?.container.finishedAt ?? 0) - (details?.lastStartAt ?? 0),
+  };
+  const kind = classifyService({
+    sign: findServiceSign(subject),
+    run: hasEnded ? run : null,
+    hasDependents: listDependents(subject).length > 0,
+    hasProfile: declared.profiles.length > 0,
+  });
+  return kind === 'job';
 }

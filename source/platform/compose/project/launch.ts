@@ -83,7 +83,7 @@ export async function readLaunch(
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
-    const evidence = { events, origins, changedAt, env: engine.env };
+    const evidence = { events, origins, changedAt, env: engine.env, all: containers };
     const known = {
       containers: replicas,
       omitted: listOmitted(engine.platform, name),
@@ -172,6 +172,7 @@ async function readExitEvents(
 
 type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
 type Evidence = {
+  readonly all: readonly ContainerDetails[];
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;
   readonly env: NodeJS.ProcessEnv;
@@ -200,7 +201,7 @@ function describeService(definition: Definition, known: KnownService, evidence: 
     }),
     project,
     exit,
-    isJob: isJob(project.file, declared, liveliest, exit?.cause),
+    isJob: isJob({ file: project.file, declared, details: liveliest, all: evidence.all }, exit?.cause),
     hasNewerFiles,
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };

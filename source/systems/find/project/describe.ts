@@ -4,9 +4,8 @@ import type { Container, ProjectFacts, Topology } from '../../../base/topology.t
 import type { ProjectFile } from '../../../config/project-file.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
-import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { type ComposeFile, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
-import { isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
+import { findServiceSign, isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
 import type { LastStart } from '../../../platform/compose/project/last-start.ts';
 import { findActiveProfiles, listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
@@ -43,7 +42,7 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
 
   const started = existing.map(({ declared, containers }) => ({
     name: declared.name,
-    isJob: isJob(file, declared, containers[0]),
+    isJob: isJob({ file, declared, details: containers[0], all: input.containers }),
     createdAt: containers[0]?.createdAt,
   }));
   const profiles = findActiveProfiles(project, started, lastStart);
@@ -82,12 +81,6 @@ function listServices({ project, containers: all, projectFile, lastStart }: Inpu
   });
 }
 
-/** A long run alone shows nothing, because a restore or a download takes long too. */
-function isServer(file: ComposeFile, declared: ComposeService, details: ContainerDetails): boolean {
-  const hasTraits = details.ports.length > 0 || declared.hasHealthCheck || /always|unless/.test(declared.restart ?? '');
-  return hasTraits && !isJob(file, declared, details);
-}
-
 export function withServiceFacts(
   { containers }: Topology,
   file: ComposeFile,
@@ -101,10 +94,11 @@ export function withServiceFacts(
     const required = declared?.dependsOn.filter(({ isRequired, condition }) => isRequired && condition !== 'completed');
     const exited =
       container.state === 'exited' ? allDetails.find((other) => other.container.id === container.id) : undefined;
+    const sign = declared && exited && findServiceSign({ file, declared, details: exited, all: allDetails });
     return {
       ...container,
       ...(required?.[0] && { dependencies: required.map(({ service }) => service) }),
-      ...(declared && exited && isServer(file, declared, exited) && { isLongRunning: true }),
+      ...(sign && { sign }),
       ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
       ...(declared?.buildTarget != null && { hasBuild: true }),
       ...(differsFromFile(container) && { differsFromFile: true }),
