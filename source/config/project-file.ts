@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type * as z from 'zod';
 import type { HealthCheckedApp } from '../base/app.ts';
+import type { JobAnswers } from '../base/jobs.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { LoginVerification, SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
@@ -36,6 +37,7 @@ export type ProjectFile = {
   readonly apps: readonly HealthCheckedApp[];
   readonly rehearse?: NonNullable<z.output<typeof projectSchema>['rehearse']>;
   readonly commands?: readonly ProjectCommand[];
+  readonly jobs?: JobAnswers;
   readonly logins?: readonly DeclaredLogin[];
   /** Used only if the file is given with --config, never if it is merely found in a folder. */
   readonly faults?: FaultSettings;
@@ -165,6 +167,7 @@ function toProjectFile(
     apps: file.app ?? [],
     ...(file.rehearse && { rehearse: file.rehearse }),
     ...(file.commands && { commands: Object.entries(file.commands).map(([name, command]) => ({ name, ...command })) }),
+    ...(file.jobs && { jobs: file.jobs }),
     ...(logins && { logins }),
     ...(file.accept && { accepted: file.accept }),
     ...(file.faults && { faults: file.faults }),

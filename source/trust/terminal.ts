@@ -28,9 +28,14 @@ export async function askYesOrNo(
   output: NodeJS.WriteStream,
   details: readonly string[],
   question: string,
+  { byDefault = false }: { readonly byDefault?: boolean } = {},
 ): Promise<boolean | null> {
   output.write(details.map((line) => `${showControls(line)}\n`).join(''));
-  const lines = createInterface({ input: process.stdin, output, prompt: `${question} [y/N] ` });
+  const lines = createInterface({
+    input: process.stdin,
+    output,
+    prompt: `${question} ${byDefault ? '[Y/n]' : '[y/N]'} `,
+  });
   // While readline is active, Ctrl+C arrives as a key press.
   lines.once('SIGINT', () => {
     lines.close();
@@ -41,8 +46,9 @@ export async function askYesOrNo(
   try {
     lines.prompt();
     for await (const line of lines) {
+      if (line.trim() === '') return byDefault;
       if (/^y(es)?$/i.test(line.trim())) return true;
-      if (/^(no?)?$/i.test(line.trim())) return false;
+      if (/^no?$/i.test(line.trim())) return false;
       lines.prompt();
     }
     output.write('\n');

@@ -41,6 +41,7 @@ test('no action that follows a plan loses data without consent', async () => {
     },
     { first: null, index: null },
   );
+  project.write('.paws-top.yaml', { jobs: { seed: 'always' } });
   await project.compose('up -d', { DIRECTORY: '/data/mine' });
   await project.waitForExit('seed');
   await project.exec('store', 'touch', '/var/lib/store/marker');

@@ -107,6 +107,7 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 
 /** The gate has every integration and end-to-end file except these, which run with their suites. */
 export const filesOutsideGate = [
+  'actions/jobs/jobs.integration.test.ts',
   'actions/lifecycle.e2e.test.ts',
   'actions/project/commands.integration.test.ts',
   'actions/project/generated.integration.test.ts',

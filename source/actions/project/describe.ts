@@ -5,6 +5,7 @@ import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
+import { describeJobs } from '../jobs/describe.ts';
 import { type Draft as CallDraft, findImageWork, isComposeCall } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';
@@ -42,6 +43,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...(facts.order?.effects ?? []),
     ...tabulated,
     ...describeExceptions(draft),
+    ...describeJobs(draft),
     ...describeWhatIsLeft(draft),
     ...describeFiles(changed),
   ];
@@ -292,7 +294,7 @@ function describeLosses({ request, selection, created }: Draft): readonly string
   return sentences;
 }
 
-/** Names each exception of `select.ts` that applies. */
+/** Names each exception of `select.ts` that applies, except those for jobs. */
 function describeExceptions({ facts, request, selection, concerned }: Draft): readonly string[] {
   const sentences: string[] = [];
   const keptVariables = concerned.flatMap((service) => service.keptVariables);
@@ -311,7 +313,7 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
       `Keeps the profile ${formatFullList(facts.profilesByHand)} on. To switch it off, use profile --remove.`,
     );
 
-  const { keptJobs, offeredJobs, scope, targets } = selection;
+  const { scope, targets } = selection;
   const isOutdated = ({ differences, image }: ServiceFacts): boolean =>
     differences.length > 0 || (request.builds === true && image.isBuilt);
   const dependencies = selection
@@ -325,16 +327,6 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
     sentences.push(
       `Keeps a setting of ${formatNames(unexplained)} that no edit explains. "Reset variables" or up --reset-variables changes that.`,
     );
-
-  if (offeredJobs.length > 0)
-    sentences.push(
-      `Does not run ${formatNames(offeredJobs)} without a new image or configuration. For mounted migrations, use "also run" or up --run-jobs.`,
-    );
-  const otherJobs = keptJobs.filter((job) => !offeredJobs.includes(job));
-  if (otherJobs.length > 0)
-    sentences.push(
-      `Does not repeat ${formatNames(otherJobs)}. "Run again" or up --service repeats a job that has ended.`,
-    );
   return sentences;
 }
 
@@ -343,15 +335,6 @@ function describeWhatIsLeft(draft: Draft): readonly string[] {
   const sentences: string[] = [];
   const held = [...selection.running].filter(({ isHeld }) => isHeld);
   if (held.length > 0) sentences.push(`Leaves ${formatNames(held)} alone, because a running drill holds that fault.`);
-
-  const failed = selection.keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
-  if (failed.length > 0)
-    sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
-
-  const repeated = request.repeatsJobs && !request.builds ? selection.targets.filter(({ isJob }) => isJob) : [];
-  const stale = repeated.filter(({ image }) => image.isBuilt && image.exists);
-  if (stale.length > 0)
-    sentences.push(`Does not build ${formatNames(stale)} again. To run the current code, use "Rebuild" or --build.`);
 
   const newImages = findImageWork(draft).built.map(({ image }) => image.name);
   const sharing = facts.services.filter(

@@ -58,6 +58,7 @@ export async function planProjectChange(
     calls,
     reconnections,
     offeredJobs: selection.offeredJobs.map(({ name }) => name),
+    unansweredJobs: selection.skippedJobs.filter(({ jobAnswer }) => !jobAnswer).map(({ name }) => name),
     unclearVariables: [...new Set(unclear)].sort(),
     ...describePlan({ ...draft, changes, possibleChanges, calls, reconnections, previews, created, concerned }),
     blockers: blockers.filter((blocker) => blocker !== null).slice(0, 1),

@@ -26,6 +26,7 @@ import { listConfiguredProfiles } from '../../platform/compose/project/profiles.
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { startsStatefulServer } from '../../systems/find/recognise.ts';
+import { readJobAnswers } from '../jobs/answers.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
@@ -80,6 +81,7 @@ export async function prepareChange(
   const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
   const launch = withoutServersAsJobs(await readLaunch(reader, project, all, request.files, request.origins));
+  const jobs = { ...(await readJobAnswers(engine.env, launch.project)), ...request.jobs };
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
@@ -95,6 +97,7 @@ export async function prepareChange(
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) => ({
       ...recovery.describe(service),
+      jobAnswer: service.isJob ? jobs[service.declared.name] : undefined,
       ...toServiceFacts(service, {
         engine,
         request,

@@ -66,7 +66,7 @@ export async function previewChange(context: ActionContext, request: Request, la
   const variants = listVariants([change], context.input);
   if (calls.length === 0) {
     const first =
-      change.request.origins === undefined
+      (change.request.origins ?? change.request.jobs) === undefined
         ? { ...cancelChoice, label: 'close' }
         : { id: 'go', label: 'remember the answer' };
     const choices = [first, ...variants];

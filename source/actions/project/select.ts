@@ -10,6 +10,7 @@
  * | a value from an earlier shell                | stays                          | the environment        |
  * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
  *
+ * A job's answer replaces its row: `always` is no exception, and `manual` is left out even if it has changed.
  * `recovery/` adds the order of members, lost networks and held faults.
  */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
@@ -29,8 +30,9 @@ export type Selection = {
   readonly replaced: Services;
   /** Running services that ask to restart with one that is replaced. */
   readonly restarted: Services;
-  /** The finished jobs that are left out, and those among them that a service waits for. */
+  /** The finished jobs that are left out, those among them that Compose would run, and those that a service waits for. */
   readonly keptJobs: readonly ServiceFacts[];
+  readonly skippedJobs: readonly ServiceFacts[];
   readonly offeredJobs: readonly ServiceFacts[];
   scaleOf(service: ServiceFacts): number;
   /** Returns the direct and indirect dependencies that count under the active profiles. */
@@ -45,6 +47,7 @@ export const isEnabled = ({ profiles }: ServiceFacts, active: readonly string[])
   profiles.length === 0 || profiles.some((profile) => active.includes(profile));
 const hasEnded = (service: ServiceFacts): boolean =>
   service.isJob && exists(service) && service.containers.every(({ state }) => state === 'exited');
+const runsAlways = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'always';
 const hasFinished = (service: ServiceFacts): boolean =>
   hasEnded(service) && service.containers.every(({ exitCode }) => exitCode === 0);
 
@@ -53,7 +56,11 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const targets = facts.services.filter(
     (service) => request.services?.includes(service.name) ?? isInProject(facts, service),
   );
-  const isRepeated = (service: ServiceFacts): boolean => request.repeatsJobs === true && targets.includes(service);
+  const isComposeTarget = (service: ServiceFacts): boolean =>
+    request.services?.includes(service.name) ?? isEnabled(service, facts.profiles);
+  const isRepeated = (service: ServiceFacts): boolean =>
+    (request.repeatsJobs === true && targets.includes(service)) || (runsAlways(service) && isComposeTarget(service));
+  const isDeclined = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'manual' && request.runsJobs !== true;
   // A job that failed is tried again if it is part of the project's start.
   const isDone = (service: ServiceFacts): boolean =>
     !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
@@ -67,14 +74,18 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     facts,
     request,
     targets,
-    scope.filter((service) => !isKept(service) || awaited.includes(service)),
+    scope.filter((service) => !isKept(service) || (awaited.includes(service) && !isDeclined(service))),
   );
 
   const awaitedJobs = awaited.filter(isKept);
   // An earlier job may undo a later one's work, as a reset does with a seed's.
   const followsJob = (job: ServiceFacts): boolean =>
-    dependenciesOf([job]).some((other) => other.isJob && (replaced.has(other) || !hasFinished(other)));
-  const dueJobs = awaitedJobs.filter((job) => request.runsJobs || replaced.has(job) || followsJob(job));
+    dependenciesOf([job]).some(
+      (other) => other.isJob && (replaced.has(other) || !hasFinished(other) || runsAlways(other)),
+    );
+  const dueJobs = awaitedJobs.filter(
+    (job) => !isDeclined(job) && (request.runsJobs || runsAlways(job) || replaced.has(job) || followsJob(job)),
+  );
   const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
   const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
   const needed = dependenciesOf(starting).filter((service) => !isKept(service));
@@ -101,6 +112,7 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     replaced,
     restarted: new Set(servers.filter(restartsWithReplaced)),
     keptJobs,
+    skippedJobs: keptJobs.filter((job) => isComposeTarget(job) || awaitedJobs.includes(job)),
     offeredJobs: keptJobs.filter((job) => awaitedJobs.includes(job)),
     scaleOf: (service) => (appliesScale(service) ? service.editedScale : null) ?? service.scale,
     dependenciesOf,
@@ -133,7 +145,7 @@ function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
   const hasCrashed = ({ containers }: ServiceFacts): boolean =>
     containers.some(({ exitCode }) => exitCode !== null && exitCode > 0 && exitCode < 128);
   const isHeldUp = service.containers.some(({ state }) => state === 'created') && [...replaced].some(hasCrashed);
-  return service.isNew || isHeldUp || (replaced.has(service) && hasCrashed(service));
+  return service.isNew || runsAlways(service) || isHeldUp || (replaced.has(service) && hasCrashed(service));
 }
 
 function selectReplaced(

@@ -4,6 +4,7 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import type { JobAnswer, JobAnswers } from '../../base/jobs.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import type { ValueChoice } from '../../platform/compose/project/compare.ts';
@@ -32,7 +33,9 @@ export type ProjectRequest = {
   /** A finished job among `services` runs again. */
   readonly repeatsJobs?: boolean;
   /** The jobs that the services wait for run again, even if they are unchanged. */
-  readonly runsJobs?: boolean;
+  readonly runsJobs?: boolean | 'unless-manual';
+  /** The answers that the user has just given. They are remembered when the plan is applied. */
+  readonly jobs?: JobAnswers;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
   readonly values?: ValueChoice;
@@ -87,6 +90,7 @@ export type ServiceFacts = {
   readonly editedScale: number | null;
   readonly declaredScale: number;
   readonly isJob: boolean;
+  readonly jobAnswer?: JobAnswer | undefined;
   /** It was not in the file at the last start, as far as is known. */
   readonly isNew: boolean;
   /** A program on this machine provides it, instead of a container. */
@@ -171,6 +175,8 @@ export type ProjectPlan = {
   readonly reconnections: readonly Reconnection[];
   /** The jobs that `runsJobs` would add. */
   readonly offeredJobs: readonly string[];
+  /** The skipped jobs about which to ask the user. */
+  readonly unansweredJobs: readonly string[];
   /** The variables about which to ask the user. Without an answer, their values stay. */
   readonly unclearVariables: readonly string[];
   /** Sentences for the user: what cannot be kept, every change, then what is kept. */

@@ -5,11 +5,15 @@ import { traitsOf } from '../../platform/compose/project/traits.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { createActionPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionChoice, ActionPreview } from '../../systems/contract/actions/types.ts';
+import { previewJobQuestion } from '../jobs/describe.ts';
 import { describeUnclearValue } from './describe.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProjectRequest } from './types.ts';
 
-type Variant = Pick<ProjectRequest, 'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins' | 'leader'>;
+type Variant = Pick<
+  ProjectRequest,
+  'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins' | 'leader' | 'jobs'
+>;
 
 /** A dialog's input holds what has been chosen so far. */
 export const parseVariant = (input: string): Variant => JSON.parse(input || '{}');
@@ -52,9 +56,10 @@ export function listVariants(changes: readonly PreparedChange[], input: string):
 export function findQuestion(changes: readonly PreparedChange[], input: string): ActionPreview | null {
   const change = changes.find(({ plan }) => plan.unclearVariables.length > 0);
   const name = change?.plan.unclearVariables[0];
-  if (change === undefined || name === undefined) return null;
-
   const chosen = parseVariant(input);
+  const [job] = changes.flatMap(({ plan }) => plan.unansweredJobs);
+  if (change === undefined || name === undefined) return job === undefined ? null : previewJobQuestion(job, chosen);
+
   const answer = (origin: 'shell' | 'file', label: string): ActionChoice =>
     createChoice(`from-${origin}`, label, { ...chosen, origins: { ...chosen.origins, [name]: origin } });
   return createActionPreview({

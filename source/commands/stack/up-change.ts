@@ -30,6 +30,7 @@ import { lockStack } from '../../journal/stack-lock.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { askAboutJobs } from './ask-about-jobs.ts';
 import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
 import type { UpOptions } from './options.ts';
 
@@ -48,7 +49,7 @@ async function readRequestFlags(context: Context): Promise<Partial<ProjectReques
     pull,
     renewsVolumes: renewAnonVolumes,
     // Scripts rely on `up --compose-file` to migrate.
-    runsJobs: runJobs || context.composeFile !== null,
+    runsJobs: runJobs || (context.composeFile !== null && 'unless-manual'),
     values: context.resetVariables ? 'reset' : 'update',
     files,
     leader: context.leader,
@@ -92,7 +93,7 @@ async function review(
   removed: readonly string[] = [],
 ): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
-  const change = canAsk ? await askAboutValues(proposed, context) : proposed;
+  const change = canAsk ? await askAboutValues(await askAboutJobs(proposed), context) : proposed;
   const { plan, facts } = change;
   const effects = await describeStart(change, removed);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { AlertReceiverKind } from '../../base/alert-receivers.ts';
+import { jobAnswers } from '../../base/jobs.ts';
 import { hostOfAddress } from '../../base/members.ts';
 import { sslModes } from '../../base/ssl-modes.ts';
 import { parseSwitch } from '../../base/switch.ts';
@@ -154,6 +155,10 @@ export const projectSchema = z
       .record(z.string(), service)
       .optional()
       .describe('Overrides for discovery, by service or container name.'),
+    jobs: z
+      .record(z.string(), z.enum(jobAnswers))
+      .optional()
+      .describe('When each finished job runs again: always (as with Compose), or manual.'),
     commands: z.record(z.string(), projectCommand).optional().describe("The team's own commands, by name."),
     app: createAppsSchema('optional'),
     rehearse: z

@@ -85,8 +85,12 @@ async function findProjectFiles(
   return adjacent;
 }
 
-/** Reads a file that may belong to another stack. A mistake is therefore thrown only if the file names a project. */
-export async function readProjectFileIn(folder: string, env: NodeJS.ProcessEnv): Promise<ProjectFile | null> {
+/** Reads a file that may belong to another stack. A mistake is therefore thrown only if the file has the needed key. */
+export async function readProjectFileIn(
+  folder: string,
+  env: NodeJS.ProcessEnv,
+  neededKey: 'project' | 'jobs' = 'project',
+): Promise<ProjectFile | null> {
   const path = projectFileIn(folder);
   if (path === null) return null;
 
@@ -96,7 +100,7 @@ export async function readProjectFileIn(folder: string, env: NodeJS.ProcessEnv):
   try {
     return parseProjectFile(text, path, env);
   } catch (error) {
-    if (/^[^#\r\n]*\bproject["']?\s*:/m.test(text)) throw error;
+    if (new RegExp(`^[^#\\r\\n]*\\b${neededKey}["']?\\s*:`, 'm').test(text)) throw error;
     return fallbackOnStackError(null)(error);
   }
 }

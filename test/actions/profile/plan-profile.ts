@@ -37,6 +37,7 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
         reconnections: [],
         possibleChanges: [],
         offeredJobs: [],
+        unansweredJobs: [],
         unclearVariables: [],
         calls,
         commands: calls.map(({ profiles, args, services }) =>

@@ -59,7 +59,8 @@ test('B rebuilds the selected service, and runs its changed migration', async ()
   screen.press('/');
   await press('web', /\/ ?web/);
   screen.press('Enter');
-  await press('B', /Rebuild ── web[\s\S]*› rebuild/);
+  await press('B', /Rebuild ── web[\s\S]*› every time/);
+  await press('Enter', /Rebuild ── web[\s\S]*› rebuild/);
   expect(await confirm()).toEqual({ 'migrate-1': 'create destroy start', 'web-1': replaced });
   expect(await shop.exec('web', 'cat', '/version')).toBe('v2');
 });
@@ -82,7 +83,7 @@ test('a build shows its output and can be cancelled, and a failed one shows its 
 
 test('P switches two profiles on, and one off', async () => {
   await chooseInProfileMenu('tools', /› switch tools on/);
-  expect(await confirm()).toEqual({ 'admin-1': created });
+  expect(await confirm()).toEqual({ 'migrate-1': 'start', 'admin-1': created });
   await chooseInProfileMenu('debug', /› switch debug on/);
   expect(await confirm()).toEqual({ 'debug-1': created });
   await chooseInProfileMenu('debug', /› switch debug off/);
@@ -95,7 +96,7 @@ test('U applies a changed variable', async () => {
   // Older versions of Compose also replace the dependents.
   const { stdout, stderr } = await shop.compose('--profile tools --dry-run up --no-start');
   const dependents = /admin-1 +Recreate/.test(stdout + stderr) ? { 'admin-1': replaced } : {};
-  expect(await confirm()).toEqual({ 'web-1': replaced, ...dependents });
+  expect(await confirm()).toEqual({ 'migrate-1': 'start', 'web-1': replaced, ...dependents });
   expect(await shop.variablesOf('web')).toContain('MODE=test');
 });
 

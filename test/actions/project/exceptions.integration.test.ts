@@ -106,6 +106,8 @@ if (runsLongScenarios()) {
     await press([], /web .*running/);
     await press(['U'], /› keep the container's value of API/);
     await press(['\x1b[B'], /› use the files' value/);
+    await press(['Enter'], /› every time/);
+    await press(['\x1b[B'], /› only when I choose it/);
     await press(['Enter'], /› apply/);
     await press(['J'], /migrate +run again +not running/);
     const { events } = await project.watch(() => press(['Enter'], /Done after/));

@@ -92,6 +92,7 @@ test('the scale, a changed dependency and a finished job survive a recreation', 
     worker: { ...server, ...after('migrate'), environment: { A: 'old' } },
     web: { ...server, depends_on: ['worker'] },
   });
+  project.write('.paws-top.yaml', { jobs: { migrate: 'manual' } });
   await project.compose('up -d --scale worker=3');
   expect((await act(project, 'container.recreate', 'web')).events).toEqual({ 'web-1': replaced });
   project.edit('compose.yaml', 'A: old', 'A: new');
@@ -124,7 +125,7 @@ test('a start fails with the job that its services wait for, and goes on once th
   expect((await act(project, 'stack.apply')).events).toEqual({ 'init-1': 'create destroy start', 'web-1': web });
 });
 
-test('a start repeats no job and enables no profile, and a job runs again when it is chosen', async () => {
+test('a start repeats no manual job and enables no profile, and a job runs again when it is chosen', async () => {
   const project = projectWith({
     migrate: job,
     reset: { ...job, profiles: ['danger'] },
@@ -133,6 +134,7 @@ test('a start repeats no job and enables no profile, and a job runs again when i
     web: { ...server, ...after('migrate') },
     worker: { ...server, depends_on: { mysql: { condition: 'service_started', required: false } } },
   });
+  project.write('.paws-top.yaml', { jobs: { migrate: 'manual' } });
   await project.compose('--profile danger up -d');
   await project.compose('stop web');
   await project.compose('rm --stop --force worker');

@@ -43,12 +43,14 @@ export async function describeStart(change: PreparedChange, removed: readonly st
   return effects;
 }
 
-/** Whether the start replaces nothing, repeats no job and loses nothing, and so needs no consent. */
-export function isHarmlessStart({ plan, request }: PreparedChange): boolean {
+/** Whether the start replaces nothing, repeats no job unasked and loses nothing, and so needs no consent. */
+export function isHarmlessStart({ plan, request, facts }: PreparedChange): boolean {
   // A pull due to `pull_policy` seldom brings a new image, so the user is asked only after it has brought one.
   const expectsNewImages = request.builds || request.pull === 'always';
   const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
-  const onlyStarts = expected.every(
+  const routine = facts.services.filter(({ jobAnswer }) => jobAnswer === 'always').map(({ name }) => name);
+  const others = expected.filter(({ service }) => !routine.includes(service));
+  const onlyStarts = others.every(
     ({ kind, outcome }) => kind === 'create' || kind === 'reconnect' || (kind === 'start' && outcome === 'runs'),
   );
   return onlyStarts && plan.losses.length === 0;

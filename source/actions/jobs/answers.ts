@@ -1,0 +1,80 @@
+/** The user's and the team's answers to the question of when a finished job runs again. */
+import { join } from 'node:path';
+import { logIgnoredError } from '../../base/debug.ts';
+import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { type JobAnswers, jobAnswers } from '../../base/jobs.ts';
+import { didYouMeanSuffix } from '../../base/nearest.ts';
+import { isJsonObject, objectWith, type Validator } from '../../base/validators.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { readTextOrNull } from '../../platform/address.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { isSamePath } from '../../platform/host-paths.ts';
+import { stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
+import { readProjectFileIn } from '../../systems/find/project-config.ts';
+
+type Project = Pick<ComposeProject, 'name' | 'folder' | 'file'>;
+/** Unrelated projects may have the same name. */
+type AnswersByFolder = Readonly<Record<string, JobAnswers>>;
+
+const version = 1;
+const recordOf =
+  (check: Validator): Validator =>
+  (value) =>
+    isJsonObject(value) && Object.values(value).every(check);
+const isStored = objectWith({
+  version: (value) => value === version,
+  folders: recordOf(recordOf((value) => jobAnswers.some((answer) => answer === value))),
+});
+
+const pathOf = (env: NodeJS.ProcessEnv, { name }: Project): string => join(stackStateDir(env, name), 'jobs.json');
+
+/** Returns null if the file cannot be understood. */
+function readStored(path: string): AnswersByFolder | null {
+  const text = readTextOrNull(path);
+  if (text === null) return {};
+
+  try {
+    const stored = JSON.parse(text);
+    if (isStored(stored)) return stored.folders;
+  } catch (error) {
+    logIgnoredError('parse the answers about jobs', error);
+  }
+  warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top; remove it to keep new answers`);
+  return null;
+}
+
+async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: Project): Promise<JobAnswers> {
+  const adjacent = await readProjectFileIn(folder, env, 'jobs');
+  const current = isSamePath(folder, process.cwd()) ? null : await readProjectFileIn(process.cwd(), env);
+  const answers = { ...adjacent?.jobs, ...(current?.project === name && current.jobs) };
+  const names = file.services.map((service) => service.name);
+  for (const job of Object.keys(answers).filter((key) => !names.includes(key)))
+    warnOnce(
+      sanitizeLine(`"jobs" in the project file has the unknown service "${job}"${didYouMeanSuffix(job, names)}`),
+    );
+  return answers;
+}
+
+/** The project file wins, so that it can change a remembered answer. @throws StackError `usage` if its `jobs` cannot be read */
+export async function readJobAnswers(env: NodeJS.ProcessEnv, project: Project): Promise<JobAnswers> {
+  return { ...readStored(pathOf(env, project))?.[project.folder], ...(await readTeamAnswers(env, project)) };
+}
+
+/** A failure costs only another question, so it is a warning. */
+export async function rememberJobAnswers(
+  env: NodeJS.ProcessEnv,
+  project: Project,
+  answers: JobAnswers | undefined,
+): Promise<void> {
+  if (answers === undefined) return;
+  const path = pathOf(env, project);
+  const stored = readStored(path);
+  if (stored === null) return;
+
+  const folders = { ...stored, [project.folder]: { ...stored[project.folder], ...answers } };
+  await writePrivateFile(path, `${JSON.stringify({ version, folders }, null, 2)}\n`).catch((error: unknown) => {
+    if (!(error instanceof StackError)) throw error;
+    warnOnce(`cannot remember when the jobs of "${project.name}" run: ${error.message}`);
+  });
+}

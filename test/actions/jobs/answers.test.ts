@@ -1,0 +1,46 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { readJobAnswers, rememberJobAnswers } from '../../../source/actions/jobs/answers.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
+
+function createShop() {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-jobs-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = parseComposeFile('services: { migrate: { image: a }, seed: { image: a } }', {}) ?? expect.unreachable();
+  return {
+    env: { XDG_STATE_HOME: join(folder, 'state') },
+    project: { name: 'shop', folder, file },
+    writeProjectFile: (text: string) => writeFileSync(join(folder, '.paws-top.yaml'), text),
+  };
+}
+
+test('answers add up, belong to their folder, and yield to the project file', async () => {
+  const { env, project, writeProjectFile } = createShop();
+  await rememberJobAnswers(env, project, { migrate: 'always' });
+  await rememberJobAnswers(env, project, { seed: 'always' });
+  expect(await readJobAnswers(env, project)).toEqual({ migrate: 'always', seed: 'always' });
+  expect(await readJobAnswers(env, createShop().project)).toEqual({});
+
+  writeProjectFile('jobs: { seed: manual }');
+  expect(await readJobAnswers(env, project)).toEqual({ migrate: 'always', seed: 'manual' });
+});
+
+test('a mistake in a project file stops a change only if the file has answers', async () => {
+  const { env, project, writeProjectFile } = createShop();
+  writeProjectFile('jobs: { seed: never }');
+  await expect(readJobAnswers(env, project)).rejects.toMatchObject({ kind: 'usage' });
+  writeProjectFile('sslmode: sometimes');
+  expect(await readJobAnswers(env, project)).toEqual({});
+});
+
+test("a newer version's answers are neither used nor overwritten", async () => {
+  const { env, project } = createShop();
+  const path = join(stackStateDir(env, 'shop'), 'jobs.json');
+  const text = JSON.stringify({ version: 2, folders: { [project.folder]: { seed: 'always' } } });
+  await writePrivateFile(path, text);
+  await rememberJobAnswers(env, project, { migrate: 'always' });
+  expect([await readJobAnswers(env, project), readFileSync(path, 'utf8')]).toEqual([{}, text]);
+});
