@@ -32,6 +32,8 @@ export type ServiceFacts = {
   readonly hasBuild?: true;
   /** The Compose files have changed since the container was created. */
   readonly differsFromFile?: true;
+  /** It is a finished job, and has not run with its current image. */
+  readonly hasOldImage?: true;
   /** The dependencies that keep a created container from starting. */
   readonly waitsFor?: readonly { readonly service: string; readonly until: 'started' | 'healthy' | 'completed' }[];
   /** Its published TCP ports. `hostIp` is null if the port is published on all addresses. */
@@ -108,6 +110,8 @@ export type ProjectFacts = Pick<ProjectStatus, 'profiles'> & {
   readonly inactiveServices: readonly string[];
   /** Why the files cannot be read as they are now. */
   readonly fileProblem?: string;
+  /** What could not be checked, and why. */
+  readonly unchecked?: string;
   /** Set for the included stack. */
   readonly isShipped?: true;
   /** The command that applies its files, for the folder and the flags with which it is watched. */

@@ -18,7 +18,7 @@ import { assessContainers, listOneOffRows, withInspectionProblems, withInspectio
 import { withNetworkFindings } from './cut-off-members.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
-import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
+import { attributeToStop, describeProject, listOutdatedJobNotes, listProjectNotes } from './project-rules.ts';
 import { withLocatedSettings } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
@@ -71,6 +71,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...strandedClientReasons(snapshot),
     ...unhealedReasons(snapshot),
     ...listProjectNotes(snapshot),
+    ...listOutdatedJobNotes(containers.rows, snapshot),
   ];
   const verdict = overallVerdict(snapshot, withInspectionReasons(allReasons, snapshot));
   const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
@@ -79,9 +80,9 @@ export function assessSnapshot(snapshot: Snapshot): Report {
   return addHostRows({ ...result, verdict: { ...verdict, reasons: attributeToStop(linked, snapshot) } }, snapshot);
 }
 
-function listUnchecked({ evidence, forbiddenWrites = [] }: Snapshot): readonly string[] {
+function listUnchecked({ evidence, project, forbiddenWrites = [] }: Snapshot): readonly string[] {
   const writes = forbiddenWrites.map(({ member, why }) => sanitizeLine(`whether ${member} accepts writes: ${why}`));
-  return [...writes.sort(), ...(evidence?.unchecked ?? [])];
+  return [...writes.sort(), ...(evidence?.unchecked ?? []), ...(project?.unchecked ? [project.unchecked] : [])];
 }
 
 /** A member that refuses only paws-top is not down, but out of our reach. */

@@ -145,6 +145,7 @@ function containerRow(container: SnapshotContainer, serviceState: ServiceState, 
     ageMs: container.usage.at === null ? null : Math.max(0, now - container.usage.at),
     ...rowErrorFields({ ...container.usage, status }, container, now),
     ...pickServiceFacts(container),
+    ...(serviceState === 'finished' && container.hasOldImage && { hasOldImage: true }),
   };
 }
 

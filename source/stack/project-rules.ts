@@ -7,7 +7,7 @@ import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
 import { createReason, isErrorExit } from '../model/member-reasons.ts';
 import { findUpCommand } from '../model/presence.ts';
-import type { Report } from '../model/report.ts';
+import type { ContainerRow, Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { hasEvidence } from './causes/explanations.ts';
 
@@ -128,7 +128,13 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   ];
 }
 
-const listServices = (containers: readonly Container[]): readonly string[] => [
+export function listOutdatedJobNotes(rows: readonly ContainerRow[], snapshot: Snapshot): readonly Finding[] {
+  const jobs = listServices(rows.filter(({ hasOldImage }) => hasOldImage));
+  const command = [upCommandOf(snapshot), ...jobs.map((name) => `--service ${name}`)].join(' ');
+  return createNote('containers.job-outdated', `not yet run with the current image, which \`${command}\` does`, jobs);
+}
+
+const listServices = (containers: readonly Pick<Container, 'service' | 'name'>[]): readonly string[] => [
   ...new Set(containers.map(({ service, name }) => sanitizeLine(service ?? name))),
 ];
 

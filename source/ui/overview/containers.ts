@@ -119,7 +119,7 @@ const isFinishedJob = ({ isJob, state, exitCode }: ContainerRow): boolean =>
 
 /** Every service that a project declares stays visible, so that it can be started. */
 const isHidden = (row: ContainerRow, { project }: Report): boolean =>
-  project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row);
+  project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row) && !row.hasOldImage;
 
 /** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
 const isCleanlyStopped = ({ role, state, exitCode, serviceState }: ContainerRow): boolean =>
@@ -171,6 +171,8 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
   if (row.waitsFor !== undefined) return [span(sanitizeText(describeWait(row)))];
   if (row.state === 'missing' && row.isFailing)
     return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
+
+  if (row.hasOldImage) return [span('not run with its current image', 'strong'), span('old image', 'strong')];
 
   const ports = row.portsCell.map(({ text }) => text).join('');
   const notes = [

@@ -21,9 +21,11 @@ export function suggestActions(report: Report, container: string | null): readon
   return suggestions;
 }
 
-function suggestForState({ state, isJob }: ContainerRow): Suggestion {
+function suggestForState({ state, isJob, hasOldImage }: ContainerRow): Suggestion {
   if (state === 'running' || state === 'restarting') return { action: 'container.restart', label: 'restart' };
   if (state === 'paused') return { action: 'container.unpause', label: 'unpause' };
   if (state === 'missing' || state === 'created') return { action: 'container.up', label: 'start' };
-  return isJob ? { action: 'container.run-again', label: 'run again' } : { action: 'container.start', label: 'start' };
+  return isJob || hasOldImage
+    ? { action: 'container.run-again', label: 'run again' }
+    : { action: 'container.start', label: 'start' };
 }

@@ -1,5 +1,7 @@
 /** A project's jobs: the question at a terminal, the answers that scripts follow, and what is no job. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { Finding } from '../../../source/model/finding.ts';
+import type { Report } from '../../../source/model/report.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { expectChange, projectOf } from '../project/expect-change.ts';
 import { after, job, type OwnProject, replaced, server } from '../project/own-project.ts';
@@ -49,13 +51,31 @@ test('the screen asks, and Enter applies the new migration', async () => {
   const project = await startShop();
   await project.compose('build');
   const press = open(project, '--project', project.name);
-  await press([], /web .*running/);
+  await press([], /migrate .*not run with its current image/);
   await press(['U'], /› every time, as Compose does/);
   await press(['Enter'], /› apply/);
   const { events } = await project.watch(() => press(['Enter'], /Done after/));
   expect(events).toEqual({ 'migrate-1': repeated, 'web-1': replaced });
   expect((await project.compose('logs migrate')).stdout).toContain('v2');
   await expectChange(project, 'up .', { 'migrate-1': 'start' });
+});
+
+test('status names a job that a script has skipped, until its advice is followed', async () => {
+  const project = await startShop();
+  async function findNote(): Promise<Finding | undefined> {
+    const { verdict }: Report = JSON.parse((await project.paws(`status --json --project ${project.name}`)).stdout);
+    return verdict.reasons.find(({ code }) => code === 'containers.job-outdated');
+  }
+  expect(await findNote()).toBeUndefined();
+
+  await expectChange(project, 'up . --build --yes', { 'web-1': replaced });
+  const note = await findNote();
+  expect(note).toMatchObject({ level: 'ok', members: ['migrate'] });
+  await expectChange(project, `${/`paws-top (.*)`/.exec(note?.text ?? '')?.[1]} --yes`, { 'migrate-1': repeated });
+  expect(await findNote()).toBeUndefined();
+
+  project.edit('compose.yaml', 'command: cat', `image: ${project.name}-web\n    command: cat`);
+  expect(await findNote()).toMatchObject({ members: ['migrate'] });
 });
 
 test('a server that has exited with 0 while another needs it is degraded, and up starts it', async () => {

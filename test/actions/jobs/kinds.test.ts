@@ -33,7 +33,7 @@ function judge({ api, web, exposed = [[], []], ranMs = 25_000, wasStopped = fals
   const all = [details, containerWith({ ports: expose(exposed[1]), container: { id: 'web', service: 'web' } })];
 
   const topology = { containers: all.map(({ container }) => ({ ...container, role: null })) } as unknown as Topology;
-  const [container, dependent] = withServiceFacts(topology, file, () => false, all);
+  const [container, dependent] = withServiceFacts(topology, file, () => ({}), all);
   const observed = { isPublished: false, exits: [{ code: 0, ranMs, wasRequested: wasStopped }] };
   const dependents = dependent?.dependencies?.includes('api') ? ['web'] : [];
   const { state, remarks } = judgeService({ container, observed, dependents } as unknown as ServiceInput);

@@ -60,6 +60,25 @@ test("NO_COLOR removes all colours, and another machine's loopback port is no li
   expect(screen.raw()).not.toMatch(/\x1b\[[\d;]*3[0-7]m|http:/);
 });
 
+test('a finished job is shown and noted only while it has not run with its current image', async () => {
+  const finished = { state: 'exited', exitCode: 0, health: 'none' } as const;
+  const snapshot: Snapshot = {
+    ...projectOf({
+      web: {},
+      migrate: { ...finished, isJob: true, hasOldImage: true },
+      seed: { ...finished, isJob: true },
+      stopped: { ...finished, sign: 'server', hasOldImage: true },
+    }),
+    project: { profiles: [], inactiveServices: [] },
+  };
+  const screen = await openProject(snapshot);
+  expect(screen.text()).toMatch(/migrate +finished .*not run with its current image/);
+  expect(screen.text()).not.toContain('seed');
+  expect(viewOf(snapshot).report.verdict.reasons).toMatchObject([
+    { code: 'containers.job-outdated', level: 'ok', members: ['migrate'] },
+  ]);
+});
+
 test.each([3, 30])('of 60 services, %i failing ones are first and are counted', async (failing) => {
   const services = Array.from({ length: 60 }, (_, index) => [`app${index + 10}`, index < 60 - failing ? {} : crashed]);
   const screen = await openProject(projectOf(Object.fromEntries(services)));

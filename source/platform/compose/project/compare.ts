@@ -260,9 +260,13 @@ async function findOutdatedImages(
 
 /**
  * Returns the services whose containers differ from their files. A hash that differs although no file was edited does
- * not count: it comes from another version of Compose, or from a value that cannot be read back. @throws StackError
+ * not count: it comes from another version of Compose, or from a value that cannot be read back. `retagged` has all
+ * services whose files name another image, finished jobs included. @throws StackError
  */
-export async function findChangedServices(engine: ProjectEngine, launch: ProjectLaunch): Promise<readonly string[]> {
+export async function findChangedServices(
+  engine: ProjectEngine,
+  launch: ProjectLaunch,
+): Promise<Readonly<Record<'changed' | 'retagged', readonly string[]>>> {
   const services = await resolveServices(engine, launch, launch.profiles, 'keep');
   const differences = await readDifferences(engine, services);
   // A finished job that nothing waits for has nothing to apply. Its next run uses the current files.
@@ -285,5 +289,8 @@ export async function findChangedServices(engine: ProjectEngine, launch: Project
       kinds.some((kind) => (kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image'))
     );
   };
-  return services.filter(isChanged).map(({ declared }) => declared.name);
+  const retagged = [...differences.keys()].filter((name) =>
+    differences.get(name)?.some(({ kind }) => kind === 'image'),
+  );
+  return { changed: services.filter(isChanged).map(({ declared }) => declared.name), retagged };
 }

@@ -102,7 +102,7 @@ export async function findDriftedContainers(dependencies: {
 
   const engine = { ...dependencies, compose: async () => compose, mayFetch: false };
   const launch = await readLaunch(engine, project, composeContainers);
-  const names = await findChangedServices(engine, launch);
+  const { changed: names } = await findChangedServices(engine, launch);
   const changed = launch.services.filter(({ declared }) => names.includes(declared.name));
   return changed.flatMap((service) =>
     service.containers.map(({ container }) => ({ container: container.name, service: service.declared.name })),

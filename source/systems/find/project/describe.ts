@@ -1,6 +1,6 @@
 /** Combines a project's definition with its containers. Pure. */
 
-import type { Container, ProjectFacts, Topology } from '../../../base/topology.ts';
+import type { Container, ProjectFacts, ServiceFacts, Topology } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -81,10 +81,25 @@ function listServices({ project, containers: all, projectFile, lastStart }: Inpu
   });
 }
 
+/** Lists the containers that may be finished jobs of the active profiles. The verdict's judge has the last word. */
+export function listEndedWell(
+  file: ComposeFile,
+  profiles: readonly string[],
+  all: readonly ContainerDetails[],
+): readonly ContainerDetails[] {
+  const active = servicesInAnyProfile(file, profiles);
+  return all.filter((details) => {
+    const { state, exitCode, service } = details.container;
+    if (state !== 'exited' || exitCode !== 0) return false;
+    const declared = active.find(({ name }) => name === service);
+    return declared !== undefined && findServiceSign({ file, declared, details, all }) !== 'server';
+  });
+}
+
 export function withServiceFacts(
   { containers }: Topology,
   file: ComposeFile,
-  differsFromFile: (container: Container) => boolean,
+  findDifferences: (container: Container) => Pick<ServiceFacts, 'differsFromFile' | 'hasOldImage'>,
   allDetails: readonly ContainerDetails[],
 ): readonly Container[] {
   const byName = new Map(file.services.map((service) => [service.name, service]));
@@ -101,7 +116,7 @@ export function withServiceFacts(
       ...(sign && { sign }),
       ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
       ...(declared?.buildTarget != null && { hasBuild: true }),
-      ...(differsFromFile(container) && { differsFromFile: true }),
+      ...findDifferences(container),
       ...(waitsFor.length > 0 && { waitsFor }),
     };
   });

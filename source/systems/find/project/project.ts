@@ -1,6 +1,6 @@
 /** The part of discovery that reads a stack's Compose files. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Container, ProjectFacts } from '../../../base/topology.ts';
+import type { Container, ProjectFacts, ServiceFacts } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import type { DiscoveredStack } from '../../../model/access.ts';
 import type { ComposeFile } from '../../../platform/compose/compose-file.ts';
@@ -13,7 +13,7 @@ import type { ContainerDetails, UninspectedContainer } from '../../../platform/c
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
 import { type Definition, loadDefinition } from './definition.ts';
-import { describeServices, withServiceFacts } from './describe.ts';
+import { describeServices, listEndedWell, withServiceFacts } from './describe.ts';
 import { areFilesUntouched, type ProjectWatch } from './watch.ts';
 
 type Query = {
@@ -55,9 +55,10 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
 
   const { latest, isDone } = load;
   const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query, load.startedAt);
-  const project = latest === null ? null : applyDefinition(latest, query, selection, advice);
+  const project = latest === null ? null : await applyDefinition(latest, query, selection, advice);
   const comparing = query.watch?.comparing;
-  const isOutdated = (): boolean => latest !== null && haveFilesChanged(latest.times);
+  const isOutdated = (): boolean =>
+    latest !== null && (haveFilesChanged(latest.times) || project?.haveJobImagesChanged?.() === true);
   return {
     expectedServices: project?.expectedServices ?? null,
     serviceNames: project?.serviceNames ?? null,
@@ -100,12 +101,12 @@ async function readAdvice(
   return notices.length === 0 ? {} : { notice: notices.join(' ') };
 }
 
-function applyDefinition(
+async function applyDefinition(
   { project, problem, times }: Definition,
   query: Query,
   { explicit }: Selection,
   advice: Advice,
-): DiscoveredProject {
+): Promise<DiscoveredProject & { readonly haveJobImagesChanged?: () => boolean }> {
   if (project === null) {
     const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
     const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
@@ -125,7 +126,19 @@ function applyDefinition(
     containers.length > 0 && lastStart?.services.every(({ name }) => name !== service) === true;
   const differs = (container: Container): boolean =>
     container.state === 'missing' ? isAdded(container) : watch?.comparison.changedIds.has(container.id) === true;
+  const jobs = project.isShipped ? [] : listEndedWell(project.file, facts.profiles, containers);
+  const jobSubject = { platform, jobs, containers };
+  const outdated = (await watch?.jobImages.read(jobSubject)) ?? { ids: [] };
+  const hasOldImage = ({ id }: Container): boolean =>
+    jobs.some(({ container }) => container.id === id) &&
+    (outdated.ids.includes(id) || watch?.comparison.retaggedIds.has(id) === true);
+  const findDifferences = (container: Container): ServiceFacts => ({
+    ...(differs(container) && { differsFromFile: true }),
+    ...(hasOldImage(container) && { hasOldImage: true }),
+  });
+  const { unchecked } = outdated;
   return {
+    haveJobImagesChanged: () => watch?.jobImages.hasChanged(jobSubject, outdated) === true,
     expectedServices,
     serviceNames: project.file.services.map(({ name }) => name),
     file: project.file,
@@ -135,8 +148,8 @@ function applyDefinition(
       ...stack,
       topology: {
         ...topology,
-        containers: withServiceFacts(topology, project.file, differs, containers),
-        project: { ...facts, ...advice, ...(fileProblem && { fileProblem }) },
+        containers: withServiceFacts(topology, project.file, findDifferences, containers),
+        project: { ...facts, ...advice, ...(fileProblem && { fileProblem }), ...(unchecked && { unchecked }) },
       },
     }),
   };

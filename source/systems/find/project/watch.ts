@@ -14,6 +14,7 @@ import type { FileTimes } from '../../../platform/compose/project/file-times.ts'
 import type { Selection } from '../../../platform/compose/project/select.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { JobImageWatch } from './outdated-jobs.ts';
 
 type Subject = {
   readonly platform: Platform;
@@ -23,15 +24,21 @@ type Subject = {
 };
 
 /** It holds the ids of containers, so that a replaced one loses its mark at once. */
-type Comparison = { readonly changedIds: ReadonlySet<string>; readonly problem: string | null };
+type Comparison = {
+  readonly changedIds: ReadonlySet<string>;
+  /** The containers whose files name another image. */
+  readonly retaggedIds: ReadonlySet<string>;
+  readonly problem: string | null;
+};
 
-const unchanged: Comparison = { changedIds: new Set(), problem: null };
+const unchanged: Comparison = { changedIds: new Set(), retaggedIds: new Set(), problem: null };
 
 export class ProjectWatch {
   /** The last one that had files, which Compose forgets at `down`. */
   lastSelection: Selection | null = null;
   /** Finding it reads the state of every project, so it is kept until `key` changes. */
   upCommand: { readonly key: string; readonly text: string } | null = null;
+  readonly jobImages = new JobImageWatch();
   comparison = unchanged;
   /** Resolves when the comparison in progress has ended; null if there is none. */
   comparing: Promise<void> | null = null;
@@ -98,14 +105,19 @@ export class ProjectWatch {
     if (!mayDiffer(subject)) return unchanged;
 
     const { findChangedServices } = await import('../../../platform/compose/project/compare.ts');
-    const services = await findChangedServices(engine, launch);
+    const { changed: services, retagged } = await findChangedServices(engine, launch);
     const changed = containers.filter(({ container }) => services.includes(container.service ?? ''));
     const matching = containers.filter(
       (details) => details.origin.revision !== undefined && !changed.includes(details),
     );
     const ids = new Set(matching.map(({ container }) => container.id));
     this.#matched = { times: JSON.stringify([...subject.times]), ids };
-    return { changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)), problem: null };
+    const withOtherImage = containers.filter(({ container }) => retagged.includes(container.service ?? ''));
+    return {
+      changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)),
+      retaggedIds: new Set(withOtherImage.map(({ container }) => container.id)),
+      problem: null,
+    };
   }
 }
 

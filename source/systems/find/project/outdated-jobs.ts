@@ -1,0 +1,83 @@
+/** Finds the finished jobs whose image has been built or pulled since they ran. */
+import { StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { filterReplaced } from '../../../platform/compose/replaced-images.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { createEngineCliRunners } from '../../../platform/engine-cli.ts';
+import type { Platform } from '../../../platform/platform.ts';
+
+export type JobImageSubject = {
+  readonly platform: Platform;
+  readonly jobs: readonly ContainerDetails[];
+  /** All containers of the project. A new one often follows a build. */
+  readonly containers: readonly ContainerDetails[];
+};
+
+export type OutdatedJobs = {
+  readonly ids: readonly string[];
+  /** What could not be read, and why. */
+  readonly unchecked?: string;
+};
+
+/** A build alone causes no event of a container, so the images are polled. */
+const maxAgeMs = 15_000;
+
+export class JobImageWatch {
+  #reading: Promise<OutdatedJobs> = Promise.resolve({ ids: [] });
+  #latest: OutdatedJobs = { ids: [] };
+  #key = '';
+  #readAt = 0;
+  #hasThrown = false;
+  /** By container and image. Each answer costs two processes, and never changes. */
+  readonly #isReplaced = new Map<string, boolean>();
+
+  read(subject: JobImageSubject): Promise<OutdatedJobs> {
+    const key = JSON.stringify(
+      [subject.jobs, subject.containers].map((list) => list.map(({ container }) => container.id)),
+    );
+    if (key === this.#key && Date.now() - this.#readAt < maxAgeMs) return this.#reading;
+
+    this.#key = key;
+    this.#hasThrown = false;
+    this.#readAt = Date.now();
+    this.#reading = this.#find(subject).then((result) => {
+      this.#latest = result;
+      return result;
+    });
+    return this.#reading;
+  }
+
+  /** Whether a later reading differs from `shown`. Starts the next reading when it is due, and does not wait for it. */
+  hasChanged(subject: JobImageSubject, shown: OutdatedJobs): boolean {
+    // The discovery that follows gets the same rejection, and reports it.
+    this.read(subject).catch(() => {
+      this.#hasThrown = true;
+    });
+    return this.#hasThrown || JSON.stringify(this.#latest) !== JSON.stringify(shown);
+  }
+
+  async #find({ platform, jobs }: JobImageSubject): Promise<OutdatedJobs> {
+    try {
+      const results = await Promise.all(jobs.map((job) => this.#hasOldImage(platform, job)));
+      return { ids: jobs.filter((_, index) => results[index]).map(({ container }) => container.id) };
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      const unchecked = sanitizeLine(`whether the jobs have run with their current images: ${error.message}`);
+      return { ids: this.#latest.ids, unchecked };
+    }
+  }
+
+  async #hasOldImage(platform: Platform, job: ContainerDetails): Promise<boolean> {
+    const { container, imageId = '' } = job;
+    const image = await platform.inspectImage?.(container.image);
+    if (image == null || image.id.endsWith(imageId)) return false;
+
+    const key = `${container.id} ${image.id}`;
+    if (!this.#isReplaced.has(key)) {
+      const { cli } = createEngineCliRunners(platform, { env: process.env });
+      const replaced = await filterReplaced(cli, [job], new Map([[container.image, image.id]]));
+      this.#isReplaced.set(key, replaced.length > 0);
+    }
+    return this.#isReplaced.get(key) === true;
+  }
+}
