@@ -32,6 +32,8 @@ export type Service = {
 
 export type Design = {
   services: Service[];
+  /** The project file answers "as Compose does" for every job. */
+  readonly runsJobsAlways: boolean;
   readonly override: Record<string, object>;
   readonly dotEnv: Record<string, string | undefined>;
   readonly envFile: Record<string, string>;
@@ -48,7 +50,7 @@ export const createService = (name: string, traits: Partial<Service>): Service =
 /** The profiles that are switched by hand. Only `.env` switches `search`. Each profile has one service of its name. */
 export const manualProfiles = ['tools', 'debug'];
 
-export function generateDesign({ chance, pick }: Random): Design {
+export function generateDesign({ chance, pick }: Random, { runsJobsAlways }: Pick<Design, 'runsJobsAlways'>): Design {
   const shared = { LEVEL: variable('LEVEL'), SHARED: variable('SHARED:-off') };
   const follows = pick(['restart', undefined] as const);
   const services = [
@@ -82,7 +84,13 @@ export function generateDesign({ chance, pick }: Random): Design {
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
-  return { services, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' }, envFile: { SETTING: '0' } };
+  return {
+    services,
+    runsJobsAlways,
+    override: {},
+    dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' },
+    envFile: { SETTING: '0' },
+  };
 }
 
 /** Returns these services and all that they need, directly or not. */
@@ -136,6 +144,8 @@ export function renderFiles(design: Design, project: string, registry: string): 
     '.env': formatVariables(design.dotEnv),
     'app.env': formatVariables(design.envFile),
   };
+  const answers = design.services.filter(({ isJob }) => isJob).map(({ name }) => [name, 'always']);
+  if (design.runsJobsAlways) files['.paws-top.yaml'] = stringify({ jobs: Object.fromEntries(answers) });
   for (const { name, source } of design.services.filter(({ source }) => source !== undefined)) {
     files[`${name}/Dockerfile`] = `FROM ${tinyImage}\nCOPY version /version\n`;
     // With a shared layer, one build would change what another finds in the cache.

@@ -5,6 +5,7 @@
  * PAWS_TEST_STEPS  the number of commands, ten to a day
  * PAWS_TEST_SEED   other days
  * PAWS_TEST_DAYS   only these days, such as 3,17
+ * PAWS_TEST_JOBS   `always` answers every job "as Compose does", and `unanswered` none; by default, the days alternate
  * PAWS_TEST_CLI    the absolute path of another build's cli.js
  */
 import { rmSync } from 'node:fs';
@@ -112,7 +113,9 @@ test.each(days)(
   { timeout: 900_000 },
   async ({ day, steps }) => {
     const random = createRandom(`${seed} ${day}`);
-    const design = generateDesign(random);
+    const jobs = process.env.PAWS_TEST_JOBS ?? (day % 2 === 0 ? 'always' : 'unanswered');
+    expect(['always', 'unanswered']).toContain(jobs);
+    const design = generateDesign(random, { runsJobsAlways: jobs === 'always' });
     const ours = createTwin(design, registry.address);
     const theirs = createTwin(design, registry.address);
     const twins = [ours, theirs];
@@ -121,7 +124,10 @@ test.each(days)(
     const shape = design.services.map(
       ({ name, needs, follows }) => `${name}(${needs}${follows ? `; ${follows}` : ''})`,
     );
-    const diary = [`PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day}`, `services and their needs: ${shape.join(' ')}`];
+    const diary = [
+      `PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day} PAWS_TEST_JOBS=${jobs}`,
+      `services and their needs: ${shape.join(' ')}`,
+    ];
     const output: string[] = [];
     const log = (line: string) => output.push(line);
     const reference = new Reference(design, theirs, log);

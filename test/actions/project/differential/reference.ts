@@ -3,11 +3,13 @@
  *
  * 1. A manual scale and profiles that were switched on by hand stay; after `down`, as paws-top last saw them.
  * 2. A value from an earlier shell stays while a container has it.
- * 3. The running dependencies of a named service are left alone.
+ * 3. The running dependencies of a named service are left alone. `profile --add` leaves all servers alone.
  * 4. A finished job that nothing waits for runs only if it is named.
  * 5. A finished job that a service waits for runs if Compose replaces it, if it is named, or with `--run-jobs`.
  * 6. A service follows a replaced one whose network it shares, or on which it has `restart: true`.
  * 7. `down` covers the whole project: every profile, and the containers of deleted services.
+ *
+ * If every job is answered "as Compose does", 4 and 5 do not exist.
  */
 import type { ContainerInspectInfo } from 'dockerode';
 import { type Design, manualProfiles, type Service, withDependencies } from './design.ts';
@@ -32,6 +34,7 @@ export const downCommand = '--profile * down --remove-orphans';
 const namesOf = (services: readonly Service[]): string[] => services.map(({ name }) => name);
 const isRunning = (all: Containers, { name }: Service): boolean =>
   containersOf(all, name).some(({ State }) => State.Running);
+const hasExited = ({ State }: ContainerInspectInfo): boolean => State.Status === 'exited';
 const isFinished = (all: Containers, { name, isJob }: Service): boolean =>
   isJob === true && containersOf(all, name).some(({ State }) => State.Status === 'exited' && State.ExitCode === 0);
 
@@ -66,7 +69,7 @@ export class Reference {
 
     if (request.kind === 'up') await this.#up(request.service, request.flags);
     else if (request.kind === 'down') await this.#compose(downCommand, ...request.flags);
-    else if (request.kind === 'add') await this.#createAndStart([request.service], ['--no-recreate'], []);
+    else if (request.kind === 'add') await this.#add(request.service);
     else {
       await this.#compose('rm --stop --force', request.service.name);
       this.#profiles.delete(request.service.name);
@@ -92,6 +95,20 @@ export class Reference {
     return this.#scale !== 1 && namesOf(services).includes('web') ? [`--scale web=${this.#scale}`] : [];
   }
 
+  /** Whether exception 4 or 5 may leave the service out. */
+  #isExcepted(all: Containers, service: Service): boolean {
+    return !this.#design.runsJobsAlways && isFinished(all, service);
+  }
+
+  async #add(service: Service): Promise<void> {
+    const needed = withDependencies(this.#design, [service]);
+    const jobs = needed.filter(({ name, isJob }) => isJob && containersOf(this.#before, name).some(hasExited));
+    // Exception 3.
+    const spared = withDependencies(this.#design, jobs).filter(({ isJob }) => !isJob);
+    if (jobs.length > 0) await this.#replaceOutdated(jobs, jobs, spared, []);
+    await this.#createAndStart([service], ['--no-recreate'], []);
+  }
+
   async #up(named: Service | null, flags: readonly UpFlag[]): Promise<void> {
     const { services, dotEnv } = this.#design;
     const profiles = [undefined, dotEnv.COMPOSE_PROFILES, ...this.#profiles];
@@ -112,7 +129,7 @@ export class Reference {
 
     // Exception 4.
     const isWanted = (service: Service) =>
-      !isFinished(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
+      !this.#isExcepted(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
     const roots = named ? [named] : targets.filter(isWanted);
     const repeated = targets.filter((service) => service === named || flags.includes('--run-jobs'));
     const options = flags.filter((flag) => flag === '--renew-anon-volumes');
@@ -152,7 +169,7 @@ export class Reference {
     repeated: readonly Service[],
   ): Promise<void> {
     const services = withDependencies(this.#design, roots);
-    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !isFinished(all, service);
+    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !this.#isExcepted(all, service);
     const startsAll = services.every((service) => isDue(this.#before, service));
     await this.#compose(
       startsAll ? 'up -d' : 'up --no-start',
