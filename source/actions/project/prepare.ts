@@ -6,6 +6,7 @@ import type { SubprocessResult } from '../../base/process/run.ts';
 import { quoteForShell } from '../../base/shell.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { isAwaitedJob } from '../../platform/compose/jobs.ts';
 import {
   type ResolvedLaunchService,
   readDifferences,
@@ -20,7 +21,6 @@ import {
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { dryRunTimeoutMs, parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
-import { isAwaitedJob } from '../../platform/compose/project/jobs.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';

@@ -1,8 +1,8 @@
 /** A plan and the verdict get the same project, and must agree on what is a job. */
 import { expect, test } from 'vitest';
 import type { Topology } from '../../../source/base/topology.ts';
+import { isJob } from '../../../source/platform/compose/jobs.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
-import { isJob } from '../../../source/platform/compose/project/jobs.ts';
 import { judgeService } from '../../../source/stack/services/state.ts';
 import type { ServiceInput } from '../../../source/stack/services/types.ts';
 import { withServiceFacts } from '../../../source/systems/find/project/describe.ts';

@@ -1,5 +1,5 @@
 import { retryOnce } from '../../../base/wait.ts';
-import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
+import { isAwaitedJob } from '../../../platform/compose/jobs.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { addDiagnosis, createAcceptanceCheck, diagnoseProject } from '../diagnosis.ts';

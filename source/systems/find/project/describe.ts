@@ -5,7 +5,7 @@ import type { ProjectFile } from '../../../config/project-file.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { type ComposeFile, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
-import { findServiceSign, isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
+import { findServiceSign, isAwaitedJob, isJob } from '../../../platform/compose/jobs.ts';
 import type { LastStart } from '../../../platform/compose/project/last-start.ts';
 import { findActiveProfiles, listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';

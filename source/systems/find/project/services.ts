@@ -2,7 +2,7 @@
 import type { Container, ContainerRole, ServiceFacts, SystemName } from '../../../base/topology.ts';
 import { readClientSettings } from '../../../config/clients/variables.ts';
 import type { ComposeFile, ComposeService, ServiceDependency } from '../../../platform/compose/compose-file.ts';
-import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
+import { isAwaitedJob } from '../../../platform/compose/jobs.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { System } from '../../system.ts';
 import { systems } from '../../systems.ts';

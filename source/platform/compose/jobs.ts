@@ -1,8 +1,8 @@
 /** Collects what a project's files and containers say about its jobs. Pure. */
-import { classifyService, type ServiceSign } from '../../../base/topology.ts';
-import type { ContainerDetails, ContainerEvent } from '../../container.ts';
-import type { ComposeFile, ComposeService } from '../compose-file.ts';
-import type { ExitCause } from './last-start.ts';
+import { classifyService, type ServiceSign } from '../../base/topology.ts';
+import type { ContainerDetails, ContainerEvent } from '../container.ts';
+import type { ComposeFile, ComposeService } from './compose-file.ts';
+import type { ExitCause } from './project/last-start.ts';
 
 export const isAwaitedJob = ({ services }: Pick<ComposeFile, 'services'>, name: string): boolean =>
   services.some(({ dependsOn }) =>
