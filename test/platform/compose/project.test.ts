@@ -9,10 +9,10 @@ import { toMemberData } from '../../../source/guard/storage.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import type { ComposeFile, ComposeService } from '../../../source/platform/compose/compose-file.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
+import { isJob } from '../../../source/platform/compose/jobs.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { formatComposeCommand, openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import { findComposeProject } from '../../../source/platform/compose/project/find.ts';
-import { isJob } from '../../../source/platform/compose/project/jobs.ts';
 import { readLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import { readLaunch } from '../../../source/platform/compose/project/launch.ts';
 import { findActiveProfiles } from '../../../source/platform/compose/project/profiles.ts';
@@ -196,7 +196,7 @@ test.each([
 ] as const)('whether a container that %s is a job', (_, settings, exitCode, cause, finishedAt, expected) => {
   const file = parse(`task: { ${settings} }`);
   const details = containerWith({ lastStartAt: 0, container: { state: 'exited', exitCode, finishedAt } });
-  expect(isJob(file, file.services[0] as ComposeService, details, cause)).toBe(expected);
+  expect(isJob({ file, declared: file.services[0] as ComposeService, details, all: [details] }, cause)).toBe(expected);
 });
 
 test.each([

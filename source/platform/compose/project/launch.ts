@@ -8,11 +8,11 @@ import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
 import type { ComposeFilePaths } from '../compose-files.ts';
+import { findExitCause, isJob } from '../jobs.ts';
 import type { ComposeInput, ProjectEngine } from './config.ts';
 import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
 import { type FileTimes, isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
-import { findExitCause, isJob } from './jobs.ts';
 import { findContainerFiles, type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
@@ -83,7 +83,7 @@ export async function readLaunch(
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
-    const evidence = { events, origins, changedAt, env: engine.env };
+    const evidence = { events, origins, changedAt, env: engine.env, all: containers };
     const known = {
       containers: replicas,
       omitted: listOmitted(engine.platform, name),
@@ -172,6 +172,7 @@ async function readExitEvents(
 
 type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
 type Evidence = {
+  readonly all: readonly ContainerDetails[];
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;
   readonly env: NodeJS.ProcessEnv;
@@ -200,7 +201,7 @@ function describeService(definition: Definition, known: KnownService, evidence: 
     }),
     project,
     exit,
-    isJob: isJob(project.file, declared, liveliest, exit?.cause),
+    isJob: isJob({ file: project.file, declared, details: liveliest, all: evidence.all }, exit?.cause),
     hasNewerFiles,
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };
