@@ -61,8 +61,11 @@ export async function changeContainers(
     changes.map((planned) => findOutcome(planned, after)).filter((details) => details !== undefined);
 
   // A replacement no longer shows that the origin of a value is unclear.
-  if (launch.services.some(({ unclearVariables }) => unclearVariables.length > 0))
-    await save(launch.project, () => rememberLaunch(engine.env, launch));
+  const unclear = launch.services.flatMap(({ unclearVariables }) => unclearVariables);
+  if (unclear.length > 0) await save(launch.project, () => rememberLaunch(engine.env, launch));
+  // Nor does it show that a shell is known to have set it.
+  const kept = change.inputs.flatMap(({ values }) => Object.keys(values)).filter((name) => !unclear.includes(name));
+  const origins: ValueOrigins = { ...Object.fromEntries(kept.map((name) => [name, 'shell'])), ...request.origins };
 
   progress.signal?.throwIfAborted();
   const isReplacing = changes.some(({ kind }) => kind === 'replace');
@@ -91,7 +94,7 @@ export async function changeContainers(
     after = await list();
     const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
     const applied = request.replaces === 'none' ? [] : targets;
-    await remember(engine, launch, after, { profiles: facts.profiles, applied, hasFailed }, request.origins);
+    await remember(engine, launch, after, { profiles: facts.profiles, applied, hasFailed }, origins);
   }
 
   const deviations = findDeviations(changes, before, after);

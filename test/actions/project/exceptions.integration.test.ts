@@ -1,6 +1,6 @@
 /** Where a change differs from Compose's, and where it must not. */
 
-import { rmSync } from 'node:fs';
+import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
@@ -96,6 +96,23 @@ test('up asks or warns before a new container goes without the unclear value of 
 });
 
 if (runsLongScenarios()) {
+  test.each([
+    ['.env', 'local/.env'],
+    ['current', 'local'],
+  ])('a new job gets the current environment after the link %s is switched', async (link, target) => {
+    const environment = { DB: variable('DB') };
+    const services = { web: { ...server, environment }, reset: { ...job, environment, profiles: ['reset'] } };
+    const project = projectOf({ 'compose.yaml': { services }, 'staging/.env': 'DB=staging', 'local/.env': 'DB=local' });
+    symlinkSync('staging', join(project.folder, 'current'));
+    symlinkSync('current/.env', join(project.folder, '.env'));
+    await project.compose('up -d');
+
+    rmSync(join(project.folder, link));
+    symlinkSync(target, join(project.folder, link));
+    await expectChange(project, 'up . --service reset', { 'reset-1': created });
+    expect(await project.variablesOf('reset')).toContain('DB=local');
+  });
+
   test('the screen asks about unclear values, and J adds the job to the plan', async () => {
     const web = { ...server, ...after('migrate'), environment: { API: variable('API:-sandbox') } };
     const project = projectOf({ 'compose.yaml': { services: { migrate: job, web } }, '.env': 'API=live' });

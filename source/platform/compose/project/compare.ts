@@ -111,11 +111,12 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
   for (const service of services) {
     const { project, shellValues, visibleVariables } = service;
     const neighbours = withValues.filter((other) => other.project.path === project.path);
-    const used = [...service.usedVariables, ...service.buildVariables].filter((name) => !missing.includes(name));
+    const used = [...service.usedVariables, ...service.buildVariables];
+    // An env file's variable may also reach a service through another variable, or through the name of an `env_file`.
+    const mayUse = (name: string): boolean =>
+      !missing.includes(name) && (used.includes(name) || project.variables[name] !== undefined);
     const shared = neighbours.flatMap((other) =>
-      Object.entries(other.shellValues).filter(
-        ([name]) => !(other.unclearVariables.includes(name) && used.includes(name)),
-      ),
+      Object.entries(other.shellValues).filter(([name]) => !(other.unclearVariables.includes(name) && mayUse(name))),
     );
     const entries = [...shared.filter(([name]) => !visibleVariables.includes(name)), ...Object.entries(shellValues)];
     const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));

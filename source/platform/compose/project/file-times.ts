@@ -1,5 +1,5 @@
 /** Notices when a Compose project's files change, without reading them again. */
-import { statSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIgnoredError } from '../../../base/debug.ts';
 import { fallbackOnStackError } from '../../../base/errors.ts';
@@ -12,11 +12,11 @@ export type FileTimes = ReadonlyMap<string, number>;
 
 const maxComposeFiles = 100;
 
-/** Uses the last change of status, because moving or copying a file can keep its modification time. */
+/** Uses the last change of status, because moving or copying a file can keep its modification time. A link has its own. */
 function readChangeTime(path: string): number {
   try {
     const stats = statSync(path, { throwIfNoEntry: false });
-    return stats?.isFile() ? stats.ctimeMs : 0;
+    return stats?.isFile() ? Math.max(stats.ctimeMs, lstatSync(path).ctimeMs) : 0;
   } catch (error) {
     logIgnoredError("read the time of a project's file", error);
     return 0;
@@ -62,6 +62,8 @@ function listPaths(values: readonly unknown[]): readonly string[] {
   return entries.flatMap((entry) => (isRecord(entry) ? entry.path : entry)).filter((path) => typeof path === 'string');
 }
 
-/** Uses the time of the last change of status, because moving or copying a file can keep its modification time. */
+/** Also works for a folder. A missing path counts as modified. */
 export const isModifiedSince = (path: string, since: number): boolean =>
-  (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY) > since;
+  (readChangeTime(path) || (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY)) > since;
+
+export const isLink = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;

@@ -22,6 +22,8 @@ export type RememberedService = {
   readonly shellVariables: readonly string[];
   /** Those among them that an edit of the files explains equally well. */
   readonly unclearVariables?: readonly string[];
+  /** For each of `shellVariables`, a digest of the value that the env files gave it. */
+  readonly fileDigests?: Readonly<Record<string, string>>;
   readonly volumes: readonly string[];
   /** How the container ended, because the engine soon forgets its events. */
   readonly exit: { readonly at: number; readonly cause: ExitCause } | null;
@@ -72,6 +74,7 @@ const isLastStart = objectWith({
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
+      fileDigests: optional(objectWith({})),
       files: optional(isFilePaths),
       volumes: isTextList,
       exit: orNull(objectWith({ at: validate.number, cause: validate.text })),

@@ -104,6 +104,7 @@ function toRememberedService({
   remembered,
   shellValues,
   unclearVariables,
+  fileDigests,
   appliedScale,
   exit,
 }: LaunchedService): RememberedService {
@@ -120,6 +121,7 @@ function toRememberedService({
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(shellValues),
     unclearVariables,
+    fileDigests,
     volumes: volumes ?? remembered?.volumes ?? [],
     exit,
   };

@@ -1,9 +1,10 @@
 /** A container's value differs from its files. Did a shell set it, or have the files been edited since? */
+import { createHash } from 'node:crypto';
 import type { ContainerDetails } from '../../container.ts';
 import { listVariableNames } from '../compose-variables.ts';
 import { listRequiredVariables, toEnvironmentMap } from '../parse-compose-file.ts';
 import type { Definition } from './definitions.ts';
-import { isModifiedSince } from './file-times.ts';
+import { isLink, isModifiedSince } from './file-times.ts';
 import type { RememberedService } from './last-start.ts';
 import { type DeviatingVariable, observeVariables } from './shell-values.ts';
 import { traitsOf } from './traits.ts';
@@ -17,6 +18,8 @@ export type ServiceVariables = {
   readonly shellValues: Readonly<Record<string, string>>;
   /** The variables among them that an edit explains equally well. No other service gets their values. */
   readonly unclearVariables: readonly string[];
+  /** For each of `shellValues`, a digest of the value that the env files give it now. */
+  readonly fileDigests: Readonly<Record<string, string>>;
   /** The variables that its container's definition refers to, and those that its build does. */
   readonly usedVariables: readonly string[];
   readonly buildVariables: readonly string[];
@@ -54,6 +57,7 @@ export function describeVariables(definition: Definition, service: string, evide
   return {
     shellValues: Object.fromEntries(kept.map(({ name, value }) => [name, value])),
     unclearVariables: kept.filter((variable) => originOf(variable) === undefined).map(({ name }) => name),
+    fileDigests: Object.fromEntries(kept.map((variable) => [variable.name, digestFileValues(variable, definition)])),
     usedVariables,
     buildVariables,
     missingVariables: listRequiredVariables([JSON.stringify(template)]).filter((name) => !project.variables[name]),
@@ -62,27 +66,44 @@ export function describeVariables(definition: Definition, service: string, evide
   };
 }
 
+/** It is so short that it shows a change, and yet cannot confirm a guessed secret. */
+function digestFileValues({ name, fallbacks }: DeviatingVariable, { defaults }: Definition): string {
+  const values = [name, ...fallbacks].map((variable) => defaults[variable]);
+  return createHash('sha256').update(JSON.stringify(values)).digest('hex').slice(0, 4);
+}
+
 /** Returns null if the evidence allows both. */
-function findOrigin(
-  { name, value, fallbacks, isGuess }: DeviatingVariable,
-  { project, defaults }: Definition,
-  { newest, remembered, env, changedAt, hasOtherFiles, hasOtherEnvFiles }: Evidence,
-): Origin | null {
+function findOrigin(variable: DeviatingVariable, definition: Definition, evidence: Evidence): Origin | null {
+  const { name, value, fallbacks, isGuess } = variable;
+  const { project, defaults } = definition;
+  const { newest, remembered, env, changedAt, hasOtherFiles, hasOtherEnvFiles } = evidence;
   const { hasStoredSecrets, hasUserFiles } = traitsOf(project);
   if (hasStoredSecrets && project.file.requiredVariables.includes(name)) return 'file';
 
   const createdAt = newest?.createdAt ?? 0;
-  const isInEnvFile = [name, ...fallbacks].some((variable) => defaults[variable] !== undefined);
+  const isInEnvFile = [name, ...fallbacks].some((other) => other !== 'PWD' && defaults[other] !== undefined);
   if (isInEnvFile && hasOtherEnvFiles && hasUserFiles) return 'file';
-  // Carrying a value over to a replacement does not settle where it came from.
-  const wasUnclear = remembered?.unclearVariables?.includes(name) === true;
-  if (!wasUnclear && remembered?.createdAt === createdAt)
-    return remembered.shellVariables.includes(name) ? 'shell' : 'file';
+  if (remembered?.createdAt === createdAt) {
+    const origin = recallOrigin(remembered, name, isInEnvFile ? digestFileValues(variable, definition) : null);
+    return origin ?? (env[name] === value ? 'shell' : null);
+  }
+  // A newer env file gives Compose's result. An older one proves nothing, since a link or a folder may have been swapped.
   if (isInEnvFile && project.envFiles.some((path) => isModifiedSince(path, createdAt))) return 'file';
-  if (env[name] === value) return 'shell';
+  if (env[name] === value || !hasUserFiles) return 'shell';
 
   // Only its folder shows that a `.env` was deleted.
   const mayLackEnvFile = project.envFiles.length === 0 && isModifiedSince(project.folder, createdAt);
-  const isUnclear = wasUnclear || isGuess || hasOtherFiles || changedAt > createdAt || mayLackEnvFile;
-  return isUnclear && hasUserFiles ? null : 'shell';
+  const mayBeEdited = hasOtherFiles || changedAt > createdAt || mayLackEnvFile || project.envFiles.some(isLink);
+  // Carrying a value over to a replacement does not settle where it came from.
+  const wasUnclear = remembered?.unclearVariables?.includes(name) === true;
+  return isInEnvFile || wasUnclear || isGuess || mayBeEdited ? null : 'shell';
+}
+
+/** For a container that paws-top has seen. `digest` is null if no env file sets the variable. */
+function recallOrigin(remembered: RememberedService, name: string, digest: string | null): Origin | null {
+  if (!remembered.shellVariables.includes(name)) return 'file';
+  const previous = remembered.fileDigests?.[name];
+  const isUnchanged = digest === null || digest === previous;
+  if (!remembered.unclearVariables?.includes(name)) return isUnchanged ? 'shell' : null;
+  return isUnchanged || previous === undefined ? null : 'file';
 }
