@@ -34,6 +34,8 @@ export type Design = {
   services: Service[];
   readonly override: Record<string, object>;
   readonly dotEnv: Record<string, string | undefined>;
+  /** If `.env` is a link: the file that it points to, and the LEVEL in the other one. */
+  link?: { readonly target: string; readonly other: string; readonly otherLevel: string | undefined } | undefined;
   readonly envFile: Record<string, string>;
 };
 
@@ -82,7 +84,8 @@ export function generateDesign({ chance, pick }: Random): Design {
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
-  return { services, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' }, envFile: { SETTING: '0' } };
+  const link = chance(0.5) ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
+  return { services, link, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' }, envFile: { SETTING: '0' } };
 }
 
 /** Returns these services and all that they need, directly or not. */
@@ -133,9 +136,10 @@ export function renderFiles(design: Design, project: string, registry: string): 
   const files: Record<string, string> = {
     'compose.yaml': stringify(definition).replaceAll('REPOSITORY', `${registry}/${project}`),
     'compose.override.yaml': stringify({ services: design.override }),
-    '.env': formatVariables(design.dotEnv),
+    [design.link?.target ?? '.env']: formatVariables(design.dotEnv),
     'app.env': formatVariables(design.envFile),
   };
+  if (design.link) files[design.link.other] = formatVariables({ ...design.dotEnv, LEVEL: design.link.otherLevel });
   for (const { name, source } of design.services.filter(({ source }) => source !== undefined)) {
     files[`${name}/Dockerfile`] = `FROM ${tinyImage}\nCOPY version /version\n`;
     // With a shared layer, one build would change what another finds in the cache.

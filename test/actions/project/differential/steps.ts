@@ -36,9 +36,20 @@ const editSource: Edit = ({ design, random, number }) => {
   return edited.length === 0 ? null : `the source of ${edited.map(({ name }) => name).join(', ')}`;
 };
 
+/** Neither file is written, so only the link is newer than the containers. */
+const switchLink: Edit = ({ design }) => {
+  if (design.link === undefined) return null;
+  const { target, other, otherLevel } = design.link;
+  design.link = { target: other, other: target, otherLevel: design.dotEnv.LEVEL };
+  design.dotEnv.LEVEL = otherLevel;
+  return `the link .env, to ${other}`;
+};
+
 const edits: readonly Edit[] = [
   editSource,
   editSource,
+  switchLink,
+  switchLink,
   ({ design, random, number }) => {
     const service = random.pick(design.services);
     service.environment.EDIT = String(number);

@@ -1,5 +1,5 @@
 /** One copy of a generated project, as the engine reports it. */
-import { readFileSync, utimesSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { ContainerInspectInfo } from 'dockerode';
@@ -34,6 +34,7 @@ export function createTwin(design: Design, registry: string) {
   const mountedVolumes = new Set<string>();
   const builtImages = new Set<string>();
   let written: Record<string, string> = {};
+  let linked: string | undefined;
 
   async function readContent({ Id, Image }: ContainerInspectInfo): Promise<void> {
     if (contents.has(Image)) return;
@@ -73,6 +74,10 @@ export function createTwin(design: Design, registry: string) {
         utimesSync(join(project.folder, file), writeCount, Date.now() / 1_000 - writeCount);
       }
       written = files;
+      if (design.link === undefined || design.link.target === linked) return;
+      linked = design.link.target;
+      rmSync(join(project.folder, '.env'), { force: true });
+      symlinkSync(linked, join(project.folder, '.env'));
     },
     /** Waits for the jobs first. */
     async observe() {
