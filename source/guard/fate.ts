@@ -46,6 +46,12 @@ const neverHoldsData =
   /^\/(etc|usr|sys|proc|dev|run|var\/run|tmp|docker-entrypoint[^/]*)(\/|$)|\/(certs?|tls|ssl|secrets|conf(ig)?|pg_stat_tmp)(\/|$)|\.(conf|ya?ml|json|sh|sql|pem|crt|key|acl)$/;
 const probablyHoldsData = /postgres|pg|redis|valkey|etcd|data/i;
 
+/** A volume at the wrong path counts too, because it shows that the data was meant to last. */
+export const hasNoVolume = ({ areas }: ContainerStorage): boolean =>
+  areas.every(
+    ({ path, lostOn }) => lostOn.includes('remove') || (neverHoldsData.test(path) && !/data|\/var\/lib\//.test(path)),
+  );
+
 /** Without the directory, the answer is certain only if it is the same wherever the data might be. */
 function guessFate(areas: readonly StorageArea[], disruption: Disruption): DataFate {
   const candidates = areas.filter(({ path }) => !neverHoldsData.test(path));

@@ -51,6 +51,8 @@ type Remark = Danger | { readonly harm: null; readonly text: string; readonly do
 const dataLoss = (text: string, fix?: string): Remark =>
   fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
+const describeEmptyStart = (name: string, why: string): Remark =>
+  warning(`${name} will start without its data next time: ${why}; a named volume would keep it`);
 const describeDoubt = ({ name, why }: DataDoubt): Remark => ({
   harm: null,
   text: `cannot tell whether ${name} keeps its data: ${why}`,
@@ -99,7 +101,18 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
     const clusters = state === null ? [] : clustersIn(state.report, name);
     for (const { report } of clusters) {
       const rows = report.members.map((row) => ({ ...row, container: storageKeyOf({ ...row, system: name }) }));
-      const members = rows.map(toMember);
+      const standalone = stackChange.isTakeDown ? (rules.standalone?.(report) ?? []) : [];
+      const caches = rows.filter((row) => standalone.includes(row.name) && storage[row.container]?.hasNoVolume);
+      remarks.push(
+        ...caches
+          .map(toMember)
+          .filter(isWiped)
+          .map((cache) => describeEmptyStart(cache.name, cache.fate.why)),
+      );
+
+      const members = rows.map((row) =>
+        caches.includes(row) ? { ...toMember(row), fate: losesNothing } : toMember(row),
+      );
       const cluster = { system: systems[name] as System, rules, report, members, stackChange };
       remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
       for (const { container } of rows) watched.add(container);
@@ -136,11 +149,7 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     const fate = data.fates[disruption];
     const toRemark = data.isDoubtful ? warning : dataLoss;
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
-    if (fate.outcome === 'lost')
-      remarksByMount.set(
-        place?.mount,
-        warning(`${container.name} will start without its data next time: ${fate.why}; a named volume would keep it`),
-      );
+    if (fate.outcome === 'lost') remarksByMount.set(place?.mount, describeEmptyStart(container.name, fate.why));
     else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
   }
   return [...remarksByMount.values()];

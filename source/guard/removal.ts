@@ -6,3 +6,8 @@ export const describeRemoval = (containers: readonly ContainerDetails[]): StackC
   containers: containers.map(({ container }) => ({ container: container.name, disruption: 'remove' })),
   switchesOverFirst: true,
 });
+
+export const describeTakeDown = (containers: readonly ContainerDetails[]): StackChange => ({
+  ...describeRemoval(containers),
+  isTakeDown: true,
+});

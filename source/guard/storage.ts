@@ -16,7 +16,7 @@ import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
 import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
 import { checkReads } from './failed-reads.ts';
-import { describeUnreadSetup, findDataFate } from './fate.ts';
+import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 
@@ -94,6 +94,7 @@ async function readContainerData(
     isRunning: container.state === 'running' || container.state === 'paused',
     isRemovedOnStop: storage?.isRemovedOnStop ?? details.isAutoRemoved === true,
     unit: storage?.unit ?? container.id,
+    hasNoVolume: storage !== null && hasNoVolume(storage),
     data,
     // A folder that cannot be read counts as used, which is on the safe side.
     stores: isOtherProgram ? await readStores(unchecked, details, storage) : [],

@@ -45,6 +45,8 @@ export type ContainerData = {
   readonly data: Readonly<Partial<Record<SystemName, MemberData>>>;
   /** If no such system runs in it: each directory in which another program seems to keep data. */
   readonly stores?: readonly MemberData[];
+  /** It mounts no named volume, and no folder of the host that could hold data. */
+  readonly hasNoVolume?: boolean;
   /** Why the platform did not answer a read, even when asked again. The other fields may then be wrong. */
   readonly failedRead?: string;
 };
@@ -81,6 +83,8 @@ export type StackChange = {
   readonly doubts?: readonly DataDoubt[];
   /** A leader among them hands its role over first, if another member can take it. */
   readonly switchesOverFirst?: boolean;
+  /** The user takes the whole stack down. */
+  readonly isTakeDown?: boolean;
   /** A system is also asked to change its leader, so any member may have that role by the time it is hit. */
   readonly movesLeader?: boolean;
   /** Clients write first, as in a drill, so a member that is empty now will not be. */

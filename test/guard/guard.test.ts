@@ -121,6 +121,34 @@ test('a Redis without persistence does not keep its whole stack from being remov
   expect(harmsOf(snapshot, storage, 'remove', ['redis1'])).toEqual(['data-loss']);
 });
 
+const loneRedis = (): Snapshot => {
+  const whole = healthySnapshot({ profile: 'minimal' });
+  return { ...whole, sentinel: null, containers: whole.containers.filter(({ role }) => role !== 'sentinel') };
+};
+
+test.each<[string, EngineLayout, string, Snapshot, boolean]>([
+  ['a standalone Redis', 'an anonymous volume', 'warning', loneRedis(), true],
+  ['a standalone Redis', 'a configuration file', 'warning', loneRedis(), true],
+  ['a stopped standalone Redis', 'no mount', 'warning', withChanges(loneRedis(), stopped('redis1')), true],
+  ['a standalone Redis', 'a volume at the wrong path', 'danger', loneRedis(), true],
+  ['a standalone Redis', 'a named volume', '', loneRedis(), true],
+  ['a replicated Redis', 'no mount', 'danger', healthySnapshot(), true],
+  ['a standalone Redis, but not by down,', 'no mount', 'danger', loneRedis(), false],
+])('removing the stack of %s with %s gives: %s', async (_, layout, expected, snapshot, isTakeDown) => {
+  const storage = await stackStorageOf(snapshot, (service) => (/^redis/.test(service) ? layout : 'a named volume'));
+  const containers = snapshot.containers.map(({ name }) => ({ container: name, disruption: 'remove' as const }));
+  const { dangers, warnings } = guardChanges([{ containers, isTakeDown }], stackStateOf(snapshot), storage);
+  expect([...new Set([...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')])].join()).toBe(expected);
+});
+
+test('down still refuses to remove a PostgreSQL without a volume', async () => {
+  const snapshot = snapshotOf(primary('db'));
+  const storage = await stackStorageOf(snapshot, () => 'an anonymous volume');
+  const containers = snapshot.containers.map(({ name }) => ({ container: name, disruption: 'remove' as const }));
+  const { dangers } = guardChanges([{ containers, isTakeDown: true }], stackStateOf(snapshot), storage);
+  expect(dangers).toMatchObject([{ harm: 'data-loss' }]);
+});
+
 test('a stopped server that has never answered is not taken for a replica', async () => {
   const snapshot = snapshotOf(primary('db'), stoppedServer({ name: 'analytics', status: null }));
   const storage = await stackStorageOf(snapshot, (name) => (name === 'db' ? 'a named volume' : 'an anonymous volume'));

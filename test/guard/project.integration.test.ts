@@ -83,7 +83,7 @@ test('an image with another data directory needs consent', async () => {
   expect(await sql(project, 'TABLE orders')).toBe('42');
 });
 
-test('a removal names the data that it leaves behind, and asks about a cache only if that has keys', async () => {
+test('a removal names the data that it leaves behind, and asks about a cache only if that has keys and is removed alone', async () => {
   const project = projectWith({
     solr: { ...server, volumes: ['/var/solr'] },
     mysql: { ...server, volumes: ['/var/lib/mysql'], profiles: ['sql'] },
@@ -108,9 +108,12 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   expect(effects.join()).toContain(queue);
 
   await project.exec('cache', 'redis-cli', '-n', '3', 'set', 'order', '1');
-  expect(await expectExit(project, 'down . --yes', 1)).toContain(cache);
+  expect(await expectExit(project, 'down . --service cache --yes', 1)).toContain(cache);
   await project.exec('cache', 'redis-cli', 'flushall');
+  expect(await expectExit(project, 'down . --service cache --dry-run')).not.toContain(cache);
+  await project.exec('cache', 'redis-cli', 'set', 'order', '1');
   const output = await expectExit(project, 'down . --yes');
+  expect(output).toContain(cache);
   expect(output).toContain(queue);
   expect(output).not.toContain(client);
 });

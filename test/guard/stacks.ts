@@ -1,4 +1,5 @@
 /** Stacks in which every member has the same kind of storage, as each platform really reports it. */
+import { hasNoVolume } from '../../source/guard/fate.ts';
 import { toMemberData } from '../../source/guard/storage.ts';
 import type { StackStorage } from '../../source/model/guard.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
@@ -25,6 +26,7 @@ export const engineLayouts = {
   'an anonymous volume that hides a named one': { Mounts: [volume('db', '/srv/state'), volume(anonymous)] },
   'a volume at the wrong path': { Mounts: [volume('db', '/srv/other')] },
   'no mount': { Mounts: [] },
+  'a configuration file': { Mounts: [{ Type: 'bind', Destination: '/usr/local/etc/redis/redis.conf' }] },
   '--tmpfs': { Mounts: [], HostConfig: { Tmpfs: { '/srv/state/': 'size=1g' } } },
   '--mount type=tmpfs': { Mounts: [{ Type: 'tmpfs', Destination: dataDirectory }] },
   'a tmpfs inside a volume': { Mounts: [volume('db', '/srv')], HostConfig: { Tmpfs: { [dataDirectory]: '' } } },
@@ -76,7 +78,12 @@ export async function stackStorageOf(
     const system = dataSystems.find((known) => known === role);
     const data = system === undefined ? {} : { [system]: toMemberData(location, storage) };
     const isRemovedOnStop = storage?.isRemovedOnStop === true;
-    return [name, { name: service, isRunning: state === 'running', isRemovedOnStop, unit: name, data }];
+    const facts = {
+      isRunning: state === 'running',
+      isRemovedOnStop,
+      hasNoVolume: storage !== null && hasNoVolume(storage),
+    };
+    return [name, { ...facts, name: service, unit: name, data }];
   });
   return Object.fromEntries(await Promise.all(entries));
 }

@@ -1,5 +1,5 @@
 /** The screen's actions on a Compose project. Their work is imported on first use, because this table loads at the start. */
-import { describeRemoval } from '../../guard/removal.ts';
+import { describeTakeDown } from '../../guard/removal.ts';
 import { conditionOf } from '../../model/finding.ts';
 import type { ContainerRow, Report } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
@@ -131,7 +131,7 @@ export const projectActions: readonly Action[] = [
     description: 'Stops and removes every container of the stack. Named volumes are kept.',
     danger: 'destroys',
     unavailable: requireContainers,
-    changes: async ({ dependencies }) => [describeRemoval(await dependencies.containers())],
+    changes: async ({ dependencies }) => [describeTakeDown(await dependencies.containers())],
     preview: async (context) => (await import('./take-down-action.ts')).previewTakeDown(context),
     run: async (running) => (await import('./take-down-action.ts')).runTakeDown(running),
   },

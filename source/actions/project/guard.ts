@@ -4,7 +4,7 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { checkReads, describeFailedRead } from '../../guard/failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
-import { describeRemoval } from '../../guard/removal.ts';
+import { describeRemoval, describeTakeDown } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { ContainerChange, Danger, DataDoubt, GuardAnswer, StackChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
@@ -28,6 +28,7 @@ export type Removal = {
   readonly project: string;
   /** The user has allowed the removal of containers that cannot be inspected, so only the others are judged. */
   readonly omitsUninspected?: boolean;
+  readonly isTakeDown?: boolean;
   /** Picks the containers to remove from those of the project. */
   select(containers: readonly ContainerDetails[]): readonly ContainerDetails[];
 };
@@ -81,7 +82,7 @@ type Question = Omit<Removal, 'select'> & {
 
 const toQuestion = (removal: Removal): Question => ({
   ...removal,
-  describe: (containers) => describeRemoval(removal.select(containers)),
+  describe: (containers) => (removal.isTakeDown ? describeTakeDown : describeRemoval)(removal.select(containers)),
 });
 
 /** The members are polled for their roles only if one of them would lose its data. */

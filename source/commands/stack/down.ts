@@ -75,6 +75,7 @@ async function remove(context: Context, platform: Platform): Promise<void> {
     platform,
     project: name,
     omitsUninspected: context.allowDataLoss === true,
+    isTakeDown: !plan.isPartial,
     select: () => plan.containers,
   };
 
@@ -88,7 +89,7 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   if (isReviewed && !context.yes && !context.yesRemote) {
     await requireConsent('Apply this plan?', context.signal);
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
-    // A cache that was empty may have been filled meanwhile.
+    // A server that was empty may have been filled meanwhile.
     if (!volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
   }
 

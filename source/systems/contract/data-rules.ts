@@ -46,6 +46,8 @@ export type DataRules<Report = never> = {
   sources?(report: Report): readonly string[];
   /** The members that are known to copy from a source. The default is all other members. */
   copies?(report: Report): readonly string[];
+  /** For a system that often serves as a cache: the members that are known to belong to no replication or cluster. */
+  standalone?(report: Report): readonly string[];
   /** Set if all members are equal, and a majority must keep its data. */
   quorum?(report: Report): { readonly voters: readonly string[]; readonly needed: number };
   /** A leader that returns without its data gives up its role, instead of passing the loss on to its replicas. */

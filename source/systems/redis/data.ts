@@ -91,6 +91,15 @@ export const redisDataRules: DataRules<RedisReport> = {
   refills: ({ masters }, keepsFiles) => (masters === undefined || keepsFiles ? 'yes' : 'no'),
   sources: ({ master, members }) =>
     members.filter(({ name, role }) => name === master || role === 'master').map(({ name }) => name),
+  standalone({ master, masterName, masters, members }) {
+    if (masters !== undefined) return [];
+    if (members.length === 1 && masterName === null) return members.map(({ name }) => name);
+    // Among several servers, only one that answers shows that it has no peers.
+    const unreplicated = members.filter(
+      ({ role, reading, replicated }) => role === 'master' && reading === 'ok' && !replicated,
+    );
+    return unreplicated.map(({ name }) => name).filter((name) => masterName === null || name !== master);
+  },
   // Servers outside the replication group are listed in its cluster too.
   copies({ members }) {
     const group = members.filter(({ replicated }) => replicated);
