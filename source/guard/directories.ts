@@ -166,11 +166,12 @@ export function listStoreDirectories(details: ContainerDetails): readonly string
   return isStored || findStore(details) !== undefined ? [...new Set([declared, ...customary])] : customary;
 }
 
-/** Lists the anonymous volumes that may hold data. One inside a bind mount only hides a part of the host's folder. */
-export function listAnonymousDirectories({ mounts = [] }: ContainerDetails): readonly string[] {
+/** Lists the volumes that may hold data. An anonymous one inside a bind mount only hides a part of the host's folder. */
+export function listVolumeDirectories({ mounts = [] }: ContainerDetails): readonly string[] {
   const binds = mounts.filter(({ type }) => type === 'bind');
-  const paths = mounts.filter(({ name }) => isAnonymousVolume(name ?? '')).map(({ destination }) => destination);
-  return paths.filter(
-    (path) => !reproduciblePath.test(path) && !binds.some(({ destination }) => isWithinFolder(path, destination)),
+  const isInBind = (path: string): boolean => binds.some(({ destination }) => isWithinFolder(path, destination));
+  const volumes = mounts.filter(({ type, name, destination, isReadOnly }) =>
+    isAnonymousVolume(name ?? '') ? !isInBind(destination) : type === 'volume' && !isReadOnly,
   );
+  return volumes.map(({ destination }) => destination).filter((path) => !reproduciblePath.test(path));
 }

@@ -14,7 +14,7 @@ import { type ContainerStorage, type Disruption, findStorageArea } from '../plat
 import type { DataLocation, DataRules, DataSetup, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
-import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
+import { listStoreDirectories, listVolumeDirectories } from './directories.ts';
 import { checkReads } from './failed-reads.ts';
 import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
@@ -186,7 +186,7 @@ async function readStores(
 ): Promise<readonly MemberData[]> {
   const stores: MemberData[] = [];
   const likely = listStoreDirectories(details);
-  for (const directory of new Set([...likely, ...listAnonymousDirectories(details)])) {
+  for (const directory of new Set([...likely, ...listVolumeDirectories(details)])) {
     const data = toMemberData({ directories: [directory] }, storage);
     // A client that runs in a server's image gets that image's volume too, and leaves it empty.
     const isUnused =

@@ -28,7 +28,7 @@ export type MemberData = {
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
   readonly isCache: boolean;
-  /** Only an anonymous volume suggests that this is data, so its loss is named, but needs no consent. */
+  /** Only a volume suggests that this is data, so its loss is named, but needs no consent. */
   readonly isDoubtful?: boolean;
   /** The member has just said that it holds no data. */
   readonly isEmpty?: boolean;

@@ -196,6 +196,14 @@ test.each<[string, string, Server, Partial<Server>]>([
     { command: 'store --data-dir /srv/a', mount: 'db:/srv' },
     { command: 'store --data-dir /srv/b' },
   ],
+  [
+    "an application's other volume",
+    'warning',
+    { command: 'node', mount: 'a:/app/uploads' },
+    { mount: 'b:/app/uploads' },
+  ],
+  ["an application's same volume", 'safe', { command: 'node', mount: 'a:/app/uploads' }, { command: 'bun' }],
+  ['new dependencies', 'safe', { command: 'node', mount: 'a:/app/node_modules' }, { mount: 'b:/app/node_modules' }],
   ["an application's folders", 'safe', app, { env: { DATA_DIR: '/app/samples' }, mount: '/other:/app' }],
 ])('a replacement with %s: %s', async (_, expected, server, edit) => {
   expect(await judgeEdit(server, edit)).toBe(expected);
