@@ -13,7 +13,12 @@ export type Startup = Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory'
   readonly container: Pick<ContainerDetails['container'], 'image'>;
 };
 
-type Store = Pick<DataRules, 'findDeclaredDirectory'> & { readonly program: RegExp; readonly image: RegExp };
+type Store = Pick<DataRules, 'findDeclaredDirectory'> & {
+  readonly program: RegExp;
+  readonly image: RegExp;
+  /** The folder in its data directory that is named after the host; null if its settings fix that name. */
+  nameHostFolder?(env: ServerSettings['env'], hostname: string): string | null;
+};
 
 /** Servers that paws-top does not monitor. The defaults are those of their makers' images. */
 const stores: readonly Store[] = [
@@ -39,6 +44,12 @@ const stores: readonly Store[] = [
     image: /^rabbitmq$/,
     findDeclaredDirectory: ({ env }) =>
       env.RABBITMQ_MNESIA_DIR ?? env.RABBITMQ_MNESIA_BASE ?? '/var/lib/rabbitmq/mnesia',
+    // The folder has the node's name, which ends with the host's (docker-library/rabbitmq#391).
+    nameHostFolder({ RABBITMQ_MNESIA_DIR, RABBITMQ_NODENAME, RABBITMQ_USE_LONGNAME }, hostname) {
+      if (RABBITMQ_MNESIA_DIR || RABBITMQ_NODENAME?.includes('@')) return null;
+      const host = RABBITMQ_USE_LONGNAME === 'true' ? hostname : hostname.replace(/\..*/, '');
+      return `${RABBITMQ_NODENAME || 'rabbit'}@${host}`;
+    },
   },
   {
     program: /^(elasticsearch|eswrapper)$/,
@@ -112,6 +123,13 @@ export function findDataDirectory(startup: Startup, original: Startup = startup)
   // An address, as of a distributed MinIO, may hold a password.
   if (!directory || directory.includes('://')) return null;
   return posix.resolve(startup.workingDirectory ?? '/', directory);
+}
+
+/** Returns the data directory that a container with another host name would not use; null if there is none. */
+export function findHostDirectory(details: ContainerDetails): string | null {
+  const folder = findStore(details)?.nameHostFolder?.(details.env, details.hostname);
+  const parent = findDataDirectory(details);
+  return folder && parent !== null ? posix.join(parent, folder) : null;
 }
 
 /** Like `findDataDirectory`, but also reads the server's files. Null if they have no say, as in the included stack. */

@@ -3,7 +3,7 @@
  * then judges each cluster: by its quorum if it has one, else by the members that the others copy from.
  */
 
-import { formatList } from '../base/format.ts';
+import { formatList, sanitizeLine } from '../base/format.ts';
 import { majorityOf } from '../base/tolerance.ts';
 import { type SystemName, storageKeyOf } from '../base/topology.ts';
 import type {
@@ -18,6 +18,7 @@ import type {
   StackStorage,
 } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
+import { isWithinFolder } from '../platform/storage.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -89,6 +90,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
   remarks.push(...(stackChange.dangers ?? []), ...(stackChange.doubts ?? []).map(describeDoubt));
   remarks.push(...changes.flatMap((change) => assessFailedRead(change, storage[change.container])));
   remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
+  remarks.push(...changes.flatMap((change) => assessHostname(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
   const endsStack = Object.keys(storage).every((container) => removed.includes(container));
@@ -153,6 +155,28 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
   }
   return [...remarksByMount.values()];
+}
+
+/** As with any store, only a replacement that would miss files that were meant to last needs consent. */
+function assessHostname({ disruption, hostname }: ContainerChange, container: ContainerData | undefined): Remark[] {
+  if (container?.hostData === undefined) return [];
+  const { name, hostData, stores = [] } = container;
+  const isRenamed =
+    disruption === 'remove' ? hostData.isGenerated : hostname !== undefined && hostname !== hostData.hostname;
+  if (!isRenamed) return [];
+
+  const store = stores.find(({ places }) =>
+    places?.some(({ directory }) => isWithinFolder(hostData.directory, directory)),
+  );
+  // `assessStores` names the loss of the files themselves.
+  if (store?.fates[disruption === 'remove' ? 'remove' : 'recreate'].outcome === 'lost') return [];
+
+  const text = sanitizeLine(
+    `${name} would not find its data in ${hostData.directory}, because its next container has another host name`,
+  );
+  const fix = sanitizeLine(`set \`hostname: "${hostData.hostname}"\` for the service`);
+  const needsConsent = disruption !== 'remove' && store?.fates.remove.outcome !== 'lost';
+  return [needsConsent ? dataLoss(text, fix) : warning(`${text}; ${fix}`)];
 }
 
 /** Adds the containers that are replaced together with the changed ones. */

@@ -14,7 +14,7 @@ import { type ContainerStorage, type Disruption, findStorageArea } from '../plat
 import type { DataLocation, DataRules, DataSetup, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
-import { listStoreDirectories, listVolumeDirectories } from './directories.ts';
+import { findHostDirectory, listStoreDirectories, listVolumeDirectories } from './directories.ts';
 import { checkReads } from './failed-reads.ts';
 import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
@@ -98,8 +98,19 @@ async function readContainerData(
     data,
     // A folder that cannot be read counts as used, which is on the safe side.
     stores: isOtherProgram ? await readStores(unchecked, details, storage) : [],
+    ...(isOtherProgram && (await readHostData(unchecked, details))),
     ...(failedRead !== null && { failedRead }),
   };
+}
+
+/** A configuration file may fix the server's name, so only a directory that has files counts. */
+async function readHostData(platform: Platform, details: ContainerDetails): Promise<Pick<ContainerData, 'hostData'>> {
+  const { container, hostname } = details;
+  const directory = findHostDirectory(details);
+  if (directory === null) return {};
+  if (await platform.isFolderEmpty?.(container.id, directory).catch(fallbackOnStackError(false))) return {};
+  // The default is the start of the container's id (docs.docker.com/engine/network, "IP address and hostname").
+  return { hostData: { directory, hostname, isGenerated: hostname === container.id.slice(0, 12) } };
 }
 
 /** Discovery misses a server that only its processes reveal, if it could not list them. */

@@ -45,6 +45,8 @@ export type ContainerData = {
   readonly data: Readonly<Partial<Record<SystemName, MemberData>>>;
   /** If no such system runs in it: each directory in which another program seems to keep data. */
   readonly stores?: readonly MemberData[];
+  /** Its data is in a directory that is named after its host. `isGenerated`: the next container gets another name. */
+  readonly hostData?: { readonly directory: string; readonly hostname: string; readonly isGenerated: boolean };
   /** It mounts no named volume, and no folder of the host that could hold data. */
   readonly hasNoVolume?: boolean;
   /** Why the platform did not answer a read, even when asked again. The other fields may then be wrong. */
@@ -64,6 +66,8 @@ export type ContainerChange = {
   readonly remounts?: readonly Remount[];
   /** Its replacement has another data directory. Null stands for a default that is not known. */
   readonly move?: { readonly from: string | null; readonly to: string | null };
+  /** The host name that its replacement is given; null if the engine generates one, and absent if that is unknown. */
+  readonly hostname?: string | null | undefined;
   /** The file that its replacement loads. */
   readonly nextFile?: NextFile;
   /** Why the data directory of its replacement is unknown. */

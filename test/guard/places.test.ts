@@ -33,6 +33,8 @@ type Server = {
   /** One more argument, which may have spaces. */
   script?: string;
   isBuilt?: true;
+  /** By default, the engine generates it. */
+  hostname?: string;
   isStopped?: true;
   /** What a running Redis answers to CONFIG GET. */
   reports?: Record<string, string>;
@@ -66,15 +68,17 @@ function listVolumes({ mount, files }: Server) {
 
 function inspect(server: Server): ContainerDetails {
   const volumes = listVolumes(server);
+  // The fake engine finds the container's files by its id.
+  const id = volumes.find(({ target }) => target === '/conf')?.source ?? root;
   return toContainerDetails({
-    // The fake engine finds the container's files by its id.
-    Id: volumes.find(({ target }) => target === '/conf')?.source ?? root,
+    Id: id,
     Name: 'old',
     Args: toArgv(server),
     State: { Status: server.isStopped ? 'exited' : 'running' },
     Config: {
       Image: server.image ?? 'own',
       WorkingDir: '/data',
+      Hostname: server.hostname ?? id.slice(0, 12),
       Env: Object.entries(server.env ?? {}).map((pair) => pair.join('=')),
     },
     Mounts: volumes.map(({ type, source, target }) => ({
@@ -93,7 +97,13 @@ function define(server: Server): ResolvedLaunchService {
   const { image = 'own', env = {}, isPulled = true } = server;
   return {
     declared: parseComposeFile('services: { next: {} }', {})?.services[0],
-    resolved: { image, command: toArgv(server), build: server.isBuilt && {}, volumes: listVolumes(server) },
+    resolved: {
+      image,
+      hostname: server.hostname,
+      command: toArgv(server),
+      build: server.isBuilt && {},
+      volumes: listVolumes(server),
+    },
     config: { services: {} },
     imageName: image,
     image: isPulled ? { id: 'image', env, volumes: [], entrypoint: [], workingDirectory: '/data' } : null,
@@ -123,7 +133,7 @@ function inspectFiles(stored: Stored): FileInspector {
 const platform = {
   openFiles: async () => inspectFiles({ ...withKey, 'appendonly.aof': '' }),
   local: true,
-  isFolderEmpty: async (_: string, path: string) => path.endsWith('/new'),
+  isFolderEmpty: async (_: string, path: string) => /[/@]new$/.test(path),
   async readFile(folder: string, path: string) {
     if (path.endsWith('entrypoint.sh')) return '# --dir stays\nexec "$@"';
     const mounted = path.replace(/^\/conf\//, `${folder}/`);
@@ -160,6 +170,7 @@ const judgeEdit = async (server: Server, edit: Partial<Server>, renewsVolumes = 
 const postgres = { command: 'postgres', env: { PGDATA: '/pg/data' }, mount: 'db:/pg' };
 const redis = { command: 'redis-server', mount: 'db:/data' };
 const mysql = { command: 'docker-entrypoint.sh --skip-log-bin', image: 'mysql:8', mount: 'db:/var/lib/mysql' };
+const rabbit = { command: 'rabbitmq-server', mount: 'mq:/var/lib/rabbitmq' };
 const minio = { command: 'server --certs-dir /certs /export', image: 'minio/minio' };
 const app = { command: 'node app.js', env: { DATA_DIR: '/app/fixtures' }, mount: '/shop:/app' };
 const onMac = { ...postgres, mount: '/host_mnt/shop/pg:/pg' };
@@ -189,6 +200,9 @@ test.each<[string, string, Server, Partial<Server>]>([
     { env: { MINIO_VOLUMES: '/export/b' } },
   ],
   ['an empty variable', 'safe', { ...minio, mount: 's3:/export' }, { env: { MINIO_VOLUMES: '' } }],
+  ['another host name', 'danger', { ...rabbit, hostname: 'a' }, { hostname: 'b' }],
+  ['the advised host name', 'safe', rabbit, { hostname: root.slice(0, 12) }],
+  ['another host name than one without files', 'safe', { ...rabbit, hostname: 'new' }, { hostname: 'b' }],
   ['a first volume', 'warning', minio, { mount: 's3:/export' }],
   [
     "an unknown server's option",
@@ -212,7 +226,11 @@ test.each<[string, string, Server, Partial<Server>]>([
 test.each<[Server, string, string, string]>([
   [{ ...postgres, mount: ':/pg' }, 'safe', 'danger', 'danger'],
   [{ ...mysql, mount: ':/var/lib/mysql' }, 'safe', 'danger', 'warning'],
-  [{ command: 'rabbitmq-server', mount: ':/var/lib/rabbitmq' }, 'safe', 'danger', 'warning'],
+  [{ ...rabbit, mount: ':/var/lib/rabbitmq', hostname: 'mq' }, 'safe', 'danger', 'warning'],
+  [{ ...rabbit, mount: ':/var/lib/rabbitmq' }, 'warning', 'danger,warning', 'warning'],
+  [rabbit, 'danger', 'danger', 'warning'],
+  [{ ...rabbit, hostname: 'mq' }, 'safe', 'safe', 'safe'],
+  [{ ...rabbit, env: { RABBITMQ_NODENAME: 'rabbit@localhost' } }, 'safe', 'safe', 'safe'],
   [{ command: 'store', mount: ':/var/lib/store' }, 'safe', 'danger', 'warning'],
   [minio, 'warning', 'warning', 'warning'],
   [mysql, 'safe', 'safe', 'safe'],

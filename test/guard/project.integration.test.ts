@@ -1,5 +1,6 @@
 /** What the guard says about a user's real project, and what `down` leaves. */
 
+import { chmodSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../source/journal/stack-lock.ts';
@@ -191,6 +192,30 @@ test("a job that only runs psql has no data in its image's volumes, unlike one t
 });
 
 if (runsLongScenarios()) {
+  test('RabbitMQ is not replaced under another host name, and the advised one keeps its queues', async () => {
+    const script =
+      'mkdir -p /var/lib/rabbitmq/mnesia/rabbit@$(uname -n); touch /var/lib/rabbitmq/mnesia/rabbit@$(uname -n)/queue';
+    const queue = {
+      ...server,
+      command: '/rabbitmq-server',
+      volumes: ['mq:/var/lib/rabbitmq', './start:/rabbitmq-server:ro'],
+    };
+    const project = projectWith({ queue }, { mq: null });
+    project.write('start', `#!/bin/sh\n${script}\ntrap "exit 0" TERM; sleep 10000 & wait\n`);
+    chmodSync(`${project.folder}/start`, 0o755);
+    await project.compose('up -d');
+    const listNodes = () => project.exec('queue', 'find', '/var/lib/rabbitmq', '-name', 'queue');
+    await expect.poll(listNodes).not.toBe('');
+    const nodes = await listNodes();
+
+    const environment = { MODE: 'new' };
+    project.write('compose.override.yaml', { services: { queue: { environment } } });
+    const [, hostname] = /hostname: "(\w+)"/.exec(await expectExit(project, 'up . --yes', 1)) ?? [];
+    project.write('compose.override.yaml', { services: { queue: { environment, hostname } } });
+    await expectExit(project, 'up . --yes');
+    expect(await listNodes()).toBe(nodes);
+  });
+
   test('appendonly needs consent after down, if only a snapshot has the keys', async () => {
     const image = await resolveImage('redis:7.4');
     const redisOn = (volume: string) => ({

@@ -133,12 +133,18 @@ async function compareDirectories(
   return from === to && to !== null ? declared : { ...declared, doubt: describeUnreadSetup(source) };
 }
 
+/** A container that shares another's network, or the host's namespaces, takes that host name. */
+function predictHostname({ resolved }: ResolvedLaunchService): ContainerChange['hostname'] {
+  const isInherited = resolved.uts === 'host' || /^(host$|service:|container:)/.test(resolved.network_mode ?? '');
+  return resolved.hostname ?? (isInherited ? undefined : null);
+}
+
 export async function describeReplacement(
   platform: Platform,
   service: ResolvedLaunchService,
   current: ContainerDetails,
   { renewsVolumes = false, awaitsBuild }: Renewal,
-): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt' | 'nextFile'>> {
+): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt' | 'nextFile' | 'hostname'>> {
   const mounts = listMounts(current);
   const imageVolumes = service.image?.volumes ?? null;
   const nextMounts = listNextMounts(service.resolved, service.config, mounts, { imageVolumes, renewsVolumes });
@@ -152,11 +158,12 @@ export async function describeReplacement(
     predictStartup(service, current),
     readNext,
   );
-  if (from === to) return { remounts, ...loading };
+  const next = { ...loading, remounts, hostname: predictHostname(service) };
+  if (from === to) return next;
 
   const place = findPlace(from, mounts);
   const nextPlace = findPlace(to, nextMounts);
-  if (!isSamePlace(place, nextPlace)) return { remounts, move: { from, to }, ...loading };
+  if (!isSamePlace(place, nextPlace)) return { ...next, move: { from, to } };
   // The mount and the directory have changed together, so the server finds the same files.
-  return { remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target), ...loading };
+  return { ...next, remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target) };
 }

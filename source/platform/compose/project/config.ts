@@ -97,6 +97,8 @@ export type ResolvedService = Readonly<
     build: unknown;
     pull_policy: string;
     container_name: string;
+    hostname: string;
+    uts: string;
     profiles: readonly string[];
     command: readonly string[] | null;
     environment: Readonly<Record<string, string | null>>;
