@@ -108,6 +108,7 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 /** The gate has every integration and end-to-end file except these, which run with their suites. */
 export const filesOutsideGate = [
   'actions/lifecycle.e2e.test.ts',
+  'actions/project/advice.integration.test.ts',
   'actions/project/commands.integration.test.ts',
   'actions/project/generated.integration.test.ts',
   'actions/project/migration.integration.test.ts',

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { readComposeFlags } from '../../config/startup.ts';
+import { adviseSecondCopy } from '../../platform/compose/clash-advice.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import {
   findComposeFiles,
@@ -89,16 +90,16 @@ async function selectFolderProject(
     );
   }
 
-  const refuse = (hint: string): StackError =>
-    new StackError(
-      'precondition.foreign-project',
-      sanitizeLine(`the project "${name}" was started from ${start?.folder}; ${hint}`),
-    );
+  function refuse(hint: string, details: readonly string[] = []): StackError {
+    const lines = [`the project "${name}" was started from ${start?.folder}; ${hint}`, ...details];
+    return new StackError('precondition.foreign-project', lines.map(sanitizeLine).join('\n'));
+  }
   // Compose would take over the containers and the volumes of a worktree whose project has the same name.
-  if (otherFolder !== null)
-    throw refuse(
-      `to change that one, add --project ${name}; to run both, set COMPOSE_PROJECT_NAME in this folder's .env`,
-    );
+  if (otherFolder !== null) {
+    const hint = `to change that one, add --project ${name}`;
+    if (volumes !== undefined) throw refuse(hint);
+    throw refuse(hint, await adviseSecondCopy(composeFiles, env));
+  }
 
   // In this folder, Compose would never reach a project that was merely found nearby.
   const isNearby = start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);

@@ -33,6 +33,7 @@ import { readRecoveryFacts } from './recovery/facts.ts';
 import { orderPlannedStart } from './recovery/members.ts';
 import { findTakenAddresses, findTakenSubnets, formatReconnection } from './recovery/networks.ts';
 import { findDataInUse } from './shared-data.ts';
+import { findTakenNames } from './taken-names.ts';
 import { findTakenPorts } from './taken-ports.ts';
 import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
 import { describeOmitted, findUninspectedBlockers, listChangedServices } from './uninspected.ts';
@@ -121,10 +122,12 @@ export async function prepareChange(
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
   const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
+  const names = await findTakenNames(plan, services, all);
   const start = { ...plan, services, containers: all, networks: recovery.networks };
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
     ...findTakenSubnets(start),
+    ...names.blockers,
     ...plan.blockers,
     ...sharing.blockers,
     ...findTakenAddresses(start),
@@ -134,9 +137,10 @@ export async function prepareChange(
   return {
     plan: {
       ...plan,
-      effects: [...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
+      effects: [...names.warnings, ...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
       blockers,
       commands,
+      sharesNetwork: names.warnings.length > 0,
     },
     request,
     facts,

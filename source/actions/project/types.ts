@@ -182,4 +182,8 @@ export type ProjectPlan = {
 };
 
 /** A plan with its calls as a user would type them. */
-export type PrintablePlan = ProjectPlan & { readonly commands: readonly string[] };
+export type PrintablePlan = ProjectPlan & {
+  readonly commands: readonly string[];
+  /** Another project has namesakes of its services on one of its networks. */
+  readonly sharesNetwork?: boolean;
+};

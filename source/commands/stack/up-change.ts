@@ -107,7 +107,8 @@ async function review(
 
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
   const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
-  if (isHarmlessStart(change) && removed.length === 0 && !hasDoubtfulFiles)
+  const isSurprising = hasDoubtfulFiles || (canAsk && plan.sharesNetwork === true);
+  if (isHarmlessStart(change) && removed.length === 0 && !isSurprising)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
   await requireConsent('Apply this plan?', context.signal);

@@ -4,10 +4,12 @@ import { statfs } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { ignoreError } from '../../base/debug.ts';
 import type { ErrorCode } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import type { ContainerDetails } from '../container.ts';
 import { findProcessListeningOn } from '../listeners/port-holder.ts';
 import { cidrsOverlap, type EngineNetwork, readLocalRoutes } from '../networks.ts';
 import type { Platform } from '../platform.ts';
+import { adviseOtherPort } from './clash-advice.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, type PublishedPort, servicesInProfile } from './compose-file.ts';
 
@@ -84,8 +86,10 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
 
     const { text, holder } = describePortInUse(containers, wanted);
     const freePort = await suggestFreePort(hostPort, hostIp);
-    const where = project.isShipped ? 'in the environment or in ./.env' : 'in the environment';
-    const fix = variable === null ? `change its port in ${project.path}` : `set ${variable}=${freePort} ${where}`;
+    const fix =
+      (project.isShipped || project.addresses !== undefined) && variable !== null
+        ? `set ${variable}=${freePort} in the environment${project.isShipped ? ' or in ./.env' : ''}`
+        : sanitizeLine(await adviseOtherPort(project, wanted, freePort));
     if (holder?.startsWith('docker-proxy ')) {
       const message = `${text}, although no running container publishes it; restart the engine, or ${fix}`;
       return [{ id: 'port', code: 'precondition.port-in-use', message, isHeldByDockerProxy: true }];

@@ -143,7 +143,7 @@ export type ResolvedConfig = {
   readonly services: Readonly<Record<string, ResolvedService>>;
   readonly volumes?: Readonly<Record<string, { readonly name?: string; readonly external?: unknown }>>;
   readonly networks?: Readonly<
-    Record<string, { readonly name?: string; readonly ipam?: { readonly config?: readonly { subnet?: string }[] } }>
+    Record<string, { name?: string; external?: unknown; ipam?: { config?: readonly { subnet?: string }[] } }>
   >;
 };
 

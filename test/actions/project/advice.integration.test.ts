@@ -1,0 +1,37 @@
+/** The advice about a clash or a leftover container is followed as it is printed. */
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { expect, test } from 'vitest';
+import { reserveAddresses } from '../../helpers/addresses.ts';
+import { expectChange, projectOf } from './expect-change.ts';
+import { created, server, variable } from './own-project.ts';
+
+test('a second worktree runs beside the first once it has followed the advice', async () => {
+  const { firstPort } = await reserveAddresses();
+  const first = projectOf({});
+  const { name } = first;
+  const web = { ...server, container_name: `${name}-fixed`, ports: [`${variable('WEB_PORT')}:80`] };
+  const files = {
+    'compose.yaml': { name, services: { web } },
+    'compose.override.yaml': { networks: { default: { name: `${name}-net` } } },
+    '.env': `WEB_PORT=127.0.0.1:${firstPort}\n`,
+  };
+  for (const [file, content] of Object.entries(files)) first.write(file, content);
+  const second = projectOf(files);
+  await first.compose('up -d');
+
+  const refusal = await expectChange(second, 'up .', {}, 1);
+  for (const shared of [`${name}-net in ${second.folder}/compose.override.yaml`, `${name}-fixed`, `:${firstPort}`])
+    expect(refusal).toContain(shared);
+
+  const renamed = `COMPOSE_PROJECT_NAME=${second.name}\n`;
+  second.write('.env', renamed + readFileSync(`${second.folder}/.env`, 'utf8'));
+  const plan = await expectChange(second, 'up .', {}, 1);
+  const [, setting, envFile = ''] = /set (WEB_PORT=\S+) in (\S+)/.exec(plan) ?? [];
+  const [, nameFile = ''] = /container_name in (\S+)/.exec(plan) ?? [];
+  const [, networkFile = ''] = /network's name in (\S+)\./.exec(plan) ?? [];
+  second.write(basename(envFile), `${renamed}${setting}\n`);
+  second.edit(basename(nameFile), `${name}-fixed`, `${second.name}-web-1`);
+  second.edit(basename(networkFile), `${name}-net`, `${second.name}-net`);
+  expect(await expectChange(second, 'up .', { 'web-1': created })).not.toContain('Warning');
+});
