@@ -94,7 +94,8 @@ export async function changeContainers(
     after = await list();
     const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
     const applied = request.replaces === 'none' ? [] : targets;
-    await remember(engine, launch, after, { profiles: facts.profiles, applied, hasFailed }, origins);
+    const choice = { profiles: facts.profiles, applied, planned: change.services, hasFailed };
+    await remember(engine, launch, after, choice, origins);
   }
 
   const deviations = findDeviations(changes, before, after);

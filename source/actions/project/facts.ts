@@ -134,7 +134,10 @@ function explainDifferences(
   const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
   const isRebuilt = request.builds === true && containers.length > 0;
   const buildArguments = isRebuilt ? service.hiddenVariables.filter((name) => buildVariables.includes(name)) : [];
-  const suspects = [...(isEdited ? hiddenVariables : forgotten), ...buildArguments];
+  const unset = remembered?.createdAt === containers[0]?.createdAt ? (remembered?.unsetVariables ?? []) : [];
+  const suspects = [...(isEdited ? hiddenVariables : forgotten), ...buildArguments].filter(
+    (name) => !unset.includes(name),
+  );
   const kept = [...usedVariables, ...buildVariables].filter(
     (name) => name in input.values && input.values[name] !== engine.env[name],
   );

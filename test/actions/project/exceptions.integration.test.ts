@@ -193,6 +193,16 @@ if (runsLongScenarios()) {
     expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).not.toContain('APP_GID');
   });
 
+  test("a rebuild warns of a shell's build argument only if a shell may have set it", async () => {
+    const web = { build: { context: '.', args: { UID: variable('APP_UID:-1000') } } };
+    const project = projectOf({ 'compose.yaml': { services: { web } }, Dockerfile: dockerfile, version: 'v1' });
+    const plan = () => expectChange(project, 'up . --build --dry-run', {});
+    await expectChange(project, 'up .', { 'web-1': created });
+    expect(await plan()).not.toContain('APP_UID');
+    await project.compose('up -d --build --force-recreate', { APP_UID: '501' });
+    expect(await plan()).toContain('APP_UID');
+  });
+
   test('a secret from an earlier shell is missed before its container is removed', async () => {
     const web = { ...server, secrets: ['token'], environment: { MODE: 'old' } };
     const project = projectOf({ 'compose.yaml': { services: { web }, secrets: { token: { environment: 'TOKEN' } } } });

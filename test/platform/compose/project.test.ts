@@ -10,13 +10,18 @@ import { loadComposeProject } from '../../../source/platform/compose/compose.ts'
 import type { ComposeFile, ComposeService } from '../../../source/platform/compose/compose-file.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import type { ResolvedLaunchService } from '../../../source/platform/compose/project/compare.ts';
 import { formatComposeCommand, openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import { findComposeProject } from '../../../source/platform/compose/project/find.ts';
 import { isJob } from '../../../source/platform/compose/project/jobs.ts';
 import { readLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import { readLaunch } from '../../../source/platform/compose/project/launch.ts';
 import { findActiveProfiles } from '../../../source/platform/compose/project/profiles.ts';
-import { rememberWatchedLaunch } from '../../../source/platform/compose/project/remember.ts';
+import {
+  type LaunchChoice,
+  rememberLaunch,
+  rememberWatchedLaunch,
+} from '../../../source/platform/compose/project/remember.ts';
 import { selectProject } from '../../../source/platform/compose/project/select.ts';
 import { observeVariables } from '../../../source/platform/compose/project/shell-values.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
@@ -131,6 +136,25 @@ test('a last start without the optional fields keeps its profiles, scale and she
   expect((await readLaunch(engine, project, [container])).services).toMatchObject([
     { shellValues: { TOKEN: 'hush' }, unclearVariables: [] },
   ]);
+});
+
+test('the variables that were unset are known only for a container that paws-top has created', async () => {
+  const folder = folderWith({
+    'compose.yaml': 'services: { web: { build: { args: { A: "${A:-1}", B: "${B:-1}" } } } }',
+  });
+  const env = { XDG_STATE_HOME: join(folder, 'state') };
+  const engine = openProjectEngine(await fakeEngine([]).connect(), { env, mayFetch: false });
+  const project = await loadComposeProject({ project: 'shop', composeFile: join(folder, 'compose.yaml'), env });
+  async function see(createdAt: number, choice?: LaunchChoice): Promise<readonly string[] | undefined> {
+    const web = containerWith({ createdAt, container: { id: `web${createdAt}`, project: 'shop', service: 'web' } });
+    await rememberLaunch(env, await readLaunch(engine, project, [web]), choice);
+    return readLastStart(env, 'shop')?.services[0]?.unsetVariables;
+  }
+
+  const { services } = await readLaunch(engine, project, []);
+  const input = { project, values: { B: '2' } };
+  const planned = services.map((service) => ({ ...service, input }) as unknown as ResolvedLaunchService);
+  expect([await see(1, { profiles: [], planned }), await see(1), await see(2)]).toEqual([['A'], ['A'], undefined]);
 });
 
 const published = (hostIp: string) => ({ ports: [{ port: 80, hostIp, hostPort: 8081 }] });

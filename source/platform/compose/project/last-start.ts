@@ -24,6 +24,8 @@ export type RememberedService = {
   readonly unclearVariables?: readonly string[];
   /** For each of `shellVariables`, a digest of the value that the env files gave it. */
   readonly fileDigests?: Readonly<Record<string, string>>;
+  /** The variables that do not show in that container, and were unset when paws-top created it. */
+  readonly unsetVariables?: readonly string[] | undefined;
   readonly volumes: readonly string[];
   /** How the container ended, because the engine soon forgets its events. */
   readonly exit: { readonly at: number; readonly cause: ExitCause } | null;
@@ -75,6 +77,7 @@ const isLastStart = objectWith({
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
       fileDigests: optional(objectWith({})),
+      unsetVariables: optional(isTextList),
       files: optional(isFilePaths),
       volumes: isTextList,
       exit: orNull(objectWith({ at: validate.number, cause: validate.text })),

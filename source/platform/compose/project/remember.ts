@@ -1,5 +1,6 @@
 import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
+import type { ResolvedLaunchService } from './compare.ts';
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 import { listConfiguredProfiles } from './profiles.ts';
@@ -9,6 +10,8 @@ export type LaunchChoice = Pick<LastStart, 'profiles'> & {
   readonly profilesOff?: readonly string[];
   /** The services to which their files have just been applied. */
   readonly applied?: readonly LaunchedService[];
+  /** The services as they were before the change. */
+  readonly planned?: readonly ResolvedLaunchService[];
   /** The change has failed, so the containers that are missing were not left out on purpose. */
   readonly hasFailed?: boolean;
 };
@@ -51,7 +54,18 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
     ...toRememberedService(service),
     ...(choice?.hasFailed && findScaleToKeep(service)),
     files: findUnlabelledFiles(service, choice),
+    unsetVariables: findUnsetVariables(service, choice),
   };
+}
+
+function findUnsetVariables(
+  { declared, containers: [newest], remembered }: LaunchedService,
+  choice?: LaunchChoice,
+): RememberedService['unsetVariables'] {
+  const planned = choice?.planned?.find((service) => service.declared.name === declared.name);
+  if (planned && newest && newest.container.id !== planned.containers[0]?.container.id)
+    return planned.hiddenVariables.filter((name) => !(name in planned.input.values));
+  return remembered?.createdAt === newest?.createdAt ? remembered?.unsetVariables : undefined;
 }
 
 function findScaleToKeep({ containers, remembered }: LaunchedService): Partial<RememberedService> {
