@@ -101,7 +101,10 @@ function describeWarnings(draft: Draft): readonly string[] {
     ...blankVariables.build,
   ]);
   const warnings = new Set([...facts.warnings, ...previews.flatMap(({ steps }) => steps?.warnings ?? [])]);
-  const general = [...warnings].filter((text) => !attributed.includes(findUnsetVariable(text) ?? ''));
+  // Compose repeats in every run that it ignores `version` (compose-go, loader/loader.go).
+  const general = [...warnings].filter(
+    (text) => !attributed.includes(findUnsetVariable(text) ?? '') && !text.includes('`version` is obsolete'),
+  );
   const blank = [
     ...created.flatMap(({ blankVariables }) => blankVariables.container),
     ...[...built, ...fetched].flatMap(({ blankVariables }) => blankVariables.build),
@@ -155,7 +158,10 @@ function describeImages(draft: Draft): readonly string[] {
   const { built, fetched } = findImageWork(draft);
   const formatImages = (services: readonly ServiceFacts[]): string =>
     formatUnique(services.map(({ image }) => image.name));
-  const byVerb = Map.groupBy(fetched, ({ image }) => {
+  const pulled = fetched.filter(
+    ({ image }) => image.isBuilt || image.pullPolicy !== 'never' || draft.request.pull !== undefined,
+  );
+  const byVerb = Map.groupBy(pulled, ({ image }) => {
     if (image.exists) return 'Lets Compose update';
     return image.isBuilt ? 'Pulls or builds' : 'Pulls';
   });
@@ -293,7 +299,7 @@ function describeLosses({ request, selection, created }: Draft): readonly string
 }
 
 /** Names each exception of `select.ts` that applies. */
-function describeExceptions({ facts, request, selection, concerned }: Draft): readonly string[] {
+function describeExceptions({ facts, request, selection, created, concerned }: Draft): readonly string[] {
   const sentences: string[] = [];
   const keptVariables = concerned.flatMap((service) => service.keptVariables);
   if (keptVariables.length > 0)
@@ -306,10 +312,10 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
       `Keeps ${service.name} at ${plural(selection.scaleOf(service), 'container')}, although the file says ${service.declaredScale}.`,
     );
 
-  if (request.services === null && facts.profilesByHand.length > 0)
-    sentences.push(
-      `Keeps the profile ${formatFullList(facts.profilesByHand)} on. To switch it off, use profile --remove.`,
-    );
+  // Compose too would leave the existing containers of such a profile alone.
+  const byHand = facts.profilesByHand.filter((name) => created.some(({ profiles }) => profiles.includes(name)));
+  if (request.services === null && byHand.length > 0)
+    sentences.push(`Keeps the profile ${formatFullList(byHand)} on. To switch it off, use profile --remove.`);
 
   const { keptJobs, offeredJobs, scope, targets } = selection;
   const isOutdated = ({ differences, image }: ServiceFacts): boolean =>
@@ -360,11 +366,13 @@ function describeWhatIsLeft(draft: Draft): readonly string[] {
   );
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
-  if (request.services === null && facts.droppedProfiles.length > 0)
+  // What is left over surprises only beside a new container, which may be its successor.
+  if (request.services !== null || created.every(exists)) return sentences;
+  if (facts.droppedProfiles.length > 0)
     sentences.push(
       `Leaves the containers of the profile ${formatFullList(facts.droppedProfiles)} alone, which COMPOSE_PROFILES does not name. To remove them, use profile --remove.`,
     );
-  if (request.services === null && facts.orphans.length > 0)
+  if (facts.orphans.length > 0)
     sentences.push(`Leaves ${formatFullList(facts.orphans)} alone, which the files no longer define.`);
   return sentences;
 }

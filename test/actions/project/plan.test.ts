@@ -233,6 +233,37 @@ test.each([
   expect(summarise(await plan(services, { services: ['web'] }, async () => ({ hasSucceeded, output })))).toBe(code);
 });
 
+test('a plan repeats no notice that changes nothing', async () => {
+  const notices = {
+    profilesByHand: ['tools'],
+    droppedProfiles: ['search'],
+    orphans: ['shop-old-1'],
+    warnings: ['/shop/compose.yaml: the attribute `version` is obsolete, it will be ignored'],
+  };
+  async function describeWith(states: Parameters<typeof serviceWith>[1]): Promise<string> {
+    const facts = { ...projectWith([serviceWith('admin', states, { profiles: ['tools'] })], ['tools']), ...notices };
+    const { effects } = await planProjectChange(
+      facts,
+      { services: null, starts: 'all', replaces: 'changed' },
+      withoutDryRun,
+    );
+    return effects.join();
+  }
+  expect(await describeWith(['running'])).toBe('');
+  expect((await describeWith([])).match(/tools|search|shop-old-1|obsolete/g)).toEqual([
+    'tools',
+    'search',
+    'shop-old-1',
+  ]);
+});
+
+test('a plan announces no pull for a service that never pulls', async () => {
+  const image = { name: 'shared-app', exists: false, isBuilt: false, pullPolicy: 'never' };
+  const web = serviceWith('web', [], { image: { ...image, isBuilt: true, pullPolicy: 'missing' } });
+  const { effects } = await plan([web, serviceWith('worker', [], { image })]);
+  expect(effects.filter((sentence) => sentence.includes('shared-app'))).toHaveLength(1);
+});
+
 test('a large plan names every container', async () => {
   const { effects } = await plan(
     Array.from({ length: 60 }, (_, index) => serviceWith(`${'s'.repeat(50)}${index}`, [])),
