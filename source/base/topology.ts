@@ -32,6 +32,8 @@ export type ServiceFacts = {
   readonly hasBuild?: true;
   /** The Compose files have changed since the container was created. */
   readonly differsFromFile?: true;
+  /** No file defines its service any more. */
+  readonly isOrphan?: true;
   /** The dependencies that keep a created container from starting. */
   readonly waitsFor?: readonly { readonly service: string; readonly until: 'started' | 'healthy' | 'completed' }[];
   /** Its published TCP ports. `hostIp` is null if the port is published on all addresses. */

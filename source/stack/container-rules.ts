@@ -153,9 +153,11 @@ const pickServiceFacts = ({
   isJob,
   hasBuild,
   differsFromFile,
+  isOrphan,
   waitsFor,
   ports,
-}: ServiceFacts): ServiceFacts => omitNullish({ isNotStarted, isJob, hasBuild, differsFromFile, waitsFor, ports });
+}: ServiceFacts): ServiceFacts =>
+  omitNullish({ isNotStarted, isJob, hasBuild, differsFromFile, isOrphan, waitsFor, ports });
 
 function labelOf({ container: name }: InspectionFailure, { containers }: Snapshot): string {
   return formatContainerLabel(

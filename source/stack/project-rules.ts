@@ -2,6 +2,7 @@
 
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
+import { quoteForShell } from '../base/shell.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
@@ -113,7 +114,12 @@ export const upCommandOf = (snapshot: Snapshot): string => findUpCommand(snapsho
 
 export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const { containers, oneOffs = [] } = snapshot;
-  const changed = listServices(containers.filter(({ differsFromFile }) => differsFromFile));
+  const changed = listServices(containers.filter(({ differsFromFile, isOrphan }) => differsFromFile && !isOrphan));
+  const orphans = listServices(containers.filter(({ isOrphan }) => isOrphan));
+  const removal = [
+    upCommandOf(snapshot).replace('paws-top up', 'paws-top down'),
+    ...orphans.map((name) => `--service ${quoteForShell(name)}`),
+  ];
   const notStarted = listServices(containers.filter(({ isNotStarted }) => isNotStarted));
   const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
   return [
@@ -122,6 +128,11 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
       'containers.differs-from-file',
       `changed in the Compose files, and not yet applied with \`${upCommandOf(snapshot)}\``,
       changed,
+    ),
+    ...createNote(
+      'containers.differs-from-file',
+      `deleted from the Compose files, and not yet removed with \`${removal.join(' ')}\``,
+      orphans,
     ),
     ...createNote('containers.not-started', 'not started', notStarted),
     ...createNote('containers.one-off', 'started by `docker compose run`', oneOffNames),

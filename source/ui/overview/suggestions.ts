@@ -14,7 +14,7 @@ export function suggestActions(report: Report, container: string | null): readon
     suggestions.push({ action: 'stack.up', label: 'start' });
   if (row === undefined) return suggestions;
 
-  if (row.differsFromFile) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
+  if (row.differsFromFile && !row.isOrphan) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
   suggestions.push(suggestForState(row));
   if (row.hasBuild && isApplication(row) && !row.isNotStarted)
     suggestions.push({ action: 'container.rebuild', label: 'rebuild' });

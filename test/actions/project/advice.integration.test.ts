@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
+import type { Report } from '../../../source/model/report.ts';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { expectChange, projectOf } from './expect-change.ts';
-import { created, server, variable } from './own-project.ts';
+import { created, removed, server, variable } from './own-project.ts';
 
 test('a second worktree runs beside the first once it has followed the advice', async () => {
   const { firstPort } = await reserveAddresses();
@@ -34,4 +35,19 @@ test('a second worktree runs beside the first once it has followed the advice', 
   second.edit(basename(nameFile), `${name}-fixed`, `${second.name}-web-1`);
   second.edit(basename(networkFile), `${name}-net`, `${second.name}-net`);
   expect(await expectChange(second, 'up .', { 'web-1': created })).not.toContain('Warning');
+});
+
+test('the command in the note about a deleted service clears that note', async () => {
+  const project = projectOf({ 'compose.yaml': { services: { web: server, old: server } } });
+  project.write('.paws-top.yaml', { project: project.name });
+  await project.compose('up -d');
+  project.write('compose.yaml', { services: { web: server } });
+  async function readNotes(): Promise<readonly string[]> {
+    const { verdict }: Report = JSON.parse((await project.paws('status --json')).stdout);
+    return verdict.reasons.filter(({ code }) => code === 'containers.differs-from-file').map(({ text }) => text);
+  }
+
+  const [, command] = /`paws-top (.+)`/.exec((await readNotes()).join()) ?? [];
+  await expectChange(project, `${command} --yes`, { 'old-1': removed });
+  expect(await readNotes()).toEqual([]);
 });

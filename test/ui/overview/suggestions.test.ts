@@ -5,6 +5,8 @@ import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 test.each([
   [{ hasBuild: true }, ['container.restart', 'container.rebuild']],
+  [{ differsFromFile: true }, ['stack.apply', 'container.restart']],
+  [{ differsFromFile: true, isOrphan: true }, ['container.restart']],
   [{}, ['container.restart']],
 ] as const)('a running application with %o gets the suggestions %o', (facts, expected) => {
   const snapshot = healthySnapshot({ project: { profiles: [], inactiveServices: [] } });

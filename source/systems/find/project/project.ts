@@ -125,6 +125,8 @@ function applyDefinition(
     containers.length > 0 && lastStart?.services.every(({ name }) => name !== service) === true;
   const differs = (container: Container): boolean =>
     container.state === 'missing' ? isAdded(container) : watch?.comparison.changedIds.has(container.id) === true;
+  const markOrphan = (container: Container): Container =>
+    watch?.comparison.orphanIds.has(container.id) ? { ...container, isOrphan: true } : container;
   return {
     expectedServices,
     serviceNames: project.file.services.map(({ name }) => name),
@@ -135,7 +137,7 @@ function applyDefinition(
       ...stack,
       topology: {
         ...topology,
-        containers: withServiceFacts(topology, project.file, differs, containers),
+        containers: withServiceFacts(topology, project.file, differs, containers).map(markOrphan),
         project: { ...facts, ...advice, ...(fileProblem && { fileProblem }) },
       },
     }),

@@ -23,9 +23,13 @@ type Subject = {
 };
 
 /** It holds the ids of containers, so that a replaced one loses its mark at once. */
-type Comparison = { readonly changedIds: ReadonlySet<string>; readonly problem: string | null };
+type Comparison = {
+  readonly changedIds: ReadonlySet<string>;
+  readonly orphanIds: ReadonlySet<string>;
+  readonly problem: string | null;
+};
 
-const unchanged: Comparison = { changedIds: new Set(), problem: null };
+const unchanged: Comparison = { changedIds: new Set(), orphanIds: new Set(), problem: null };
 
 export class ProjectWatch {
   /** The last one that had files, which Compose forgets at `down`. */
@@ -105,7 +109,12 @@ export class ProjectWatch {
     );
     const ids = new Set(matching.map(({ container }) => container.id));
     this.#matched = { times: JSON.stringify([...subject.times]), ids };
-    return { changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)), problem: null };
+    const orphanIds = new Set(launch.orphans.map(({ container }) => container.id));
+    return {
+      changedIds: new Set([...changed.map(({ container }) => container.id), ...orphanIds]),
+      orphanIds,
+      problem: null,
+    };
   }
 }
 
