@@ -9,6 +9,7 @@ import type { LeadershipMover } from '../../actions/project/leadership-mover.ts'
 import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
+import { exists, isEnabled } from '../../actions/project/select.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
 import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
 import type { UpContext } from '../../actions/project/up/context.ts';
@@ -24,10 +25,10 @@ import {
 } from '../../actions/project/up/plan-start.ts';
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
-import { formatFullList } from '../../base/format.ts';
+import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { listHeldContainers } from '../../journal/held-faults.ts';
 import { lockStack } from '../../journal/stack-lock.ts';
-import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
+import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
@@ -147,6 +148,7 @@ export async function startProject(context: Context): Promise<boolean> {
   const { project, progress, services = [], signal } = context;
   const request = requestServices(services, await readRequestFlags(context));
   const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
+  assertAnyServiceIsOn(proposed);
   const change = await review(context, proposed);
   if (context.dryRun) return true;
 
@@ -174,6 +176,17 @@ export async function startProject(context: Context): Promise<boolean> {
   progress.done(summariseChanges(applied.plan.changes));
   await printResult(context, applied);
   return true;
+}
+
+/** Compose fails too, with "no service selected". @throws StackError `precondition` */
+function assertAnyServiceIsOn({ launch: { project }, facts, request }: PreparedChange): void {
+  const profiles = listComposeProfiles(project.file);
+  const isAnyOn = facts.services.some((service) => exists(service) || isEnabled(service, facts.profiles));
+  if (request.services !== null || isAnyOn || profiles.length === 0) return;
+
+  const problem = `nothing to start: every service has a profile, and none of ${formatFullList(profiles)} is on`;
+  const hint = 'switch one on with `paws-top profile --add NAME`, or set COMPOSE_PROFILES in .env';
+  throw new StackError('precondition.no-active-profile', sanitizeLine(`${problem}; ${hint}`));
 }
 
 /** If no member of a cluster is started, its verdict is not awaited. A second `up` must not look like the repair. */

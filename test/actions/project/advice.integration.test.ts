@@ -51,3 +51,13 @@ test('the command in the note about a deleted service clears that note', async (
   await expectChange(project, `${command} --yes`, { 'old-1': removed });
   expect(await readNotes()).toEqual([]);
 });
+
+test('up fails if every service has a profile that is off, and says how to switch one on', async () => {
+  const project = projectOf({ 'compose.yaml': { services: { web: { ...server, profiles: ['frontend'] } } } });
+  project.write('.paws-top.yaml', { project: project.name });
+  const refusal = await expectChange(project, 'up .', {}, 1);
+  expect(refusal).toContain('frontend');
+  const [, command] = /`paws-top (.+) NAME`/.exec(refusal) ?? [];
+  await expectChange(project, `${command} frontend --yes`, { 'web-1': created });
+  await expectChange(project, 'up .', {});
+});
