@@ -55,8 +55,14 @@ export function evaluateChecks(
     verdict: report?.verdict.level ?? null,
     findings: listByCause(problems, facts),
     notes: notes.map(toNote),
-    unread: [...facts.readFailures, ...(snapshot?.evidence?.unchecked ?? [])],
+    unread: [...facts.readFailures, ...describeUnreadNatRules(facts), ...(snapshot?.evidence?.unchecked ?? [])],
   };
+}
+
+/** Stale rules can only explain connections that fail, so a healthy stack does not need them read. */
+function describeUnreadNatRules({ engine, stackState }: DoctorFacts): readonly string[] {
+  const isRelevant = engine?.areNatRulesUnread && stackState?.report.verdict.level !== 'ok';
+  return isRelevant ? ['NAT rules: reading them with iptables-save requires root'] : [];
 }
 
 function runCheck(check: DoctorCheck, facts: DoctorFacts): readonly Result[] {

@@ -74,6 +74,13 @@ test('a doctor that could not read something does not say "no findings"', () => 
   expect(formatDoctorOutput(diagnosis, { color: false, width: 80 })).not.toContain('no findings');
 });
 
+test('NAT rules that only root can read are missed only while something fails', () => {
+  const engine = healthyMachine.engine && { ...healthyMachine.engine, areNatRulesUnread: true as const };
+  const failing = h.withChanges(h.healthySnapshot(), h.refusing('etcd3'));
+  expect(diagnose(h.healthySnapshot(), { engine }).unread).toEqual([]);
+  expect(diagnose(failing, { engine }).unread).toEqual([expect.stringContaining('NAT')]);
+});
+
 test('an accepted obstacle is a note, and still lowers the tolerance', () => {
   const snapshot = withEvidence(
     ['redis.failover-obstacle'],

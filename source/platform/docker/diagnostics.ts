@@ -73,7 +73,6 @@ export async function readEngineFacts(
     engine.local ? readOrDefault('the engine’s free disk space', readDiskSpace(info.dataFolder), null) : null,
     engine.local ? readOrDefault('NAT rules', readStaleNatRules(run, stackSubnets), []) : [],
   ]);
-  if (rules === null) readFailures.push('NAT rules: reading them with iptables-save requires root');
   const outdated = containers.filter(({ container }) => staleImages.some(({ image }) => image === container.image));
 
   return {
@@ -95,6 +94,7 @@ export async function readEngineFacts(
       // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
       drifted: drifted.filter(({ container }) => !outdated.some((details) => details.container.name === container)),
       staleNatRules: rules ?? [],
+      ...(rules === null && { areNatRulesUnread: true }),
     },
     readFailures,
   };
