@@ -199,11 +199,12 @@ export function assertNoDangers(dangers: GuardAnswer['dangers']): void {
   throw new StackError(harmCodes['data-loss'], lines.join('\n'));
 }
 
-/** Prints the guard's warnings. @throws StackError `precondition` if data would be lost, and that is not allowed */
-export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<void> {
+/** Prints and returns the guard's answer. @throws StackError `precondition` if data would be lost, and that is not allowed */
+export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<GuardAnswer> {
   const answer = await guardChange(change, options.openDependencies);
   if (!options.allowDataLoss) assertNoDangers(answer.dangers);
   printAnswer(answer, options);
+  return answer;
 }
 
 async function pollOnce(openDependencies: ActionDependenciesOpener, project: string): Promise<StackState | null> {

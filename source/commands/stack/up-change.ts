@@ -4,13 +4,13 @@ import { assertUnblocked } from '../../actions/project/apply.ts';
 import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
-import { assertChangeIsSafe } from '../../actions/project/guard.ts';
+import { assertChangeIsSafe, listRemarks } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
+import { describeInterruptions, listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
 import { exists, isEnabled } from '../../actions/project/select.ts';
-import type { ProjectRequest } from '../../actions/project/types.ts';
+import type { PlannedChange, ProjectRequest } from '../../actions/project/types.ts';
 import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
 import type { UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
@@ -99,7 +99,7 @@ async function review(
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  await assertChangeIsSafe(change, context);
+  const remarks = listRemarks(await assertChangeIsSafe(change, context));
   // With `--compose-file`, a notice means that the file takes over another folder's project.
   const isTakeover = context.composeFile !== null && facts.notices.length > 0;
   if (isTakeover && hasTerminal() && !context.yes && !context.dryRun)
@@ -112,8 +112,24 @@ async function review(
   if (isHarmlessStart(change) && removed.length === 0 && !isSurprising)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
-  await requireConsent('Apply this plan?', context.signal);
+  // Without a terminal, a replacement needs --yes, as it always has.
+  const isExpected = canAsk && !isSurprising && removed.length + remarks.length === 0 && (await isOnlyRebuild(change));
+  if (!isExpected) await requireConsent('Apply this plan?', context.signal);
   return change;
+}
+
+/** Whether a change only gives running applications the images that the user has asked to build. */
+async function isOnlyRebuild(change: PreparedChange): Promise<boolean> {
+  const { plan, request, facts } = change;
+  const built = facts.services.filter(({ image }) => image.isBuilt).map(({ name }) => name);
+  const isNewImage = ({ service, kind, outcome, differences }: PlannedChange): boolean =>
+    built.includes(service) &&
+    kind === 'replace' &&
+    outcome === 'runs' &&
+    differences.every((difference) => difference.kind === 'newer-image');
+  const isPlain =
+    request.builds === true && plan.losses.length === 0 && [...plan.changes, ...plan.possibleChanges].every(isNewImage);
+  return isPlain && (await describeInterruptions(change)).length === 0;
 }
 
 /** A question cannot share the terminal with a step that is being drawn. */
