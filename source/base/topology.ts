@@ -34,6 +34,8 @@ export type ServiceFacts = {
   readonly differsFromFile?: true;
   /** It is a finished job, and has not run with its current image. */
   readonly hasOldImage?: true;
+  /** No file defines its service any more. */
+  readonly isOrphan?: true;
   /** The dependencies that keep a created container from starting. */
   readonly waitsFor?: readonly { readonly service: string; readonly until: 'started' | 'healthy' | 'completed' }[];
   /** Its published TCP ports. `hostIp` is null if the port is published on all addresses. */

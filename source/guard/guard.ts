@@ -3,7 +3,7 @@
  * then judges each cluster: by its quorum if it has one, else by the members that the others copy from.
  */
 
-import { formatList } from '../base/format.ts';
+import { formatList, sanitizeLine } from '../base/format.ts';
 import { majorityOf } from '../base/tolerance.ts';
 import { type SystemName, storageKeyOf } from '../base/topology.ts';
 import type {
@@ -18,6 +18,7 @@ import type {
   StackStorage,
 } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
+import { isWithinFolder } from '../platform/storage.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -51,6 +52,8 @@ type Remark = Danger | { readonly harm: null; readonly text: string; readonly do
 const dataLoss = (text: string, fix?: string): Remark =>
   fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
+const describeEmptyStart = (name: string, why: string): Remark =>
+  warning(`${name} will start without its data next time: ${why}; a named volume would keep it`);
 const describeDoubt = ({ name, why }: DataDoubt): Remark => ({
   harm: null,
   text: `cannot tell whether ${name} keeps its data: ${why}`,
@@ -87,6 +90,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
   remarks.push(...(stackChange.dangers ?? []), ...(stackChange.doubts ?? []).map(describeDoubt));
   remarks.push(...changes.flatMap((change) => assessFailedRead(change, storage[change.container])));
   remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
+  remarks.push(...changes.flatMap((change) => assessHostname(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
   const endsStack = Object.keys(storage).every((container) => removed.includes(container));
@@ -99,7 +103,18 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
     const clusters = state === null ? [] : clustersIn(state.report, name);
     for (const { report } of clusters) {
       const rows = report.members.map((row) => ({ ...row, container: storageKeyOf({ ...row, system: name }) }));
-      const members = rows.map(toMember);
+      const standalone = stackChange.isTakeDown ? (rules.standalone?.(report) ?? []) : [];
+      const caches = rows.filter((row) => standalone.includes(row.name) && storage[row.container]?.hasNoVolume);
+      remarks.push(
+        ...caches
+          .map(toMember)
+          .filter(isWiped)
+          .map((cache) => describeEmptyStart(cache.name, cache.fate.why)),
+      );
+
+      const members = rows.map((row) =>
+        caches.includes(row) ? { ...toMember(row), fate: losesNothing } : toMember(row),
+      );
       const cluster = { system: systems[name] as System, rules, report, members, stackChange };
       remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
       for (const { container } of rows) watched.add(container);
@@ -136,14 +151,32 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     const fate = data.fates[disruption];
     const toRemark = data.isDoubtful ? warning : dataLoss;
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
-    if (fate.outcome === 'lost')
-      remarksByMount.set(
-        place?.mount,
-        warning(`${container.name} will start without its data next time: ${fate.why}; a named volume would keep it`),
-      );
+    if (fate.outcome === 'lost') remarksByMount.set(place?.mount, describeEmptyStart(container.name, fate.why));
     else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
   }
   return [...remarksByMount.values()];
+}
+
+/** As with any store, only a replacement that would miss files that were meant to last needs consent. */
+function assessHostname({ disruption, hostname }: ContainerChange, container: ContainerData | undefined): Remark[] {
+  if (container?.hostData === undefined) return [];
+  const { name, hostData, stores = [] } = container;
+  const isRenamed =
+    disruption === 'remove' ? hostData.isGenerated : hostname !== undefined && hostname !== hostData.hostname;
+  if (!isRenamed) return [];
+
+  const store = stores.find(({ places }) =>
+    places?.some(({ directory }) => isWithinFolder(hostData.directory, directory)),
+  );
+  // `assessStores` names the loss of the files themselves.
+  if (store?.fates[disruption === 'remove' ? 'remove' : 'recreate'].outcome === 'lost') return [];
+
+  const text = sanitizeLine(
+    `${name} would not find its data in ${hostData.directory}, because its next container has another host name`,
+  );
+  const fix = sanitizeLine(`set \`hostname: "${hostData.hostname}"\` for the service`);
+  const needsConsent = disruption !== 'remove' && store?.fates.remove.outcome !== 'lost';
+  return [needsConsent ? dataLoss(text, fix) : warning(`${text}; ${fix}`)];
 }
 
 /** Adds the containers that are replaced together with the changed ones. */

@@ -28,7 +28,7 @@ export type MemberData = {
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
   readonly isCache: boolean;
-  /** Only an anonymous volume suggests that this is data, so its loss is named, but needs no consent. */
+  /** Only a volume suggests that this is data, so its loss is named, but needs no consent. */
   readonly isDoubtful?: boolean;
   /** The member has just said that it holds no data. */
   readonly isEmpty?: boolean;
@@ -45,6 +45,10 @@ export type ContainerData = {
   readonly data: Readonly<Partial<Record<SystemName, MemberData>>>;
   /** If no such system runs in it: each directory in which another program seems to keep data. */
   readonly stores?: readonly MemberData[];
+  /** Its data is in a directory that is named after its host. `isGenerated`: the next container gets another name. */
+  readonly hostData?: { readonly directory: string; readonly hostname: string; readonly isGenerated: boolean };
+  /** It mounts no named volume, and no folder of the host that could hold data. */
+  readonly hasNoVolume?: boolean;
   /** Why the platform did not answer a read, even when asked again. The other fields may then be wrong. */
   readonly failedRead?: string;
 };
@@ -62,6 +66,8 @@ export type ContainerChange = {
   readonly remounts?: readonly Remount[];
   /** Its replacement has another data directory. Null stands for a default that is not known. */
   readonly move?: { readonly from: string | null; readonly to: string | null };
+  /** The host name that its replacement is given; null if the engine generates one, and absent if that is unknown. */
+  readonly hostname?: string | null | undefined;
   /** The file that its replacement loads. */
   readonly nextFile?: NextFile;
   /** Why the data directory of its replacement is unknown. */
@@ -81,6 +87,8 @@ export type StackChange = {
   readonly doubts?: readonly DataDoubt[];
   /** A leader among them hands its role over first, if another member can take it. */
   readonly switchesOverFirst?: boolean;
+  /** The user takes the whole stack down. */
+  readonly isTakeDown?: boolean;
   /** A system is also asked to change its leader, so any member may have that role by the time it is hit. */
   readonly movesLeader?: boolean;
   /** Clients write first, as in a drill, so a member that is empty now will not be. */

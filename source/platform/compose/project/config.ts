@@ -97,6 +97,8 @@ export type ResolvedService = Readonly<
     build: unknown;
     pull_policy: string;
     container_name: string;
+    hostname: string;
+    uts: string;
     profiles: readonly string[];
     command: readonly string[] | null;
     environment: Readonly<Record<string, string | null>>;
@@ -147,7 +149,7 @@ export type ResolvedConfig = {
   readonly services: Readonly<Record<string, ResolvedService>>;
   readonly volumes?: Readonly<Record<string, { readonly name?: string; readonly external?: unknown }>>;
   readonly networks?: Readonly<
-    Record<string, { readonly name?: string; readonly ipam?: { readonly config?: readonly { subnet?: string }[] } }>
+    Record<string, { name?: string; external?: unknown; ipam?: { config?: readonly { subnet?: string }[] } }>
   >;
 };
 

@@ -22,6 +22,10 @@ export type RememberedService = {
   readonly shellVariables: readonly string[];
   /** Those among them that an edit of the files explains equally well. */
   readonly unclearVariables?: readonly string[];
+  /** For each of `shellVariables`, a digest of the value that the env files gave it. */
+  readonly fileDigests?: Readonly<Record<string, string>>;
+  /** The variables that do not show in that container, and were unset when paws-top created it. */
+  readonly unsetVariables?: readonly string[] | undefined;
   readonly volumes: readonly string[];
   /** How the container ended, because the engine soon forgets its events. */
   readonly exit: { readonly at: number; readonly cause: ExitCause } | null;
@@ -72,6 +76,8 @@ const isLastStart = objectWith({
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
+      fileDigests: optional(objectWith({})),
+      unsetVariables: optional(isTextList),
       files: optional(isFilePaths),
       volumes: isTextList,
       exit: orNull(objectWith({ at: validate.number, cause: validate.text })),

@@ -134,6 +134,7 @@ async function applyDefinition(
     (outdated.ids.includes(id) || watch?.comparison.retaggedIds.has(id) === true);
   const findDifferences = (container: Container): ServiceFacts => ({
     ...(differs(container) && { differsFromFile: true }),
+    ...(watch?.comparison.orphanIds.has(container.id) && { isOrphan: true }),
     ...(hasOldImage(container) && { hasOldImage: true }),
   });
   const { unchecked } = outdated;

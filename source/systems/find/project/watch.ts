@@ -26,12 +26,13 @@ type Subject = {
 /** It holds the ids of containers, so that a replaced one loses its mark at once. */
 type Comparison = {
   readonly changedIds: ReadonlySet<string>;
+  readonly orphanIds: ReadonlySet<string>;
   /** The containers whose files name another image. */
   readonly retaggedIds: ReadonlySet<string>;
   readonly problem: string | null;
 };
 
-const unchanged: Comparison = { changedIds: new Set(), retaggedIds: new Set(), problem: null };
+const unchanged: Comparison = { changedIds: new Set(), orphanIds: new Set(), retaggedIds: new Set(), problem: null };
 
 export class ProjectWatch {
   /** The last one that had files, which Compose forgets at `down`. */
@@ -113,8 +114,10 @@ export class ProjectWatch {
     const ids = new Set(matching.map(({ container }) => container.id));
     this.#matched = { times: JSON.stringify([...subject.times]), ids };
     const withOtherImage = containers.filter(({ container }) => retagged.includes(container.service ?? ''));
+    const orphanIds = new Set(launch.orphans.map(({ container }) => container.id));
     return {
-      changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)),
+      changedIds: new Set([...changed.map(({ container }) => container.id), ...orphanIds]),
+      orphanIds,
       retaggedIds: new Set(withOtherImage.map(({ container }) => container.id)),
       problem: null,
     };
