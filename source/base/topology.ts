@@ -45,7 +45,7 @@ export type ServiceFacts = {
 /**
  * What a service's definition says about its kind.
  * - `awaited`: another service waits for it to complete.
- * - `server`: it publishes a port, is kept running, or is a server that another service needs.
+ * - `server`: it starts a database, publishes a port, is kept running, or is a server that another service needs.
  * - `image-server`: it runs the command of an image that exposes a port.
  * - `health-check`: it has one, which a job may have inherited from a shared definition.
  */

@@ -7,6 +7,7 @@ import { connectPlatform } from '../platform/connect.ts';
 import { createDetailsNeededError, omitUninspected } from '../platform/listing.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
+import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster, listClientConnections } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';
@@ -37,7 +38,7 @@ export async function openActionDependencies(
   const connected = await connectPlatform({ host, env });
   const platform = options.omitsUninspected ? await omitUninspected(connected, project) : connected;
   const monitor = await openDrillMonitor();
-  const engine = openProjectEngine(platform, { env, mayFetch: true });
+  const engine = openProjectEngine(platform, { env, mayFetch: true, startsServer: startsStatefulServer });
   const containers = async () =>
     (await platform.list(project)).filter(({ container }) => container.project === project);
 

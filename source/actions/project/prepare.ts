@@ -6,7 +6,6 @@ import type { SubprocessResult } from '../../base/process/run.ts';
 import { quoteForShell } from '../../base/shell.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
-import { isAwaitedJob } from '../../platform/compose/jobs.ts';
 import {
   type ResolvedLaunchService,
   readDifferences,
@@ -25,7 +24,6 @@ import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/l
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { readJobAnswers } from '../jobs/answers.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
@@ -81,7 +79,7 @@ export async function prepareChange(
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
-  const launch = withoutServersAsJobs(await readLaunch(reader, project, all, request.files, request.origins));
+  const launch = await readLaunch(reader, project, all, request.files, request.origins);
   const jobs = { ...(await readJobAnswers(engine.env, launch.project)), ...request.jobs };
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
@@ -154,17 +152,6 @@ export async function prepareChange(
     plannedAt,
     readings,
   };
-}
-
-/** A server that was stopped exits with 0 as a job does, and the engine soon forgets the stop. */
-function withoutServersAsJobs(launch: ProjectLaunch): ProjectLaunch {
-  const services = launch.services.map((service) => {
-    const isServer = service.isJob && service.containers.some(startsStatefulServer);
-    return isServer && !isAwaitedJob(service.project.file, service.declared.name)
-      ? { ...service, isJob: false }
-      : service;
-  });
-  return { ...launch, services };
 }
 
 function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {

@@ -19,6 +19,7 @@ import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { listAllContainersOn } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
@@ -62,7 +63,7 @@ type Context = DownOptions & { readonly mover: LeadershipMover; readonly progres
 
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
-  const engine = openProjectEngine(platform, { ...context, mayFetch: true });
+  const engine = openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer });
   const name = await selectProjectName(context, await retryOnce(() => listAllContainersOn(platform)));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));

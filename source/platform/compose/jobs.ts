@@ -17,12 +17,16 @@ export function findExitCause(events: readonly ContainerEvent[], containerId: st
   return lastRun.includes('exited') ? 'ended-by-itself' : null;
 }
 
+/** Whether a container's command starts a database, which only the systems know. */
+export type ServerTest = (details: ContainerDetails) => boolean;
+
 /** A service of a project, with the container that stands for it. `all` has the containers of every service. */
 type Subject = {
   readonly file: ComposeFile;
   readonly declared: ComposeService;
   readonly details: ContainerDetails | undefined;
   readonly all: readonly ContainerDetails[];
+  readonly startsServer?: ServerTest | undefined;
 };
 
 const listDependents = ({ file, declared, all }: Subject): readonly ComposeService[] =>
@@ -47,8 +51,9 @@ function isNeededRunning(subject: Subject): boolean {
 }
 
 export function findServiceSign(subject: Subject): ServiceSign | undefined {
-  const { file, declared, details } = subject;
+  const { file, declared, details, startsServer } = subject;
   if (isAwaitedJob(file, declared.name)) return 'awaited';
+  if (details !== undefined && startsServer?.(details)) return 'server';
   const isKeptRunning = declared.restart === 'always' || declared.restart === 'unless-stopped';
   if (isKeptRunning || declared.ports.length > 0 || isNeededRunning(subject)) return 'server';
 

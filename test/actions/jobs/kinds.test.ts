@@ -1,4 +1,5 @@
 /** A plan and the verdict get the same project, and must agree on what is a job. */
+
 import { expect, test } from 'vitest';
 import type { Topology } from '../../../source/base/topology.ts';
 import { isJob } from '../../../source/platform/compose/jobs.ts';
@@ -6,6 +7,7 @@ import { parseComposeFile } from '../../../source/platform/compose/parse-compose
 import { judgeService } from '../../../source/stack/services/state.ts';
 import type { ServiceInput } from '../../../source/stack/services/types.ts';
 import { withServiceFacts } from '../../../source/systems/find/project/describe.ts';
+import { startsStatefulServer } from '../../../source/systems/find/recognise.ts';
 import { containerWith } from '../../platform/containers.ts';
 
 type Situation = Partial<{
@@ -13,6 +15,7 @@ type Situation = Partial<{
   web: object;
   /** The ports that the containers of `api` and `web` expose. */
   exposed: readonly [number[], number[]];
+  argv: string[];
   ranMs: number;
   wasStopped: boolean | null;
 }>;
@@ -21,12 +24,13 @@ const hourMs = 3_600_000;
 const expose = (ports: readonly number[]) => ports.map((port) => ({ port, hostIp: null, hostPort: null }));
 
 /** By default, `api` has ended by itself with 0 after 25 s, and `web` runs and depends on its start. */
-function judge({ api, web, exposed = [[], []], ranMs = 25_000, wasStopped = false }: Situation) {
+function judge({ api, web, argv = ['node', '.'], exposed = [[], []], ranMs = 25_000, wasStopped = false }: Situation) {
   const services = { api: { image: 'a', command: 'node .', ...api }, web: { image: 'w', depends_on: ['api'], ...web } };
   const file = parseComposeFile(JSON.stringify({ services }), {}) ?? expect.unreachable();
   const declared = file.services.find(({ name }) => name === 'api') ?? expect.unreachable();
   const details = containerWith({
     ports: expose(exposed[0]),
+    argv,
     lastStartAt: 0,
     container: { id: 'api', service: 'api', state: 'exited', exitCode: 0, finishedAt: ranMs },
   });
@@ -39,7 +43,10 @@ function judge({ api, web, exposed = [[], []], ranMs = 25_000, wasStopped = fals
   const { state, remarks } = judgeService({ container, observed, dependents } as unknown as ServiceInput);
   const knownCause = wasStopped ? 'stopped' : 'ended-by-itself';
   return {
-    isJob: isJob({ file, declared, details, all }, wasStopped === null ? null : knownCause),
+    isJob: isJob(
+      { file, declared, details, all, startsServer: startsStatefulServer },
+      wasStopped === null ? null : knownCause,
+    ),
     state,
     isDegraded: remarks.some(({ level }) => level === 'degraded'),
   };
@@ -51,6 +58,7 @@ test.for<[string, Situation]>([
   ['is addressed on a common port', { exposed: [[80], [80]], web: { environment: { API: 'http://api:80/v1' } } }],
   ['must be healthy', { web: { depends_on: { api: { condition: 'service_healthy' } } } }],
   ['is kept running', { api: { restart: 'unless-stopped' } }],
+  ['starts a database, and its exit is forgotten', { argv: ['redis-server'], wasStopped: null }],
   ['was stopped', { wasStopped: true }],
   ['ran for hours', { ranMs: 5 * hourMs }],
 ])('a dependency that %s is a missing server', ([, situation]) => {

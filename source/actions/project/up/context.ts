@@ -2,6 +2,7 @@ import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import type { ComposeEngine } from '../../../platform/compose/engine.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import { startsStatefulServer } from '../../../systems/find/recognise.ts';
 import type { ProgressOutput, ProgressReporter } from '../progress.ts';
 
 /** The context of `up` once the engine is available. */
@@ -25,5 +26,6 @@ export const toProjectEngine = ({ setup, env }: Pick<UpContext, 'setup' | 'env'>
   ...setup,
   env,
   mayFetch: true,
+  startsServer: startsStatefulServer,
   compose: async () => setup.compose,
 });

@@ -20,6 +20,7 @@ import {
 } from '../compose.ts';
 import { listComposePaths, listNamedEnvFiles, readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
+import type { ServerTest } from '../jobs.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
 import { parseComposeWarnings } from './dry-run.ts';
 
@@ -32,12 +33,14 @@ export type ProjectEngine = {
   readonly compose: () => Promise<{ readonly command: readonly string[]; readonly version: string }>;
   /** Whether remote files may be fetched, which watching never does. */
   readonly mayFetch: boolean;
+  /** Needed wherever it matters which services are jobs. */
+  readonly startsServer?: ServerTest | undefined;
 };
 
 /** Looks for Compose on first use. */
 export function openProjectEngine(
   platform: Platform,
-  options: Pick<ProjectEngine, 'env' | 'mayFetch'> & { readonly run?: RunSubprocess },
+  options: Pick<ProjectEngine, 'env' | 'mayFetch' | 'startsServer'> & { readonly run?: RunSubprocess },
 ): ProjectEngine {
   const { run, cli } = createEngineCliRunners(platform, options);
   let search: ReturnType<typeof findCompose> | null = null;
@@ -49,7 +52,8 @@ export function openProjectEngine(
     search = null;
     throw new StackError('precondition.no-compose', 'Compose v2 not found: install docker-compose-plugin');
   }
-  return { platform, env: options.env, mayFetch: options.mayFetch, run, cli, compose };
+  const { env, mayFetch, startsServer } = options;
+  return { platform, env, mayFetch, startsServer, run, cli, compose };
 }
 
 /** The files and the shell's values with which Compose runs for a service. */

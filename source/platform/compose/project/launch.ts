@@ -69,6 +69,7 @@ export async function readLaunch(
     hasUserFiles ? readExitEvents(engine, containers) : [],
   ]);
 
+  const { env, startsServer } = engine;
   const timesByDefinition = new Map<Definition, FileTimes>();
   const services: LaunchedService[] = [];
   const orphans: ContainerDetails[] = [];
@@ -83,7 +84,7 @@ export async function readLaunch(
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
-    const evidence = { events, origins, changedAt, env: engine.env, all: containers };
+    const evidence = { events, origins, changedAt, env, startsServer, all: containers };
     const known = {
       containers: replicas,
       omitted: listOmitted(engine.platform, name),
@@ -171,11 +172,10 @@ async function readExitEvents(
 }
 
 type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
-type Evidence = {
+type Evidence = Pick<ProjectEngine, 'env' | 'startsServer'> & {
   readonly all: readonly ContainerDetails[];
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;
-  readonly env: NodeJS.ProcessEnv;
   /** When one of the service's files last changed, in epoch ms. */
   readonly changedAt: number;
 };
@@ -201,7 +201,7 @@ function describeService(definition: Definition, known: KnownService, evidence: 
     }),
     project,
     exit,
-    isJob: isJob({ file: project.file, declared, details: liveliest, all: evidence.all }, exit?.cause),
+    isJob: isJob({ ...evidence, file: project.file, declared, details: liveliest }, exit?.cause),
     hasNewerFiles,
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };

@@ -10,7 +10,7 @@ import type { LastStart } from '../../../platform/compose/project/last-start.ts'
 import { findActiveProfiles, listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { ExpectedServices } from '../discovery.ts';
-import { recogniseComposeService, recogniseContainerRole } from '../recognise.ts';
+import { recogniseComposeService, recogniseContainerRole, startsStatefulServer as startsServer } from '../recognise.ts';
 import { type DeclaredService, isNeeded, listAwaited } from './services.ts';
 
 type Input = {
@@ -42,7 +42,7 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
 
   const started = existing.map(({ declared, containers }) => ({
     name: declared.name,
-    isJob: isJob({ file, declared, details: containers[0], all: input.containers }),
+    isJob: isJob({ file, declared, details: containers[0], all: input.containers, startsServer }),
     createdAt: containers[0]?.createdAt,
   }));
   const profiles = findActiveProfiles(project, started, lastStart);
@@ -92,7 +92,7 @@ export function listEndedWell(
     const { state, exitCode, service } = details.container;
     if (state !== 'exited' || exitCode !== 0) return false;
     const declared = active.find(({ name }) => name === service);
-    return declared !== undefined && findServiceSign({ file, declared, details, all }) !== 'server';
+    return declared !== undefined && findServiceSign({ file, declared, details, all, startsServer }) !== 'server';
   });
 }
 
@@ -109,7 +109,8 @@ export function withServiceFacts(
     const required = declared?.dependsOn.filter(({ isRequired, condition }) => isRequired && condition !== 'completed');
     const exited =
       container.state === 'exited' ? allDetails.find((other) => other.container.id === container.id) : undefined;
-    const sign = declared && exited && findServiceSign({ file, declared, details: exited, all: allDetails });
+    const sign =
+      declared && exited && findServiceSign({ file, declared, details: exited, all: allDetails, startsServer });
     return {
       ...container,
       ...(required?.[0] && { dependencies: required.map(({ service }) => service) }),

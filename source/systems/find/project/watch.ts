@@ -1,4 +1,5 @@
 /** What one monitor knows about its project between discoveries. Compose runs only after a file or a container changed. */
+
 import { existsSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -14,6 +15,7 @@ import type { FileTimes } from '../../../platform/compose/project/file-times.ts'
 import type { Selection } from '../../../platform/compose/project/select.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { startsStatefulServer } from '../recognise.ts';
 import { JobImageWatch } from './outdated-jobs.ts';
 
 type Subject = {
@@ -95,7 +97,11 @@ export class ProjectWatch {
     const { openProjectEngine } = await import('../../../platform/compose/project/config.ts');
     const { readLaunch } = await import('../../../platform/compose/project/launch.ts');
     if (this.#engine?.platform !== platform)
-      this.#engine = openProjectEngine(platform, { env: process.env, mayFetch: false });
+      this.#engine = openProjectEngine(platform, {
+        env: process.env,
+        mayFetch: false,
+        startsServer: startsStatefulServer,
+      });
     const engine = this.#engine;
     const launch = await readLaunch(engine, project, containers);
     // Files that the user has only named are not those of a start.
