@@ -46,7 +46,7 @@ function readStored(path: string): AnswersByFolder | null {
 
 async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: Project): Promise<JobAnswers> {
   const adjacent = await readProjectFileIn(folder, env, 'jobs');
-  const current = isSamePath(folder, process.cwd()) ? null : await readProjectFileIn(process.cwd(), env);
+  const current = isSamePath(folder, process.cwd()) ? null : await readProjectFileIn(process.cwd(), env, 'jobs');
   const answers = { ...adjacent?.jobs, ...(current?.project === name && current.jobs) };
   const names = file.services.map((service) => service.name);
   for (const job of Object.keys(answers).filter((key) => !names.includes(key)))
