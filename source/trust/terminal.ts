@@ -28,18 +28,22 @@ export async function askYesOrNo(
   output: NodeJS.WriteStream,
   details: readonly string[],
   question: string,
-  { byDefault = false }: { readonly byDefault?: boolean } = {},
+  { byDefault = false, signal }: { readonly byDefault?: boolean; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<boolean | null> {
   output.write(details.map((line) => `${showControls(line)}\n`).join(''));
   const lines = createInterface({
     input: process.stdin,
     output,
+    signal,
     prompt: `${question} ${byDefault ? '[Y/n]' : '[y/N]'} `,
   });
   // While readline is active, Ctrl+C arrives as a key press.
   lines.once('SIGINT', () => {
-    lines.close();
-    output.write('\n');
+    // A caller with a signal must find it aborted when the question ends.
+    if (signal === undefined) {
+      lines.close();
+      output.write('\n');
+    }
     process.kill(process.pid, 'SIGINT');
   });
 

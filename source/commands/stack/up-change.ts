@@ -94,7 +94,7 @@ async function review(
   removed: readonly string[] = [],
 ): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
-  const change = canAsk ? await askAboutValues(await askAboutJobs(proposed), context) : proposed;
+  const change = canAsk ? await askAboutValues(await askAboutJobs(proposed, context.signal), context) : proposed;
   const { plan, facts } = change;
   const effects = await describeStart(change, removed);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
