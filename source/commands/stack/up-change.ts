@@ -22,6 +22,7 @@ import {
   listFailedJobs,
   listUnchangedTargets,
   requestServices,
+  withoutRoutineJobs,
 } from '../../actions/project/up/plan-start.ts';
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
@@ -128,8 +129,8 @@ async function isOnlyRebuild(change: PreparedChange): Promise<boolean> {
     kind === 'replace' &&
     outcome === 'runs' &&
     differences.every((difference) => difference.kind === 'newer-image');
-  const isPlain =
-    request.builds === true && plan.losses.length === 0 && [...plan.changes, ...plan.possibleChanges].every(isNewImage);
+  const changes = withoutRoutineJobs(change, [...plan.changes, ...plan.possibleChanges]);
+  const isPlain = request.builds === true && plan.losses.length === 0 && changes.every(isNewImage);
   return isPlain && (await describeInterruptions(change)).length === 0;
 }
 
