@@ -7,6 +7,7 @@ export async function checkStart(
   { project, profile, progress, setup }: UpContext,
   services: readonly ComposeService[],
   willBuild: boolean,
+  summary = 'no problems found',
 ): Promise<UpContext['project']> {
   progress.step('check');
   // The plan checks the ports of the user's project, because it knows the values that are kept.
@@ -14,6 +15,6 @@ export async function checkStart(
   const { project: prepared, problems } = await setup.prepareStart({ project, profile }, checked, willBuild);
   if (problems[0] !== undefined)
     throw new StackError(problems[0].code, problems.map(({ message }) => message).join('\n'));
-  progress.done('no problems found');
+  progress.done(summary);
   return prepared;
 }

@@ -68,7 +68,8 @@ export async function checkAddedServices(context: UpContext, change: PreparedCha
   const added = context.project.file.services.filter(({ name }) =>
     change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
-  if (added.length > 0) await checkStart(context, added, willBuild);
+  // The plan has been printed, and may have warned of something.
+  if (added.length > 0) await checkStart(context, added, willBuild, 'nothing blocks the start');
 }
 
 /** Lists the requested containers that run already and do not change. `up` checks them too before it reports success. */
