@@ -63,10 +63,8 @@ export async function changeContainers(
   const listOutcomes = (after: readonly ContainerDetails[]) =>
     changes.map((planned) => findOutcome(planned, after)).filter((details) => details !== undefined);
 
-  // A replacement no longer shows that the origin of a value is unclear.
+  // A replacement does not show that a shell is known to have set a value.
   const unclear = launch.services.flatMap(({ unclearVariables }) => unclearVariables);
-  if (unclear.length > 0) await save(launch.project, () => rememberLaunch(engine.env, launch));
-  // Nor does it show that a shell is known to have set it.
   const kept = change.inputs.flatMap(({ values }) => Object.keys(values)).filter((name) => !unclear.includes(name));
   const origins: ValueOrigins = { ...Object.fromEntries(kept.map((name) => [name, 'shell'])), ...request.origins };
 

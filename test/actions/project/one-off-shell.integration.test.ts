@@ -48,10 +48,10 @@ async function select(service: string, ...args: string[]): Promise<PtyTerminal> 
   return screen;
 }
 
-async function checkShell(screen: PtyTerminal, service: string): Promise<void> {
+async function checkShell(screen: PtyTerminal, service: string, flag = 'on'): Promise<void> {
   await screen.waitFor(new RegExp(`one-off container of ${service}[\\s\\S]*root@\\w+:/#`));
   screen.press('echo $FLAG $MODE $(cat /note); false\r');
-  await screen.waitFor(/on extra mounted\nroot@/);
+  await screen.waitFor(new RegExp(`${flag} extra mounted\nroot@`));
   expect(await project.running()).not.toContain('store-1');
 }
 
@@ -73,7 +73,8 @@ test('the menu opens it for a service without a container, and closing the termi
   screen.press('shell');
   await screen.waitFor(/: shell/);
   screen.press('Enter');
-  await checkShell(screen, 'absent');
+  // Nothing shows that a shell gave the other services their value.
+  await checkShell(screen, 'absent', 'off');
   screen.hangUp();
   await screen.exit;
   await expect.poll(listContainers).toEqual(before);

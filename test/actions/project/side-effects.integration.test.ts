@@ -40,7 +40,8 @@ test("the shell's values stay through a recreation and an edit, until they are r
   const environment = { FLAG: variable('FLAG:-off'), TOKEN: variable('TOKEN:?'), MODE: 'dev' };
   const project = projectWith({ web: { ...server, environment }, mail: { ...server, environment } });
   await project.compose('up -d', { TOKEN: 'hush-$-hush' });
-  await project.compose('up -d web', { FLAG: 'on', TOKEN: 'hush-$-hush' });
+  const start = await project.paws('up . --service web --yes', { FLAG: 'on', TOKEN: 'hush-$-hush' });
+  expect(start.code, start.stderr).toBe(0);
 
   const recreation = await act(project, 'container.recreate', 'web');
   expect([recreation.outcome, recreation.events]).toEqual(['done', { 'web-1': replaced }]);

@@ -200,8 +200,8 @@ test("a setting is split where the files' own values end, and any other split is
       containerWith({ env: { DB: 'my-shop-test' } }),
       defaults,
     ).deviating;
-  expect(observe({ APP: 'my-shop', STAGE: 'dev' })).toMatchObject([{ name: 'STAGE', value: 'test', isGuess: false }]);
-  expect(observe({})).toMatchObject([{ isGuess: true }, { isGuess: true }]);
+  expect(observe({ APP: 'my-shop', STAGE: 'dev' })).toMatchObject([{ name: 'STAGE', value: 'test' }]);
+  expect(observe({})).toMatchObject([{ name: 'APP' }, { name: 'STAGE' }]);
 });
 
 test('a variable that is passed through, and that the container lacks, is known to have been unset', () => {

@@ -98,8 +98,10 @@ test('an untouched env file does not prove that a shell overrode it', async () =
   expect(await shop.look()).toEqual(unclear);
 });
 
-test("a value that no file sets is a shell's", async () => {
+test('a value that no file sets is shared only once a shell has been seen to set it', async () => {
   const shop = await createShop({ '.env': 'OTHER=1' });
+  expect(await shop.look()).toEqual({ given: ['dump', 'web'], isAsked: true });
+  await shop.look({ DB: 'staging' });
   expect(await shop.look()).toEqual(fromShell);
 });
 

@@ -65,5 +65,3 @@ function listPaths(values: readonly unknown[]): readonly string[] {
 /** Also works for a folder. A missing path counts as modified. */
 export const isModifiedSince = (path: string, since: number): boolean =>
   (readChangeTime(path) || (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY)) > since;
-
-export const isLink = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;

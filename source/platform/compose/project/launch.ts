@@ -196,7 +196,6 @@ function describeService(definition: Definition, known: KnownService, evidence: 
       ...evidence,
       newest,
       remembered,
-      hasOtherFiles,
       hasOtherEnvFiles,
     }),
     project,

@@ -25,8 +25,6 @@ export type DeviatingVariable = {
   readonly value: string;
   /** The variables in its default, which may be the real source of the value. */
   readonly fallbacks: readonly string[];
-  /** It shares a setting with other variables, which can be split in another way too. */
-  readonly isGuess: boolean;
 };
 
 export type ObservedVariables = {
@@ -95,7 +93,6 @@ function solve(
   const positions = unknowns.map((part) => parts.indexOf(part));
   const solution: DeviatingVariable[] = [];
 
-  let isGuess = false;
   let rest = setting.actual.slice(fillTemplate(parts.slice(0, positions[0]), values).length);
   for (const [index, unknown] of unknowns.entries()) {
     const following = fillTemplate(parts.slice(parts.indexOf(unknown) + 1, positions[index + 1]), values);
@@ -104,9 +101,8 @@ function solve(
 
     const value = rest.slice(0, end);
     rest = rest.slice(end + following.length);
-    isGuess ||= rest !== '' && rest.includes(following);
     if (value !== fillTemplate([unknown], values))
-      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand), isGuess });
+      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand) });
   }
 
   const solved = Object.fromEntries(solution.map(({ name, value }) => [name, value]));

@@ -4,7 +4,7 @@ import type { ContainerDetails } from '../../container.ts';
 import { listVariableNames } from '../compose-variables.ts';
 import { listRequiredVariables, toEnvironmentMap } from '../parse-compose-file.ts';
 import type { Definition } from './definitions.ts';
-import { isLink, isModifiedSince } from './file-times.ts';
+import { isModifiedSince } from './file-times.ts';
 import type { RememberedService } from './last-start.ts';
 import { type DeviatingVariable, observeVariables } from './shell-values.ts';
 import { traitsOf } from './traits.ts';
@@ -35,8 +35,6 @@ type Evidence = {
   readonly remembered: RememberedService | undefined;
   readonly origins: ValueOrigins;
   readonly env: NodeJS.ProcessEnv;
-  readonly changedAt: number;
-  readonly hasOtherFiles: boolean;
   readonly hasOtherEnvFiles: boolean;
 };
 
@@ -74,9 +72,9 @@ function digestFileValues({ name, fallbacks }: DeviatingVariable, { defaults }: 
 
 /** Returns null if the evidence allows both. */
 function findOrigin(variable: DeviatingVariable, definition: Definition, evidence: Evidence): Origin | null {
-  const { name, value, fallbacks, isGuess } = variable;
+  const { name, value, fallbacks } = variable;
   const { project, defaults } = definition;
-  const { newest, remembered, env, changedAt, hasOtherFiles, hasOtherEnvFiles } = evidence;
+  const { newest, remembered, env, hasOtherEnvFiles } = evidence;
   const { hasStoredSecrets, hasUserFiles } = traitsOf(project);
   if (hasStoredSecrets && project.file.requiredVariables.includes(name)) return 'file';
 
@@ -87,16 +85,9 @@ function findOrigin(variable: DeviatingVariable, definition: Definition, evidenc
     const origin = recallOrigin(remembered, name, isInEnvFile ? digestFileValues(variable, definition) : null);
     return origin ?? (env[name] === value ? 'shell' : null);
   }
-  // A newer env file gives Compose's result. An older one proves nothing, since a link or a folder may have been swapped.
+  // A newer env file gives Compose's result. Old files prove nothing, since a link or a folder may have been swapped.
   if (isInEnvFile && project.envFiles.some((path) => isModifiedSince(path, createdAt))) return 'file';
-  if (env[name] === value || !hasUserFiles) return 'shell';
-
-  // Only its folder shows that a `.env` was deleted.
-  const mayLackEnvFile = project.envFiles.length === 0 && isModifiedSince(project.folder, createdAt);
-  const mayBeEdited = hasOtherFiles || changedAt > createdAt || mayLackEnvFile || project.envFiles.some(isLink);
-  // Carrying a value over to a replacement does not settle where it came from.
-  const wasUnclear = remembered?.unclearVariables?.includes(name) === true;
-  return isInEnvFile || wasUnclear || isGuess || mayBeEdited ? null : 'shell';
+  return env[name] === value || !hasUserFiles ? 'shell' : null;
 }
 
 /** For a container that paws-top has seen. `digest` is null if no env file sets the variable. */
