@@ -109,6 +109,7 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 export const filesOutsideGate = [
   'actions/jobs/jobs.integration.test.ts',
   'actions/lifecycle.e2e.test.ts',
+  'actions/profile/switch.integration.test.ts',
   'actions/project/advice.integration.test.ts',
   'actions/project/commands.integration.test.ts',
   'actions/project/generated.integration.test.ts',

@@ -5,7 +5,7 @@ import type { ProjectEngine } from '../../platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Blocker, PlannedChange, ProjectPlan } from './types.ts';
 
-type Binding = { readonly hostIp: string; readonly hostPort: number; readonly port: number };
+export type Binding = { readonly hostIp: string; readonly hostPort: number; readonly port: number };
 
 function listDeclaredBindings({ resolved }: ResolvedLaunchService): readonly Binding[] {
   const fixed = (resolved.ports ?? []).filter(
@@ -25,6 +25,20 @@ function listKeptBindings({ containers }: ResolvedLaunchService, starts: readonl
   return fixed.map(({ hostIp, hostPort, port }) => ({ hostIp: hostIp ?? '', hostPort: hostPort ?? 0, port }));
 }
 
+const isCreation = ({ kind }: PlannedChange): boolean => kind === 'create' || kind === 'replace';
+const listOwnStarts = ({ declared }: ResolvedLaunchService, changes: readonly PlannedChange[]) =>
+  changes.filter(({ service, outcome }) => service === declared.name && outcome !== 'stopped');
+
+/** Lists the fixed TCP ports that the service publishes through these changes. */
+export function listNeededBindings(
+  service: ResolvedLaunchService,
+  changes: readonly PlannedChange[],
+): readonly Binding[] {
+  const own = listOwnStarts(service, changes);
+  const starts = own.filter(({ kind }) => kind === 'start');
+  return own.some(isCreation) ? listDeclaredBindings(service) : listKeptBindings(service, starts);
+}
+
 export async function findTakenPorts(
   { platform }: ProjectEngine,
   { changes }: ProjectPlan,
@@ -35,14 +49,11 @@ export async function findTakenPorts(
   const conflicts: Blocker[] = [];
   for (const service of services) {
     const { project, declared } = service;
-    const own = changes.filter((change) => change.service === declared.name && change.outcome !== 'stopped');
-    const isCreated = own.some(({ kind }) => kind === 'create' || kind === 'replace');
+    const isCreated = listOwnStarts(service, changes).some(isCreation);
     // A project with adjustable addresses gets other ports when it starts.
     if (isCreated && project.addresses !== undefined) continue;
 
-    const starts = own.filter(({ kind }) => kind === 'start');
-    const bindings = isCreated ? listDeclaredBindings(service) : listKeptBindings(service, starts);
-    const ports = bindings.map((binding) => ({
+    const ports = listNeededBindings(service, changes).map((binding) => ({
       ...binding,
       variable: declared.ports.find(({ port }) => port === binding.port)?.variable ?? null,
     }));

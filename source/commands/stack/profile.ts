@@ -117,11 +117,16 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     step = null;
   };
 
+  const hint = `run \`${formatCommandLine(context)}\` again to continue`;
+  let outcome = `the change is incomplete; ${hint}`;
   try {
     await runProfileChange({
       ...context,
       log: progress.note,
       onDetail: progress.detail,
+      onReverted(text) {
+        outcome = text;
+      },
       onStep(next) {
         finishStep();
         step = { ...next, since: performance.now() };
@@ -134,11 +139,10 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     return await succeed();
   } catch (error) {
     progress.close('failed');
-    const hint = `run \`${formatCommandLine(context)}\` again to continue`;
     if (signal.aborted)
       return await fail('precondition.interrupted', `interrupted; ${hint}`, shellExitCodes.interrupted);
     if (!(error instanceof StackError) || error.kind === 'no-engine') throw error;
-    return await fail(error.code, `${error.message}\nthe change is incomplete; ${hint}`);
+    return await fail(error.code, `${error.message}\n${outcome}`);
   }
 }
 

@@ -9,6 +9,7 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ListedContainer } from '../../../platform/container.ts';
 import { isInspected } from '../../../platform/platform.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
@@ -18,6 +19,7 @@ import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import type { Blocker, PrintablePlan } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
+import { findHolders, type Holder, toBlocker } from './holders.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
@@ -52,6 +54,8 @@ export type ProfilePlanInput = {
   readonly blockers: readonly Blocker[];
   /** Describes each port that is taken and will be replaced. */
   readonly portChanges?: readonly string[];
+  /** The departing services that are in the way of the start. */
+  readonly holders?: readonly Holder[];
 };
 
 /** Gathers the inputs of a plan without changing anything. The request's profiles must be defined. @throws StackError */
@@ -92,6 +96,8 @@ export async function readProfilePlanInput(
     hasLocalPorts: publishesOnThisMachine(platform),
   });
   const state = dependencies.stackState();
+  const holders = start === null || traitsOf(project).hasOneProfile ? [] : findHolders(start);
+  const isLeaving = ({ service }: Holder): boolean => leaving.some(({ name }) => name === service);
 
   return {
     systems,
@@ -105,6 +111,7 @@ export async function readProfilePlanInput(
     savedMemoryUsage,
     availableBytes: dependencies.platform.local ? process.availableMemory() : null,
     portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
+    holders: holders.filter(isLeaving),
     blockers: [
       ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
       ...selection.blockers,
@@ -114,6 +121,7 @@ export async function readProfilePlanInput(
       ),
       ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),
       ...portConflicts,
+      ...holders.filter((holder) => !isLeaving(holder)).map(toBlocker),
     ],
   };
 }
@@ -157,7 +165,7 @@ export function isChangeStillSettling(input: Pick<ProfilePlanInput, 'systems' | 
 
 /** Plans the start of a profile's services. Running containers stay as they are, even if their files have changed. */
 export function prepareProfileStart(
-  { engine }: ActionDependencies,
+  { engine }: Pick<ActionDependencies, 'engine'>,
   { project, containers, files }: ComposeDependencies,
   profiles: readonly string[],
   services: readonly string[],

@@ -18,10 +18,11 @@ import type { ProfileRequest } from './selection.ts';
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
- * then remove the other services. After an interruption, a new plan therefore contains the remaining steps. Pure.
+ * then remove the other services. One that is in the way of the start goes first. After an interruption,
+ * a new plan therefore contains the remaining steps. Pure.
  */
 export function planProfileChange(input: ProfilePlanInput, request: ProfileRequest): ProfilePlan {
-  const { systems, project, stackState, containers, settings, selection, start } = input;
+  const { systems, project, stackState, containers, settings, selection, start, holders = [] } = input;
   const wanted = typeof request === 'string' ? request : selection.profiles.join(',');
   const staying = new Set(selection.staying.map(({ name }) => name));
   const starting = [...new Set(start?.changes.map(({ service }) => service))];
@@ -31,10 +32,15 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
       ? { moves: [], blockers: [] }
       : planLeadershipMoves(systems, stackState, staying, settings);
   const departing = containersToRemove(input, staying, moves);
+  const early = departing.filter(({ service }) => holders.some((holder) => holder.service === service));
+  const moveSteps = moves.flatMap(({ system, steps }) => steps(settings[system] ?? {}));
+  const movesFirst = early.some(({ role }) => role !== null);
   const steps: readonly ProfileChangeStep[] = [
+    ...(movesFirst ? moveSteps : []),
+    ...early.map((container) => removeStep(input, container)),
     ...startStep(start, starting),
-    ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
-    ...departing.map((container) => removeStep(input, container)),
+    ...(movesFirst ? [] : moveSteps),
+    ...departing.filter((container) => !early.includes(container)).map((container) => removeStep(input, container)),
     ...forgetSteps(input, staying, departing),
   ];
   const isAlreadyActive = steps.length === 0 && (!changesMembers || stackState?.report.verdict.level === 'ok');
@@ -60,6 +66,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     effects: [
       ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
       ...effects,
+      ...holders.map(({ service, clash }) => `Removes ${service} before the start, because ${clash}.`),
       ...selection.effects,
       ...(input.portChanges ?? []),
     ],

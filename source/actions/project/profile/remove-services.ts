@@ -31,6 +31,16 @@ export function findDeparting(
   return containers.filter(({ container, origin }) => departing.includes(container.service ?? '') && !origin.isOneOff);
 }
 
+/** Returns the removals that make way for the start. */
+export function listEarlyRemovals({
+  steps,
+}: {
+  readonly steps: readonly ProfileChangeStep[];
+}): readonly ProfileChangeStep[] {
+  const startIndex = steps.findIndex(({ kind }) => kind === 'start');
+  return steps.filter(({ kind }, index) => kind === 'remove' && index < startIndex);
+}
+
 export function sortInRemovalOrder<Item extends DepartingContainer>(containers: readonly Item[]): readonly Item[] {
   return containers.toSorted(
     (a, b) =>

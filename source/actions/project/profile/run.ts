@@ -2,21 +2,26 @@ import { StackError } from '../../../base/errors.ts';
 import { serverProblemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';
 import { applyAddressChoices } from '../../../platform/compose/choose-addresses.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { systemNames } from '../../../systems/by-system.ts';
 import { undoLeftoverChanges } from '../../../systems/contract/actions/rollback.ts';
 import type { ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
+import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
-import { remember } from '../apply.ts';
+import { makeImages, remember } from '../apply.ts';
 import { type AppliedChange, createOutdatedError, type Execution, executeChanges, waitForChange } from '../execute.ts';
 import { isCovered } from '../plan.ts';
+import { OutputError } from '../progress.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import type { ProfilePlan } from './plan.ts';
 import { prepareProfileStart } from './plan-input.ts';
-import { findDeparting, openRemovalRunner, removeServiceContainers } from './remove-services.ts';
+import { findDeparting, listEarlyRemovals, openRemovalRunner, removeServiceContainers } from './remove-services.ts';
+import { revertProfileChange } from './revert.ts';
 
 export type ProfileChangeOptions = {
   readonly dependencies: ActionDependencies;
@@ -26,6 +31,8 @@ export type ProfileChangeOptions = {
   readonly onStep?: (step: ProfileChangeStep) => void;
   /** Receives transient progress text for the current step; it does not need to be logged. */
   readonly onDetail?: (text: string) => void;
+  /** Called, instead of `log`, when a change that has failed was undone. */
+  readonly onReverted?: (text: string) => void;
 };
 
 const healthyTimeoutMs = 120_000;
@@ -34,7 +41,8 @@ const convergeMs = 20_000;
 
 /**
  * Runs the steps of the plan one by one. If a step fails, temporary changes are undone and the run stops; running the
- * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
+ * same profile change again resumes it. If the start fails in a user's project, its previous profiles come back, unless
+ * the members of a cluster change. @throws StackError, or the signal's reason when aborted
  */
 export async function runProfileChange(options: ProfileChangeOptions): Promise<void> {
   const { dependencies, plan, log, signal, onStep = () => {} } = options;
@@ -54,18 +62,17 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   const release = await toExecution(options).lock();
 
   try {
-    for (const step of findSteps('start')) {
-      onStep(step);
-      started = await startServices(options, compose, step.names);
-    }
+    // Run this even if no switchover was planned: the leaders may have changed since the plan was made.
+    const onMoveStep = (kind: string) => onStep(findSteps(kind)[0] ?? unplannedSwitchoverStep(kind));
+    const moveLeaders = () => moveLeadership({ dependencies, staying, log, signal, onStep: onMoveStep });
+    for (const step of findSteps('start'))
+      started = await runStartStep(options, compose, step, { moveLeaders, rememberChoice });
 
     signal.throwIfAborted();
     if (findSteps('start').length > 0) await undoLeftoverChanges(dependencies);
-    const removeSteps = findSteps('remove');
+    const removeSteps = listLateRemovals(plan);
     if (removeSteps.length > 0) {
-      // Run this even if no switchover was planned: the leaders may have changed since the plan was made.
-      const onMoveStep = (kind: string) => onStep(findSteps(kind)[0] ?? unplannedSwitchoverStep(kind));
-      if (plan.changesMembers) await moveLeadership({ dependencies, staying, log, signal, onStep: onMoveStep });
+      if (plan.changesMembers) await moveLeaders();
       await recordMemoryUsage();
       // A watcher must know that the profile is off before its containers go.
       await rememberChoice();
@@ -107,8 +114,85 @@ const toExecution = ({ dependencies, plan, log, signal, onDetail = () => {} }: P
   wait: async () => {},
 });
 
+const listLateRemovals = (plan: ProfilePlan): readonly ProfileChangeStep[] =>
+  plan.steps.filter((step) => step.kind === 'remove' && !listEarlyRemovals(plan).includes(step));
+
+/** Removes what is in the way, and starts the new services. Returns the changes that are still to be waited for. */
+async function runStartStep(
+  options: ProfileChangeOptions,
+  compose: ComposeDependencies,
+  step: ProfileChangeStep,
+  { moveLeaders, rememberChoice }: Readonly<Record<'moveLeaders' | 'rememberChoice', () => Promise<unknown>>>,
+): Promise<readonly AppliedChange[]> {
+  const { dependencies, plan, signal, onStep } = options;
+  const early = listEarlyRemovals(plan);
+  const makesWay = early.length > 0;
+  const isReversible = !traitsOf(compose.project).hasOneProfile && !hasCluster(dependencies.stackState(), plan);
+  const engine = makesWay ? await prepareToMakeWay(options, compose, step.names) : dependencies.engine;
+  const holders = findDeparting({ steps: early }, listServiceContainers(compose.containers, compose.project.name));
+  if (holders.some((details) => recogniseContainerRole(details) !== null)) await moveLeaders();
+
+  try {
+    if (makesWay) {
+      await rememberChoice();
+      await runRemoveSteps(options, compose, early);
+    }
+    onStep?.(step);
+    const containers = makesWay ? await dependencies.platform.list(compose.project.name) : compose.containers;
+    const started = await startServices(options, engine, { ...compose, containers }, step.names);
+    // The old services stay until the new ones work. Only members may need the later steps for that.
+    if (!isReversible || (plan.changesMembers && listLateRemovals(plan).length > 0)) return started;
+    for (const applied of started) await waitForChange(applied, toExecution(options));
+    return [];
+  } catch (error) {
+    // Our own trouble with the engine is no reason to remove a service, unless another one is down for its sake.
+    const isFailedStart = error instanceof OutputError || (makesWay && error instanceof StackError);
+    if (isReversible && isFailedStart && !signal.aborted) await revert(options, engine, compose);
+    throw error;
+  }
+}
+
+/**
+ * Makes the images while the old services still run. Returns an engine that has the values which a shell is known to
+ * have given them, because only their containers show these.
+ */
+async function prepareToMakeWay(
+  options: ProfileChangeOptions,
+  compose: ComposeDependencies,
+  names: readonly string[],
+): Promise<ProjectEngine> {
+  const { dependencies, plan } = options;
+  const change = await prepareProfileStart(dependencies, compose, plan.profiles.after, names);
+  await makeImages(change, toExecution(options).progress);
+
+  const leaving = listEarlyRemovals(plan).flatMap((step) => step.names);
+  const values = change.launch.services
+    .filter(({ declared }) => leaving.includes(declared.name))
+    .flatMap(({ shellValues, unclearVariables }) =>
+      Object.entries(shellValues).filter(([name]) => !unclearVariables.includes(name)),
+    );
+  return { ...dependencies.engine, env: { ...dependencies.engine.env, ...Object.fromEntries(values) } };
+}
+
+/** Its own failure is only logged, so that the error of the start is not lost. */
+async function revert(
+  options: ProfileChangeOptions,
+  engine: ProjectEngine,
+  before: ComposeDependencies,
+): Promise<void> {
+  const { log, onReverted = log } = options;
+  try {
+    await revertProfileChange({ ...options, engine, before, execution: toExecution(options) });
+    onReverted('the profiles are as before');
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    log(`cannot bring back the previous profiles: ${error.message}`);
+  }
+}
+
 async function startServices(
   options: ProfileChangeOptions,
+  engine: ProjectEngine,
   compose: ComposeDependencies,
   names: readonly string[],
 ): Promise<readonly AppliedChange[]> {
@@ -121,7 +205,7 @@ async function startServices(
     choices,
     log,
   );
-  const change = await prepareProfileStart(dependencies, { ...compose, project }, plan.profiles.after, names);
+  const change = await prepareProfileStart({ engine }, { ...compose, project }, plan.profiles.after, names);
   if (!isCovered(change.plan.changes, plan.starts)) throw createOutdatedError();
   return executeChanges([change], toExecution(options));
 }
