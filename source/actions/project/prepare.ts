@@ -142,6 +142,7 @@ export async function prepareChange(
       blockers,
       commands,
       sharesNetwork: names.warnings.length > 0,
+      mayShareData: sharing.doubts.length > 0,
     },
     request,
     facts,

@@ -192,4 +192,6 @@ export type PrintablePlan = ProjectPlan & {
   readonly commands: readonly string[];
   /** Another project has namesakes of its services on one of its networks. */
   readonly sharesNetwork?: boolean;
+  /** It warns that two servers may use the same data. */
+  readonly mayShareData?: boolean;
 };

@@ -9,7 +9,7 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { askToConfirm } from './confirm.ts';
+import { askToConfirm, hasTerminal } from './confirm.ts';
 import { parseProfileRequest, preferFolderProject } from './profile-request.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
@@ -44,7 +44,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
         return guardProfilePlan(unguarded, dependencies, flags.allowDataLoss);
       });
 
-    const { dialog: _, ...plan } = await makePlan();
+    const { dialog: _, isExpected = false, ...plan } = await makePlan();
     // `missing` lists the blockers. Outside a dry run, they are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
     if (flags.dryRun) {
@@ -52,7 +52,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
       return plan.missing.length === 0 ? 0 : 1;
     }
 
-    return await applyProfileChange({ ...context, dependencies, plan, makePlan, signal });
+    return await applyProfileChange({ ...context, dependencies, plan, isExpected, makePlan, signal });
   } catch (error) {
     if (!signal.aborted) throw error;
     context.stderr.write('interrupted; nothing was changed\n');
@@ -65,6 +65,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
 type ProfileChangeContext = CommandDependencies & {
   readonly dependencies: ActionDependencies;
   readonly plan: ProfilePlan;
+  readonly isExpected: boolean;
   readonly makePlan: () => Promise<ProfilePlan>;
   readonly signal: AbortSignal;
 };
@@ -92,7 +93,9 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     fail(missingCodes[0] ?? 'precondition', missing.join('\n'));
   if (plan.missing.length > 0) return failBlocked(plan);
 
-  if (!flags.yes && plan.steps.length > 0) {
+  // Without a terminal, every change needs --yes, as it always has.
+  const isAgreed = flags.yes || (context.isExpected && hasTerminal());
+  if (!isAgreed && plan.steps.length > 0) {
     if (!(await askToConfirm('Apply this plan?', signal)))
       return fail(
         'precondition.not-confirmed',

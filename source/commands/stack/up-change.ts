@@ -1,6 +1,7 @@
 /** Plans, confirms and applies the change that `up` asks for, once its project is known. */
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
+import { isHarmlessStart, withoutRoutineJobs } from '../../actions/project/consent.ts';
 import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
@@ -18,11 +19,9 @@ import {
   checkAddedServices,
   choosePreparation,
   describeStart,
-  isHarmlessStart,
   listFailedJobs,
   listUnchangedTargets,
   requestServices,
-  withoutRoutineJobs,
 } from '../../actions/project/up/plan-start.ts';
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';

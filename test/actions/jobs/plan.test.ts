@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { previewJobQuestion } from '../../../source/actions/jobs/describe.ts';
+import { isHarmlessStart } from '../../../source/actions/project/consent.ts';
 import { planProjectChange } from '../../../source/actions/project/plan.ts';
 import type { PreparedChange } from '../../../source/actions/project/prepare.ts';
 import type { ProjectRequest, ServiceFacts } from '../../../source/actions/project/types.ts';
-import { isHarmlessStart } from '../../../source/actions/project/up/plan-start.ts';
 import { findQuestion, parseVariant } from '../../../source/actions/project/variants.ts';
 import { projectWith, serviceWith } from '../project/facts.ts';
 

@@ -1,14 +1,16 @@
 /** Profiles that are alternatives, because their services have the same port or the same container name. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../helpers/programs.ts';
+import { openTerminal } from '../../helpers/pty.ts';
 import { expectChange, projectOf } from '../project/expect-change.ts';
 import { created, removed, server, variable } from '../project/own-project.ts';
 
-/** Nobody expects such a command to open its port, so no start waits for that. */
-const idle = { image: server.image, command: 'sleep infinity', init: true };
-
 test('a service makes way for one that needs its port, and comes back if that one fails', async () => {
-  const shared = { ...idle, ports: [`127.0.0.1:${await freePort()}:80`], environment: { FLAG: variable('FLAG:-off') } };
+  const shared = {
+    ...server,
+    ports: [`127.0.0.1:${await freePort()}:80`],
+    environment: { FLAG: variable('FLAG:-off') },
+  };
   const services = {
     one: { ...shared, profiles: ['a'] },
     two: { ...shared, profiles: ['b'] },
@@ -36,4 +38,18 @@ test('a service makes way for one that needs its container name', async () => {
   await project.compose('--profile a up -d');
   await expectChange(project, 'profile b --yes', { app: 'create destroy kill start' });
   expect((await project.compose('--profile b ps --services')).stdout).toBe('two');
+});
+
+test('profile --add asks nothing at a terminal, and a script still needs --yes', async () => {
+  const project = projectOf({
+    'compose.yaml': { services: { web: server, tool: { ...server, profiles: ['tools'] } } },
+  });
+  await project.compose('up -d');
+  await expectChange(project, 'profile --add tools', {}, 64);
+
+  const args = ['profile', '--add', 'tools'];
+  const terminal = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
+  onTestFinished(terminal.close);
+  await terminal.exit;
+  expect(await project.running()).toEqual(['tool-1', 'web-1']);
 });

@@ -15,6 +15,7 @@ import { isInspected } from '../../../platform/platform.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
+import { isHarmlessStart } from '../consent.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import type { Blocker, PrintablePlan } from '../types.ts';
@@ -56,6 +57,8 @@ export type ProfilePlanInput = {
   readonly portChanges?: readonly string[];
   /** The departing services that are in the way of the start. */
   readonly holders?: readonly Holder[];
+  /** The start loses nothing, and holds no surprise. */
+  readonly isPlainStart?: boolean;
 };
 
 /** Gathers the inputs of a plan without changing anything. The request's profiles must be defined. @throws StackError */
@@ -112,6 +115,7 @@ export async function readProfilePlanInput(
     availableBytes: dependencies.platform.local ? process.availableMemory() : null,
     portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
     holders: holders.filter(isLeaving),
+    isPlainStart: start !== null && isHarmlessStart(start) && !isSurprising(start),
     blockers: [
       ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
       ...selection.blockers,
@@ -125,6 +129,9 @@ export async function readProfilePlanInput(
     ],
   };
 }
+
+const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
+  Boolean(plan.sharesNetwork || plan.mayShareData) || plan.unclearVariables.length + facts.notices.length > 0;
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(

@@ -52,6 +52,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   ];
   const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
   const { effects, losses, table } = describeProfileEffects({ input, starting, departing, moves });
+  const isAddition = typeof request !== 'string' && request.remove.length === 0;
 
   return {
     from: inferActiveProfile(project.file, existing).profile,
@@ -71,6 +72,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
       ...(input.portChanges ?? []),
     ],
     dialog: { losses: [...(start?.losses ?? []), ...losses, ...selection.effects], table },
+    isExpected: isAddition && departing.length + losses.length === 0 && input.isPlainStart === true,
     unknown: describeUnknownEffects(input, departing),
     missing: blockers.map(({ message }) => message),
     missingCodes: blockers.map(({ code }) => code),
@@ -256,6 +258,8 @@ export type ProfilePlan = {
   readonly effects: readonly string[];
   /** How the screen arranges the effects. It is not part of the JSON output. */
   readonly dialog?: Pick<ActionPreview, 'losses' | 'table'>;
+  /** It only starts what the user has named, so a terminal does not ask. It is not part of the JSON output. */
+  readonly isExpected?: boolean;
   /** Messages about effects that cannot be predicted because services were not recognised. */
   readonly unknown: readonly string[];
   /** Messages that explain why the plan cannot run now; empty if it can. */

@@ -5,7 +5,7 @@ import { prepareIncludedStack } from '../included/preparation.ts';
 import { describeInterruptions } from '../members.ts';
 import type { PreparedChange } from '../prepare.ts';
 import type { AwaitedContainer } from '../readiness.ts';
-import type { PlannedChange, ProjectRequest } from '../types.ts';
+import type { ProjectRequest } from '../types.ts';
 import type { BringUpContext } from './bring-up.ts';
 import { checkStart } from './check.ts';
 import type { Preparation, UpContext } from './context.ts';
@@ -41,26 +41,6 @@ export async function describeStart(change: PreparedChange, removed: readonly st
     effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
   else if (plan.changes.length + plan.possibleChanges.length === 0) effects.unshift('Changes no container.');
   return effects;
-}
-
-/** The user has already agreed to every run of a job whose answer is `always`. */
-export function withoutRoutineJobs(
-  { facts }: Pick<PreparedChange, 'facts'>,
-  changes: readonly PlannedChange[],
-): readonly PlannedChange[] {
-  const routine = facts.services.filter(({ jobAnswer }) => jobAnswer === 'always').map(({ name }) => name);
-  return changes.filter(({ service }) => !routine.includes(service));
-}
-
-/** Whether the start replaces nothing, repeats no job unasked and loses nothing, and so needs no consent. */
-export function isHarmlessStart({ plan, request, facts }: PreparedChange): boolean {
-  // A pull due to `pull_policy` seldom brings a new image, so the user is asked only after it has brought one.
-  const expectsNewImages = request.builds || request.pull === 'always';
-  const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
-  const onlyStarts = withoutRoutineJobs({ facts }, expected).every(
-    ({ kind, outcome }) => kind === 'create' || kind === 'reconnect' || (kind === 'start' && outcome === 'runs'),
-  );
-  return onlyStarts && plan.losses.length === 0;
 }
 
 /** @throws StackError `precondition` if the machine cannot run the services that get a further container */
