@@ -51,8 +51,16 @@ export const createService = (name: string, traits: Partial<Service>): Service =
 
 /** The profiles that are switched by hand. Only `.env` switches `search`. Each profile has one service of its name. */
 export const manualProfiles = ['tools', 'debug'];
+/** These are switched by hand too, but only one can be on, because they publish the same port. */
+export const rivalProfiles = ['blue', 'green'];
 
-export function generateDesign({ chance, pick }: Random, { runsJobsAlways }: Pick<Design, 'runsJobsAlways'>): Design {
+/** The default bridge leaves the project's networks as they are. */
+const rivalSettings = { network_mode: 'bridge', ports: ['127.0.0.1:HOST_PORT:80'] };
+
+export function generateDesign(
+  { chance, pick }: Random,
+  { runsJobsAlways, hasLink }: Readonly<Record<'runsJobsAlways' | 'hasLink', boolean>>,
+): Design {
   const shared = { LEVEL: variable('LEVEL'), SHARED: variable('SHARED:-off') };
   const follows = pick(['restart', undefined] as const);
   const services = [
@@ -82,11 +90,12 @@ export function generateDesign({ chance, pick }: Random, { runsJobsAlways }: Pic
     createService('tools', { profile: 'tools', needs: [pick(['web', 'store'])], environment: { LEVEL: shared.LEVEL } }),
     createService('debug', { profile: 'debug' }),
     createService('search', { profile: 'search' }),
+    ...rivalProfiles.map((name) => createService(name, { profile: name, settings: { ...rivalSettings } })),
   ];
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
-  const link = chance(0.5) ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
+  const link = hasLink ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
   return {
     services,
     runsJobsAlways,
@@ -135,7 +144,7 @@ const formatVariables = (variables: Design['dotEnv']): string =>
     .map(([name, value]) => `${name}=${value}\n`)
     .join('');
 
-export function renderFiles(design: Design, project: string, registry: string): Record<string, string> {
+export function renderFiles(design: Design, project: string, registry: string, port: number): Record<string, string> {
   const mounts = design.services.flatMap(({ volumes = [] }) => volumes).filter((mount) => mount.includes(':'));
   const definition = {
     services: Object.fromEntries(design.services.map((service) => [service.name, defineService(design, service)])),
@@ -143,7 +152,9 @@ export function renderFiles(design: Design, project: string, registry: string): 
     networks: { back: null },
   };
   const files: Record<string, string> = {
-    'compose.yaml': stringify(definition).replaceAll('REPOSITORY', `${registry}/${project}`),
+    'compose.yaml': stringify(definition)
+      .replaceAll('REPOSITORY', `${registry}/${project}`)
+      .replaceAll('HOST_PORT', String(port)),
     'compose.override.yaml': stringify({ services: design.override }),
     [design.link?.target ?? '.env']: formatVariables(design.dotEnv),
     'app.env': formatVariables(design.envFile),

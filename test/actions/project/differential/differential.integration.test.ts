@@ -11,6 +11,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { reserveAddresses } from '../../../helpers/addresses.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { cli } from '../../../helpers/pty.ts';
 import { runsLongScenarios } from '../../../setup/long-scenarios.ts';
@@ -48,9 +49,11 @@ const bystander = createProject({
 const readBystander = async () => (await inspectProject(bystander.name)).map(({ Id, State }) => ({ Id, State }));
 let registry: Registry;
 let hashesDependencies: boolean;
+let firstPort: number;
 
 beforeAll(async () => {
   registry = await startRegistry();
+  ({ firstPort } = await reserveAddresses());
   await bystander.compose('up -d');
   bystander.write('dependent.yaml', { services: { a: server, b: { ...server, depends_on: ['a'] } } });
   bystander.write('independent.yaml', { services: { a: server, b: server } });
@@ -115,9 +118,9 @@ test.each(days)(
     const random = createRandom(`${seed} ${day}`);
     const jobs = process.env.PAWS_TEST_JOBS ?? (day % 2 === 0 ? 'always' : 'unanswered');
     expect(['always', 'unanswered']).toContain(jobs);
-    const design = generateDesign(random, { runsJobsAlways: jobs === 'always' });
-    const ours = createTwin(design, registry.address);
-    const theirs = createTwin(design, registry.address);
+    const design = generateDesign(random, { runsJobsAlways: jobs === 'always', hasLink: day % 3 === 0 });
+    const ours = createTwin(design, registry.address, firstPort);
+    const theirs = createTwin(design, registry.address, firstPort + 1);
     const twins = [ours, theirs];
     for (const twin of twins) onTestFinished(twin.remove, 120_000);
 

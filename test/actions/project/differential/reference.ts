@@ -12,7 +12,7 @@
  * If every job is answered "as Compose does", 4 and 5 do not exist.
  */
 import type { ContainerInspectInfo } from 'dockerode';
-import { type Design, manualProfiles, type Service, withDependencies } from './design.ts';
+import { type Design, manualProfiles, rivalProfiles, type Service, withDependencies } from './design.ts';
 import { containersOf, inspectProject, type Twin } from './twin.ts';
 
 type Containers = readonly ContainerInspectInfo[];
@@ -27,6 +27,7 @@ export type UpFlag =
 export type Request =
   | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
   | { readonly kind: 'add' | 'remove'; readonly service: Service }
+  | { readonly kind: 'switch'; readonly service: Service; readonly rival: Service }
   | { readonly kind: 'down'; readonly flags: readonly '--volumes'[] };
 
 export const downCommand = '--profile * down --remove-orphans';
@@ -70,10 +71,10 @@ export class Reference {
     if (request.kind === 'up') await this.#up(request.service, request.flags);
     else if (request.kind === 'down') await this.#compose(downCommand, ...request.flags);
     else if (request.kind === 'add') await this.#add(request.service);
-    else {
-      await this.#compose('rm --stop --force', request.service.name);
-      this.#profiles.delete(request.service.name);
-    }
+    else if (request.kind === 'switch') {
+      await this.#remove(request.rival);
+      await this.#add(request.service);
+    } else await this.#remove(request.service);
     this.#lastSeen = await inspectProject(this.#twin.name);
     this.#remember(this.#lastSeen);
   }
@@ -81,7 +82,8 @@ export class Reference {
   #remember(all: Containers): void {
     const isStartedAnew = all.length > 0 && !all.some(({ Id }) => this.#lastSeen.some((seen) => seen.Id === Id));
     if (isStartedAnew) this.#profiles.clear();
-    for (const name of manualProfiles) if (containersOf(all, name).length > 0) this.#profiles.add(name);
+    for (const name of [...manualProfiles, ...rivalProfiles])
+      if (containersOf(all, name).length > 0) this.#profiles.add(name);
     this.#scale = containersOf(all, 'web').length || this.#scale;
   }
 
@@ -98,6 +100,11 @@ export class Reference {
   /** Whether exception 4 or 5 may leave the service out. */
   #isExcepted(all: Containers, service: Service): boolean {
     return !this.#design.runsJobsAlways && isFinished(all, service);
+  }
+
+  async #remove({ name }: Service): Promise<void> {
+    if (containersOf(this.#before, name).length > 0) await this.#compose('rm --stop --force', name);
+    this.#profiles.delete(name);
   }
 
   async #add(service: Service): Promise<void> {

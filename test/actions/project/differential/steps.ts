@@ -1,7 +1,7 @@
 /** Chooses what the user does next. The choice depends on the seed and on Compose's twin, and never on paws-top. */
 import type { ContainerInspectInfo } from 'dockerode';
 import { variable } from '../own-project.ts';
-import { createService, type Design, manualProfiles, type Random, type Service } from './design.ts';
+import { createService, type Design, manualProfiles, type Random, rivalProfiles, type Service } from './design.ts';
 import { downCommand, type Request, type UpFlag, type Variables } from './reference.ts';
 import { containersOf } from './twin.ts';
 
@@ -182,6 +182,15 @@ export function chooseCommand(situation: Situation): Command {
     const service = serviceNamed(design, pick(manualProfiles));
     const kind = containersOf(containers, service.name).length > 0 ? 'remove' : 'add';
     return { line: `profile --${kind} ${service.name}`, request: { kind, service } };
+  }
+  const hasRival = rivalProfiles.some((name) => containersOf(containers, name).length > 0);
+  if (containers.length > 0 && chance(hasRival ? 0.35 : 0.2)) {
+    const order = containersOf(containers, 'blue').length > 0 ? rivalProfiles.toReversed() : rivalProfiles;
+    const [service, rival] = order.map((name) => serviceNamed(design, name)) as [Service, Service];
+    return {
+      line: `profile --add ${service.name} --remove ${rival.name}`,
+      request: { kind: 'switch', service, rival },
+    };
   }
   if (chance(0.1)) return { ...up(null, []), shell: { SHARED: `shell${number}` } };
   if (chance(0.08)) return up(null, ['--reset-variables']);

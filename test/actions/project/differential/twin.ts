@@ -27,7 +27,7 @@ export async function inspectProject(name: string): Promise<ContainerInspectInfo
 const isAnonymous = (volume: string): boolean => /^[0-9a-f]{64}$/.test(volume);
 const tarHeaderBytes = 512;
 
-export function createTwin(design: Design, registry: string) {
+export function createTwin(design: Design, registry: string, port: number) {
   const project = createProject({ 'journal/runs': '' });
   const filters = { label: [`com.docker.compose.project=${project.name}`] };
   const contents = new Map<string, string>();
@@ -65,7 +65,7 @@ export function createTwin(design: Design, registry: string) {
     ...project,
     /** Leaves unchanged files alone, because their times are evidence for paws-top. */
     save(): void {
-      const files = renderFiles(design, project.name, registry);
+      const files = renderFiles(design, project.name, registry, port);
       for (const [file, content] of Object.entries(files)) {
         if (written[file] === content) continue;
         project.write(file, content);
