@@ -145,6 +145,7 @@ function containerRow(container: SnapshotContainer, serviceState: ServiceState, 
     ageMs: container.usage.at === null ? null : Math.max(0, now - container.usage.at),
     ...rowErrorFields({ ...container.usage, status }, container, now),
     ...pickServiceFacts(container),
+    ...(serviceState === 'finished' && container.hasOldImage && { hasOldImage: true }),
   };
 }
 
@@ -153,9 +154,11 @@ const pickServiceFacts = ({
   isJob,
   hasBuild,
   differsFromFile,
+  isOrphan,
   waitsFor,
   ports,
-}: ServiceFacts): ServiceFacts => omitNullish({ isNotStarted, isJob, hasBuild, differsFromFile, waitsFor, ports });
+}: ServiceFacts): ServiceFacts =>
+  omitNullish({ isNotStarted, isJob, hasBuild, differsFromFile, isOrphan, waitsFor, ports });
 
 function labelOf({ container: name }: InspectionFailure, { containers }: Snapshot): string {
   return formatContainerLabel(

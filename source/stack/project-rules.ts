@@ -2,12 +2,13 @@
 
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
+import { quoteForShell } from '../base/shell.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
 import { createReason, isErrorExit } from '../model/member-reasons.ts';
 import { findUpCommand } from '../model/presence.ts';
-import type { Report } from '../model/report.ts';
+import type { ContainerRow, Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { hasEvidence } from './causes/explanations.ts';
 
@@ -113,7 +114,12 @@ export const upCommandOf = (snapshot: Snapshot): string => findUpCommand(snapsho
 
 export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const { containers, oneOffs = [] } = snapshot;
-  const changed = listServices(containers.filter(({ differsFromFile }) => differsFromFile));
+  const changed = listServices(containers.filter(({ differsFromFile, isOrphan }) => differsFromFile && !isOrphan));
+  const orphans = listServices(containers.filter(({ isOrphan }) => isOrphan));
+  const removal = [
+    upCommandOf(snapshot).replace('paws-top up', 'paws-top down'),
+    ...orphans.map((name) => `--service ${quoteForShell(name)}`),
+  ];
   const notStarted = listServices(containers.filter(({ isNotStarted }) => isNotStarted));
   const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
   return [
@@ -123,12 +129,23 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
       `changed in the Compose files, and not yet applied with \`${upCommandOf(snapshot)}\``,
       changed,
     ),
+    ...createNote(
+      'containers.differs-from-file',
+      `deleted from the Compose files, and not yet removed with \`${removal.join(' ')}\``,
+      orphans,
+    ),
     ...createNote('containers.not-started', 'not started', notStarted),
     ...createNote('containers.one-off', 'started by `docker compose run`', oneOffNames),
   ];
 }
 
-const listServices = (containers: readonly Container[]): readonly string[] => [
+export function listOutdatedJobNotes(rows: readonly ContainerRow[], snapshot: Snapshot): readonly Finding[] {
+  const jobs = listServices(rows.filter(({ hasOldImage }) => hasOldImage));
+  const command = [upCommandOf(snapshot), ...jobs.map((name) => `--service ${name}`)].join(' ');
+  return createNote('containers.job-outdated', `not yet run with the current image, which \`${command}\` does`, jobs);
+}
+
+const listServices = (containers: readonly Pick<Container, 'service' | 'name'>[]): readonly string[] => [
   ...new Set(containers.map(({ service, name }) => sanitizeLine(service ?? name))),
 ];
 

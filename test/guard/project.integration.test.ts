@@ -1,5 +1,6 @@
 /** What the guard says about a user's real project, and what `down` leaves. */
 
+import { chmodSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../source/journal/stack-lock.ts';
@@ -41,6 +42,7 @@ test('no action that follows a plan loses data without consent', async () => {
     },
     { first: null, index: null },
   );
+  project.write('.paws-top.yaml', { jobs: { seed: 'always' } });
   await project.compose('up -d', { DIRECTORY: '/data/mine' });
   await project.waitForExit('seed');
   await project.exec('store', 'touch', '/var/lib/store/marker');
@@ -83,7 +85,7 @@ test('an image with another data directory needs consent', async () => {
   expect(await sql(project, 'TABLE orders')).toBe('42');
 });
 
-test('a removal names the data that it leaves behind, and asks about a cache only if that has keys', async () => {
+test('a removal names the data that it leaves behind, and asks about a cache only if that has keys and is removed alone', async () => {
   const project = projectWith({
     solr: { ...server, volumes: ['/var/solr'] },
     mysql: { ...server, volumes: ['/var/lib/mysql'], profiles: ['sql'] },
@@ -108,9 +110,12 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   expect(effects.join()).toContain(queue);
 
   await project.exec('cache', 'redis-cli', '-n', '3', 'set', 'order', '1');
-  expect(await expectExit(project, 'down . --yes', 1)).toContain(cache);
+  expect(await expectExit(project, 'down . --service cache --yes', 1)).toContain(cache);
   await project.exec('cache', 'redis-cli', 'flushall');
+  expect(await expectExit(project, 'down . --service cache --dry-run')).not.toContain(cache);
+  await project.exec('cache', 'redis-cli', 'set', 'order', '1');
   const output = await expectExit(project, 'down . --yes');
+  expect(output).toContain(cache);
   expect(output).toContain(queue);
   expect(output).not.toContain(client);
 });
@@ -188,6 +193,30 @@ test("a job that only runs psql has no data in its image's volumes, unlike one t
 });
 
 if (runsLongScenarios()) {
+  test('RabbitMQ is not replaced under another host name, and the advised one keeps its queues', async () => {
+    const script =
+      'mkdir -p /var/lib/rabbitmq/mnesia/rabbit@$(uname -n); touch /var/lib/rabbitmq/mnesia/rabbit@$(uname -n)/queue';
+    const queue = {
+      ...server,
+      command: '/rabbitmq-server',
+      volumes: ['mq:/var/lib/rabbitmq', './start:/rabbitmq-server:ro'],
+    };
+    const project = projectWith({ queue }, { mq: null });
+    project.write('start', `#!/bin/sh\n${script}\ntrap "exit 0" TERM; sleep 10000 & wait\n`);
+    chmodSync(`${project.folder}/start`, 0o755);
+    await project.compose('up -d');
+    const listNodes = () => project.exec('queue', 'find', '/var/lib/rabbitmq', '-name', 'queue');
+    await expect.poll(listNodes).not.toBe('');
+    const nodes = await listNodes();
+
+    const environment = { MODE: 'new' };
+    project.write('compose.override.yaml', { services: { queue: { environment } } });
+    const [, hostname] = /hostname: "(\w+)"/.exec(await expectExit(project, 'up . --yes', 1)) ?? [];
+    project.write('compose.override.yaml', { services: { queue: { environment, hostname } } });
+    await expectExit(project, 'up . --yes');
+    expect(await listNodes()).toBe(nodes);
+  });
+
   test('appendonly needs consent after down, if only a snapshot has the keys', async () => {
     const image = await resolveImage('redis:7.4');
     const redisOn = (volume: string) => ({

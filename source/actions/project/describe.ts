@@ -5,6 +5,7 @@ import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
+import { describeJobs } from '../jobs/describe.ts';
 import { type Draft as CallDraft, findImageWork, isComposeCall } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';
@@ -42,6 +43,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...(facts.order?.effects ?? []),
     ...tabulated,
     ...describeExceptions(draft),
+    ...describeJobs(draft),
     ...describeWhatIsLeft(draft),
     ...describeFiles(changed),
   ];
@@ -101,7 +103,10 @@ function describeWarnings(draft: Draft): readonly string[] {
     ...blankVariables.build,
   ]);
   const warnings = new Set([...facts.warnings, ...previews.flatMap(({ steps }) => steps?.warnings ?? [])]);
-  const general = [...warnings].filter((text) => !attributed.includes(findUnsetVariable(text) ?? ''));
+  // Compose repeats in every run that it ignores `version` (compose-go, loader/loader.go).
+  const general = [...warnings].filter(
+    (text) => !attributed.includes(findUnsetVariable(text) ?? '') && !text.includes('`version` is obsolete'),
+  );
   const blank = [
     ...created.flatMap(({ blankVariables }) => blankVariables.container),
     ...[...built, ...fetched].flatMap(({ blankVariables }) => blankVariables.build),
@@ -155,7 +160,10 @@ function describeImages(draft: Draft): readonly string[] {
   const { built, fetched } = findImageWork(draft);
   const formatImages = (services: readonly ServiceFacts[]): string =>
     formatUnique(services.map(({ image }) => image.name));
-  const byVerb = Map.groupBy(fetched, ({ image }) => {
+  const pulled = fetched.filter(
+    ({ image }) => image.isBuilt || image.pullPolicy !== 'never' || draft.request.pull !== undefined,
+  );
+  const byVerb = Map.groupBy(pulled, ({ image }) => {
     if (image.exists) return 'Lets Compose update';
     return image.isBuilt ? 'Pulls or builds' : 'Pulls';
   });
@@ -292,8 +300,8 @@ function describeLosses({ request, selection, created }: Draft): readonly string
   return sentences;
 }
 
-/** Names each exception of `select.ts` that applies. */
-function describeExceptions({ facts, request, selection, concerned }: Draft): readonly string[] {
+/** Names each exception of `select.ts` that applies, except those for jobs. */
+function describeExceptions({ facts, request, selection, created, concerned }: Draft): readonly string[] {
   const sentences: string[] = [];
   const keptVariables = concerned.flatMap((service) => service.keptVariables);
   if (keptVariables.length > 0)
@@ -306,12 +314,12 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
       `Keeps ${service.name} at ${plural(selection.scaleOf(service), 'container')}, although the file says ${service.declaredScale}.`,
     );
 
-  if (request.services === null && facts.profilesByHand.length > 0)
-    sentences.push(
-      `Keeps the profile ${formatFullList(facts.profilesByHand)} on. To switch it off, use profile --remove.`,
-    );
+  // Compose too would leave the existing containers of such a profile alone.
+  const byHand = facts.profilesByHand.filter((name) => created.some(({ profiles }) => profiles.includes(name)));
+  if (request.services === null && byHand.length > 0)
+    sentences.push(`Keeps the profile ${formatFullList(byHand)} on. To switch it off, use profile --remove.`);
 
-  const { keptJobs, offeredJobs, scope, targets } = selection;
+  const { scope, targets } = selection;
   const isOutdated = ({ differences, image }: ServiceFacts): boolean =>
     differences.length > 0 || (request.builds === true && image.isBuilt);
   const dependencies = selection
@@ -325,16 +333,6 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
     sentences.push(
       `Keeps a setting of ${formatNames(unexplained)} that no edit explains. "Reset variables" or up --reset-variables changes that.`,
     );
-
-  if (offeredJobs.length > 0)
-    sentences.push(
-      `Does not run ${formatNames(offeredJobs)} without a new image or configuration. For mounted migrations, use "also run" or up --run-jobs.`,
-    );
-  const otherJobs = keptJobs.filter((job) => !offeredJobs.includes(job));
-  if (otherJobs.length > 0)
-    sentences.push(
-      `Does not repeat ${formatNames(otherJobs)}. "Run again" or up --service repeats a job that has ended.`,
-    );
   return sentences;
 }
 
@@ -344,15 +342,6 @@ function describeWhatIsLeft(draft: Draft): readonly string[] {
   const held = [...selection.running].filter(({ isHeld }) => isHeld);
   if (held.length > 0) sentences.push(`Leaves ${formatNames(held)} alone, because a running drill holds that fault.`);
 
-  const failed = selection.keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
-  if (failed.length > 0)
-    sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
-
-  const repeated = request.repeatsJobs && !request.builds ? selection.targets.filter(({ isJob }) => isJob) : [];
-  const stale = repeated.filter(({ image }) => image.isBuilt && image.exists);
-  if (stale.length > 0)
-    sentences.push(`Does not build ${formatNames(stale)} again. To run the current code, use "Rebuild" or --build.`);
-
   const newImages = findImageWork(draft).built.map(({ image }) => image.name);
   const sharing = facts.services.filter(
     (service) =>
@@ -360,11 +349,13 @@ function describeWhatIsLeft(draft: Draft): readonly string[] {
   );
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
-  if (request.services === null && facts.droppedProfiles.length > 0)
+  // What is left over surprises only beside a new container, which may be its successor.
+  if (request.services !== null || created.every(exists)) return sentences;
+  if (facts.droppedProfiles.length > 0)
     sentences.push(
       `Leaves the containers of the profile ${formatFullList(facts.droppedProfiles)} alone, which COMPOSE_PROFILES does not name. To remove them, use profile --remove.`,
     );
-  if (request.services === null && facts.orphans.length > 0)
+  if (facts.orphans.length > 0)
     sentences.push(`Leaves ${formatFullList(facts.orphans)} alone, which the files no longer define.`);
   return sentences;
 }

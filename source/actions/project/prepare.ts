@@ -20,12 +20,11 @@ import {
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { dryRunTimeoutMs, parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
-import { isAwaitedJob } from '../../platform/compose/project/jobs.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { startsStatefulServer } from '../../systems/find/recognise.ts';
+import { readJobAnswers } from '../jobs/answers.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
@@ -33,6 +32,7 @@ import { readRecoveryFacts } from './recovery/facts.ts';
 import { orderPlannedStart } from './recovery/members.ts';
 import { findTakenAddresses, findTakenSubnets, formatReconnection } from './recovery/networks.ts';
 import { findDataInUse } from './shared-data.ts';
+import { findTakenNames } from './taken-names.ts';
 import { findTakenPorts } from './taken-ports.ts';
 import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
 import { describeOmitted, findUninspectedBlockers, listChangedServices } from './uninspected.ts';
@@ -79,7 +79,8 @@ export async function prepareChange(
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
-  const launch = withoutServersAsJobs(await readLaunch(reader, project, all, request.files, request.origins));
+  const launch = await readLaunch(reader, project, all, request.files, request.origins);
+  const jobs = { ...(await readJobAnswers(engine.env, launch.project)), ...request.jobs };
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
@@ -95,6 +96,7 @@ export async function prepareChange(
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) => ({
       ...recovery.describe(service),
+      jobAnswer: service.isJob ? jobs[service.declared.name] : undefined,
       ...toServiceFacts(service, {
         engine,
         request,
@@ -121,10 +123,12 @@ export async function prepareChange(
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
   const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
+  const names = await findTakenNames(plan, services, all);
   const start = { ...plan, services, containers: all, networks: recovery.networks };
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
     ...findTakenSubnets(start),
+    ...names.blockers,
     ...plan.blockers,
     ...sharing.blockers,
     ...findTakenAddresses(start),
@@ -134,9 +138,11 @@ export async function prepareChange(
   return {
     plan: {
       ...plan,
-      effects: [...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
+      effects: [...names.warnings, ...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
       blockers,
       commands,
+      sharesNetwork: names.warnings.length > 0,
+      mayShareData: sharing.doubts.length > 0,
     },
     request,
     facts,
@@ -147,17 +153,6 @@ export async function prepareChange(
     plannedAt,
     readings,
   };
-}
-
-/** A server that was stopped exits with 0 as a job does, and the engine soon forgets the stop. */
-function withoutServersAsJobs(launch: ProjectLaunch): ProjectLaunch {
-  const services = launch.services.map((service) => {
-    const isServer = service.isJob && service.containers.some(startsStatefulServer);
-    return isServer && !isAwaitedJob(service.project.file, service.declared.name)
-      ? { ...service, isJob: false }
-      : service;
-  });
-  return { ...launch, services };
 }
 
 function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {

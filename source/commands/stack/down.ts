@@ -19,6 +19,7 @@ import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { listAllContainersOn } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
@@ -62,7 +63,7 @@ type Context = DownOptions & { readonly mover: LeadershipMover; readonly progres
 
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
-  const engine = openProjectEngine(platform, { ...context, mayFetch: true });
+  const engine = openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer });
   const name = await selectProjectName(context, await retryOnce(() => listAllContainersOn(platform)));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));
@@ -75,6 +76,7 @@ async function remove(context: Context, platform: Platform): Promise<void> {
     platform,
     project: name,
     omitsUninspected: context.allowDataLoss === true,
+    isTakeDown: !plan.isPartial,
     select: () => plan.containers,
   };
 
@@ -88,7 +90,7 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   if (isReviewed && !context.yes && !context.yesRemote) {
     await requireConsent('Apply this plan?', context.signal);
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
-    // A cache that was empty may have been filled meanwhile.
+    // A server that was empty may have been filled meanwhile.
     if (!volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
   }
 

@@ -1,15 +1,17 @@
 /** Plans, confirms and applies the change that `up` asks for, once its project is known. */
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
+import { isHarmlessStart, withoutRoutineJobs } from '../../actions/project/consent.ts';
 import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
-import { assertChangeIsSafe } from '../../actions/project/guard.ts';
+import { assertChangeIsSafe, listRemarks } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
+import { describeInterruptions, listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
-import type { ProjectRequest } from '../../actions/project/types.ts';
+import { exists, isEnabled } from '../../actions/project/select.ts';
+import type { PlannedChange, ProjectRequest } from '../../actions/project/types.ts';
 import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
 import type { UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
@@ -17,19 +19,19 @@ import {
   checkAddedServices,
   choosePreparation,
   describeStart,
-  isHarmlessStart,
   listFailedJobs,
   listUnchangedTargets,
   requestServices,
 } from '../../actions/project/up/plan-start.ts';
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
-import { formatFullList } from '../../base/format.ts';
+import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { listHeldContainers } from '../../journal/held-faults.ts';
 import { lockStack } from '../../journal/stack-lock.ts';
-import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
+import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { askAboutJobs } from './ask-about-jobs.ts';
 import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
 import type { UpOptions } from './options.ts';
 
@@ -48,7 +50,7 @@ async function readRequestFlags(context: Context): Promise<Partial<ProjectReques
     pull,
     renewsVolumes: renewAnonVolumes,
     // Scripts rely on `up --compose-file` to migrate.
-    runsJobs: runJobs || context.composeFile !== null,
+    runsJobs: runJobs || (context.composeFile !== null && 'unless-manual'),
     values: context.resetVariables ? 'reset' : 'update',
     files,
     leader: context.leader,
@@ -92,13 +94,13 @@ async function review(
   removed: readonly string[] = [],
 ): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
-  const change = canAsk ? await askAboutValues(proposed, context) : proposed;
+  const change = canAsk ? await askAboutValues(await askAboutJobs(proposed, context.signal), context) : proposed;
   const { plan, facts } = change;
   const effects = await describeStart(change, removed);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  await assertChangeIsSafe(change, context);
+  const remarks = listRemarks(await assertChangeIsSafe(change, context));
   // With `--compose-file`, a notice means that the file takes over another folder's project.
   const isTakeover = context.composeFile !== null && facts.notices.length > 0;
   if (isTakeover && hasTerminal() && !context.yes && !context.dryRun)
@@ -107,11 +109,28 @@ async function review(
 
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
   const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
-  if (isHarmlessStart(change) && removed.length === 0 && !hasDoubtfulFiles)
+  const isSurprising = hasDoubtfulFiles || (canAsk && plan.sharesNetwork === true);
+  if (isHarmlessStart(change) && removed.length === 0 && !isSurprising)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
-  await requireConsent('Apply this plan?', context.signal);
+  // Without a terminal, a replacement needs --yes, as it always has.
+  const isExpected = canAsk && !isSurprising && removed.length + remarks.length === 0 && (await isOnlyRebuild(change));
+  if (!isExpected) await requireConsent('Apply this plan?', context.signal);
   return change;
+}
+
+/** Whether a change only gives running applications the images that the user has asked to build. */
+async function isOnlyRebuild(change: PreparedChange): Promise<boolean> {
+  const { plan, request, facts } = change;
+  const built = facts.services.filter(({ image }) => image.isBuilt).map(({ name }) => name);
+  const isNewImage = ({ service, kind, outcome, differences }: PlannedChange): boolean =>
+    built.includes(service) &&
+    kind === 'replace' &&
+    outcome === 'runs' &&
+    differences.every((difference) => difference.kind === 'newer-image');
+  const changes = withoutRoutineJobs(change, [...plan.changes, ...plan.possibleChanges]);
+  const isPlain = request.builds === true && plan.losses.length === 0 && changes.every(isNewImage);
+  return isPlain && (await describeInterruptions(change)).length === 0;
 }
 
 /** A question cannot share the terminal with a step that is being drawn. */
@@ -146,6 +165,7 @@ export async function startProject(context: Context): Promise<boolean> {
   const { project, progress, services = [], signal } = context;
   const request = requestServices(services, await readRequestFlags(context));
   const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
+  assertAnyServiceIsOn(proposed);
   const change = await review(context, proposed);
   if (context.dryRun) return true;
 
@@ -173,6 +193,17 @@ export async function startProject(context: Context): Promise<boolean> {
   progress.done(summariseChanges(applied.plan.changes));
   await printResult(context, applied);
   return true;
+}
+
+/** Compose fails too, with "no service selected". @throws StackError `precondition` */
+function assertAnyServiceIsOn({ launch: { project }, facts, request }: PreparedChange): void {
+  const profiles = listComposeProfiles(project.file);
+  const isAnyOn = facts.services.some((service) => exists(service) || isEnabled(service, facts.profiles));
+  if (request.services !== null || isAnyOn || profiles.length === 0) return;
+
+  const problem = `nothing to start: every service has a profile, and none of ${formatFullList(profiles)} is on`;
+  const hint = 'switch one on with `paws-top profile --add NAME`, or set COMPOSE_PROFILES in .env';
+  throw new StackError('precondition.no-active-profile', sanitizeLine(`${problem}; ${hint}`));
 }
 
 /** If no member of a cluster is started, its verdict is not awaited. A second `up` must not look like the repair. */

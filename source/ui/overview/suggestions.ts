@@ -14,16 +14,18 @@ export function suggestActions(report: Report, container: string | null): readon
     suggestions.push({ action: 'stack.up', label: 'start' });
   if (row === undefined) return suggestions;
 
-  if (row.differsFromFile) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
+  if (row.differsFromFile && !row.isOrphan) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
   suggestions.push(suggestForState(row));
   if (row.hasBuild && isApplication(row) && !row.isNotStarted)
     suggestions.push({ action: 'container.rebuild', label: 'rebuild' });
   return suggestions;
 }
 
-function suggestForState({ state, isJob }: ContainerRow): Suggestion {
+function suggestForState({ state, isJob, hasOldImage }: ContainerRow): Suggestion {
   if (state === 'running' || state === 'restarting') return { action: 'container.restart', label: 'restart' };
   if (state === 'paused') return { action: 'container.unpause', label: 'unpause' };
   if (state === 'missing' || state === 'created') return { action: 'container.up', label: 'start' };
-  return isJob ? { action: 'container.run-again', label: 'run again' } : { action: 'container.start', label: 'start' };
+  return isJob || hasOldImage
+    ? { action: 'container.run-again', label: 'run again' }
+    : { action: 'container.start', label: 'start' };
 }

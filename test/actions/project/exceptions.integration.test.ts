@@ -1,6 +1,6 @@
 /** Where a change differs from Compose's, and where it must not. */
 
-import { rmSync } from 'node:fs';
+import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
@@ -96,6 +96,23 @@ test('up asks or warns before a new container goes without the unclear value of 
 });
 
 if (runsLongScenarios()) {
+  test.each([
+    ['.env', 'local/.env'],
+    ['current', 'local'],
+  ])('a new job gets the current environment after the link %s is switched', async (link, target) => {
+    const environment = { DB: variable('DB') };
+    const services = { web: { ...server, environment }, reset: { ...job, environment, profiles: ['reset'] } };
+    const project = projectOf({ 'compose.yaml': { services }, 'staging/.env': 'DB=staging', 'local/.env': 'DB=local' });
+    symlinkSync('staging', join(project.folder, 'current'));
+    symlinkSync('current/.env', join(project.folder, '.env'));
+    await project.compose('up -d');
+
+    rmSync(join(project.folder, link));
+    symlinkSync(target, join(project.folder, link));
+    await expectChange(project, 'up . --service reset', { 'reset-1': created });
+    expect(await project.variablesOf('reset')).toContain('DB=local');
+  });
+
   test('the screen asks about unclear values, and J adds the job to the plan', async () => {
     const web = { ...server, ...after('migrate'), environment: { API: variable('API:-sandbox') } };
     const project = projectOf({ 'compose.yaml': { services: { migrate: job, web } }, '.env': 'API=live' });
@@ -106,6 +123,8 @@ if (runsLongScenarios()) {
     await press([], /web .*running/);
     await press(['U'], /› keep the container's value of API/);
     await press(['\x1b[B'], /› use the files' value/);
+    await press(['Enter'], /› every time/);
+    await press(['\x1b[B'], /› only when I choose it/);
     await press(['Enter'], /› apply/);
     await press(['J'], /migrate +run again +not running/);
     const { events } = await project.watch(() => press(['Enter'], /Done after/));
@@ -174,6 +193,31 @@ if (runsLongScenarios()) {
     expect(await expectChange(project, 'up . --build', { 'web-1': created })).toMatch(/APP_GID.*\.env/);
     project.edit('compose.yaml', 'old', 'new');
     expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).not.toContain('APP_GID');
+  });
+
+  test("a rebuild warns of a shell's build argument only if a shell may have set it", async () => {
+    const web = { build: { context: '.', args: { UID: variable('APP_UID:-1000') } } };
+    const project = projectOf({ 'compose.yaml': { services: { web } }, Dockerfile: dockerfile, version: 'v1' });
+    const plan = () => expectChange(project, 'up . --build --dry-run', {});
+    await expectChange(project, 'up .', { 'web-1': created });
+    expect(await plan()).not.toContain('APP_UID');
+    await project.compose('up -d --build --force-recreate', { APP_UID: '501' });
+    expect(await plan()).toContain('APP_UID');
+  });
+
+  test('a rebuild asks at a terminal only if it also applies an edit', async () => {
+    const web = { build: '.', environment: { MODE: 'old' } };
+    const project = projectOf({ 'compose.yaml': { services: { web } }, Dockerfile: dockerfile, version: 'v1' });
+    await project.compose('up -d');
+    project.write('version', 'v2');
+    await expectChange(project, 'up . --build', {}, 64);
+    await open(project, 'up', '.', '--build')([], /is up/);
+    expect(await project.exec('web', 'cat', '/version')).toBe('v2');
+
+    project.edit('compose.yaml', 'old', 'new');
+    const press = open(project, 'up', '.', '--build');
+    await press([], /Apply this plan/);
+    await press(['n', 'Enter'], /cancelled/);
   });
 
   test('a secret from an earlier shell is missed before its container is removed', async () => {

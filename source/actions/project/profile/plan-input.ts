@@ -9,15 +9,18 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ListedContainer } from '../../../platform/container.ts';
 import { isInspected } from '../../../platform/platform.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
+import { isHarmlessStart } from '../consent.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import type { Blocker, PrintablePlan } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
+import { findHolders, type Holder, toBlocker } from './holders.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
@@ -52,6 +55,10 @@ export type ProfilePlanInput = {
   readonly blockers: readonly Blocker[];
   /** Describes each port that is taken and will be replaced. */
   readonly portChanges?: readonly string[];
+  /** The departing services that are in the way of the start. */
+  readonly holders?: readonly Holder[];
+  /** The start loses nothing, and holds no surprise. */
+  readonly isPlainStart?: boolean;
 };
 
 /** Gathers the inputs of a plan without changing anything. The request's profiles must be defined. @throws StackError */
@@ -92,6 +99,8 @@ export async function readProfilePlanInput(
     hasLocalPorts: publishesOnThisMachine(platform),
   });
   const state = dependencies.stackState();
+  const holders = start === null || traitsOf(project).hasOneProfile ? [] : findHolders(start);
+  const isLeaving = ({ service }: Holder): boolean => leaving.some(({ name }) => name === service);
 
   return {
     systems,
@@ -105,6 +114,8 @@ export async function readProfilePlanInput(
     savedMemoryUsage,
     availableBytes: dependencies.platform.local ? process.availableMemory() : null,
     portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
+    holders: holders.filter(isLeaving),
+    isPlainStart: start !== null && isHarmlessStart(start) && !isSurprising(start),
     blockers: [
       ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
       ...selection.blockers,
@@ -114,9 +125,13 @@ export async function readProfilePlanInput(
       ),
       ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),
       ...portConflicts,
+      ...holders.filter((holder) => !isLeaving(holder)).map(toBlocker),
     ],
   };
 }
+
+const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
+  Boolean(plan.sharesNetwork || plan.mayShareData) || plan.unclearVariables.length + facts.notices.length > 0;
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(
@@ -157,7 +172,7 @@ export function isChangeStillSettling(input: Pick<ProfilePlanInput, 'systems' | 
 
 /** Plans the start of a profile's services. Running containers stay as they are, even if their files have changed. */
 export function prepareProfileStart(
-  { engine }: ActionDependencies,
+  { engine }: Pick<ActionDependencies, 'engine'>,
   { project, containers, files }: ComposeDependencies,
   profiles: readonly string[],
   services: readonly string[],

@@ -18,10 +18,11 @@ import type { ProfileRequest } from './selection.ts';
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
- * then remove the other services. After an interruption, a new plan therefore contains the remaining steps. Pure.
+ * then remove the other services. One that is in the way of the start goes first. After an interruption,
+ * a new plan therefore contains the remaining steps. Pure.
  */
 export function planProfileChange(input: ProfilePlanInput, request: ProfileRequest): ProfilePlan {
-  const { systems, project, stackState, containers, settings, selection, start } = input;
+  const { systems, project, stackState, containers, settings, selection, start, holders = [] } = input;
   const wanted = typeof request === 'string' ? request : selection.profiles.join(',');
   const staying = new Set(selection.staying.map(({ name }) => name));
   const starting = [...new Set(start?.changes.map(({ service }) => service))];
@@ -31,10 +32,15 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
       ? { moves: [], blockers: [] }
       : planLeadershipMoves(systems, stackState, staying, settings);
   const departing = containersToRemove(input, staying, moves);
+  const early = departing.filter(({ service }) => holders.some((holder) => holder.service === service));
+  const moveSteps = moves.flatMap(({ system, steps }) => steps(settings[system] ?? {}));
+  const movesFirst = early.some(({ role }) => role !== null);
   const steps: readonly ProfileChangeStep[] = [
+    ...(movesFirst ? moveSteps : []),
+    ...early.map((container) => removeStep(input, container)),
     ...startStep(start, starting),
-    ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
-    ...departing.map((container) => removeStep(input, container)),
+    ...(movesFirst ? [] : moveSteps),
+    ...departing.filter((container) => !early.includes(container)).map((container) => removeStep(input, container)),
     ...forgetSteps(input, staying, departing),
   ];
   const isAlreadyActive = steps.length === 0 && (!changesMembers || stackState?.report.verdict.level === 'ok');
@@ -46,6 +52,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   ];
   const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
   const { effects, losses, table } = describeProfileEffects({ input, starting, departing, moves });
+  const isAddition = typeof request !== 'string' && request.remove.length === 0;
 
   return {
     from: inferActiveProfile(project.file, existing).profile,
@@ -60,10 +67,12 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     effects: [
       ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
       ...effects,
+      ...holders.map(({ service, clash }) => `Removes ${service} before the start, because ${clash}.`),
       ...selection.effects,
       ...(input.portChanges ?? []),
     ],
     dialog: { losses: [...(start?.losses ?? []), ...losses, ...selection.effects], table },
+    isExpected: isAddition && departing.length + losses.length === 0 && input.isPlainStart === true,
     unknown: describeUnknownEffects(input, departing),
     missing: blockers.map(({ message }) => message),
     missingCodes: blockers.map(({ code }) => code),
@@ -249,6 +258,8 @@ export type ProfilePlan = {
   readonly effects: readonly string[];
   /** How the screen arranges the effects. It is not part of the JSON output. */
   readonly dialog?: Pick<ActionPreview, 'losses' | 'table'>;
+  /** It only starts what the user has named, so a terminal does not ask. It is not part of the JSON output. */
+  readonly isExpected?: boolean;
   /** Messages about effects that cannot be predicted because services were not recognised. */
   readonly unknown: readonly string[];
   /** Messages that explain why the plan cannot run now; empty if it can. */

@@ -43,23 +43,13 @@ export async function describeStart(change: PreparedChange, removed: readonly st
   return effects;
 }
 
-/** Whether the start replaces nothing, repeats no job and loses nothing, and so needs no consent. */
-export function isHarmlessStart({ plan, request }: PreparedChange): boolean {
-  // A pull due to `pull_policy` seldom brings a new image, so the user is asked only after it has brought one.
-  const expectsNewImages = request.builds || request.pull === 'always';
-  const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
-  const onlyStarts = expected.every(
-    ({ kind, outcome }) => kind === 'create' || kind === 'reconnect' || (kind === 'start' && outcome === 'runs'),
-  );
-  return onlyStarts && plan.losses.length === 0;
-}
-
 /** @throws StackError `precondition` if the machine cannot run the services that get a further container */
 export async function checkAddedServices(context: UpContext, change: PreparedChange): Promise<void> {
   const added = context.project.file.services.filter(({ name }) =>
     change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
-  if (added.length > 0) await checkStart(context, added, willBuild);
+  // The plan has been printed, and may have warned of something.
+  if (added.length > 0) await checkStart(context, added, willBuild, 'nothing blocks the start');
 }
 
 /** Lists the requested containers that run already and do not change. `up` checks them too before it reports success. */

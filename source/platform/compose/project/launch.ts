@@ -8,11 +8,11 @@ import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
 import type { ComposeFilePaths } from '../compose-files.ts';
+import { findExitCause, isJob } from '../jobs.ts';
 import type { ComposeInput, ProjectEngine } from './config.ts';
 import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
 import { type FileTimes, isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
-import { findExitCause, isJob } from './jobs.ts';
 import { findContainerFiles, type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
@@ -69,6 +69,7 @@ export async function readLaunch(
     hasUserFiles ? readExitEvents(engine, containers) : [],
   ]);
 
+  const { env, startsServer } = engine;
   const timesByDefinition = new Map<Definition, FileTimes>();
   const services: LaunchedService[] = [];
   const orphans: ContainerDetails[] = [];
@@ -83,7 +84,7 @@ export async function readLaunch(
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
-    const evidence = { events, origins, changedAt, env: engine.env };
+    const evidence = { events, origins, changedAt, env, startsServer, all: containers };
     const known = {
       containers: replicas,
       omitted: listOmitted(engine.platform, name),
@@ -171,10 +172,10 @@ async function readExitEvents(
 }
 
 type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
-type Evidence = {
+type Evidence = Pick<ProjectEngine, 'env' | 'startsServer'> & {
+  readonly all: readonly ContainerDetails[];
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;
-  readonly env: NodeJS.ProcessEnv;
   /** When one of the service's files last changed, in epoch ms. */
   readonly changedAt: number;
 };
@@ -195,12 +196,11 @@ function describeService(definition: Definition, known: KnownService, evidence: 
       ...evidence,
       newest,
       remembered,
-      hasOtherFiles,
       hasOtherEnvFiles,
     }),
     project,
     exit,
-    isJob: isJob(project.file, declared, liveliest, exit?.cause),
+    isJob: isJob({ ...evidence, file: project.file, declared, details: liveliest }, exit?.cause),
     hasNewerFiles,
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };

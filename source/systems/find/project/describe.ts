@@ -1,17 +1,16 @@
 /** Combines a project's definition with its containers. Pure. */
 
-import type { Container, ProjectFacts, Topology } from '../../../base/topology.ts';
+import type { Container, ProjectFacts, ServiceFacts, Topology } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
-import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { type ComposeFile, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
-import { isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
+import { findServiceSign, isAwaitedJob, isJob } from '../../../platform/compose/jobs.ts';
 import type { LastStart } from '../../../platform/compose/project/last-start.ts';
 import { findActiveProfiles, listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { ExpectedServices } from '../discovery.ts';
-import { recogniseComposeService, recogniseContainerRole } from '../recognise.ts';
+import { recogniseComposeService, recogniseContainerRole, startsStatefulServer as startsServer } from '../recognise.ts';
 import { type DeclaredService, isNeeded, listAwaited } from './services.ts';
 
 type Input = {
@@ -43,7 +42,7 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
 
   const started = existing.map(({ declared, containers }) => ({
     name: declared.name,
-    isJob: isJob(file, declared, containers[0]),
+    isJob: isJob({ file, declared, details: containers[0], all: input.containers, startsServer }),
     createdAt: containers[0]?.createdAt,
   }));
   const profiles = findActiveProfiles(project, started, lastStart);
@@ -82,16 +81,25 @@ function listServices({ project, containers: all, projectFile, lastStart }: Inpu
   });
 }
 
-/** A long run alone shows nothing, because a restore or a download takes long too. */
-function isServer(file: ComposeFile, declared: ComposeService, details: ContainerDetails): boolean {
-  const hasTraits = details.ports.length > 0 || declared.hasHealthCheck || /always|unless/.test(declared.restart ?? '');
-  return hasTraits && !isJob(file, declared, details);
+/** Lists the containers that may be finished jobs of the active profiles. The verdict's judge has the last word. */
+export function listEndedWell(
+  file: ComposeFile,
+  profiles: readonly string[],
+  all: readonly ContainerDetails[],
+): readonly ContainerDetails[] {
+  const active = servicesInAnyProfile(file, profiles);
+  return all.filter((details) => {
+    const { state, exitCode, service } = details.container;
+    if (state !== 'exited' || exitCode !== 0) return false;
+    const declared = active.find(({ name }) => name === service);
+    return declared !== undefined && findServiceSign({ file, declared, details, all, startsServer }) !== 'server';
+  });
 }
 
 export function withServiceFacts(
   { containers }: Topology,
   file: ComposeFile,
-  differsFromFile: (container: Container) => boolean,
+  findDifferences: (container: Container) => Pick<ServiceFacts, 'differsFromFile' | 'hasOldImage'>,
   allDetails: readonly ContainerDetails[],
 ): readonly Container[] {
   const byName = new Map(file.services.map((service) => [service.name, service]));
@@ -101,13 +109,15 @@ export function withServiceFacts(
     const required = declared?.dependsOn.filter(({ isRequired, condition }) => isRequired && condition !== 'completed');
     const exited =
       container.state === 'exited' ? allDetails.find((other) => other.container.id === container.id) : undefined;
+    const sign =
+      declared && exited && findServiceSign({ file, declared, details: exited, all: allDetails, startsServer });
     return {
       ...container,
       ...(required?.[0] && { dependencies: required.map(({ service }) => service) }),
-      ...(declared && exited && isServer(file, declared, exited) && { isLongRunning: true }),
+      ...(sign && { sign }),
       ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
       ...(declared?.buildTarget != null && { hasBuild: true }),
-      ...(differsFromFile(container) && { differsFromFile: true }),
+      ...findDifferences(container),
       ...(waitsFor.length > 0 && { waitsFor }),
     };
   });

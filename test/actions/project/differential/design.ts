@@ -32,8 +32,12 @@ export type Service = {
 
 export type Design = {
   services: Service[];
+  /** The project file answers "as Compose does" for every job. */
+  readonly runsJobsAlways: boolean;
   readonly override: Record<string, object>;
   readonly dotEnv: Record<string, string | undefined>;
+  /** If `.env` is a link: the file that it points to, and the LEVEL in the other one. */
+  link?: { readonly target: string; readonly other: string; readonly otherLevel: string | undefined } | undefined;
   readonly envFile: Record<string, string>;
 };
 
@@ -47,8 +51,16 @@ export const createService = (name: string, traits: Partial<Service>): Service =
 
 /** The profiles that are switched by hand. Only `.env` switches `search`. Each profile has one service of its name. */
 export const manualProfiles = ['tools', 'debug'];
+/** These are switched by hand too, but only one can be on, because they publish the same port. */
+export const rivalProfiles = ['blue', 'green'];
 
-export function generateDesign({ chance, pick }: Random): Design {
+/** The default bridge leaves the project's networks as they are. */
+const rivalSettings = { network_mode: 'bridge', ports: ['127.0.0.1:HOST_PORT:80'] };
+
+export function generateDesign(
+  { chance, pick }: Random,
+  { runsJobsAlways, hasLink }: Readonly<Record<'runsJobsAlways' | 'hasLink', boolean>>,
+): Design {
   const shared = { LEVEL: variable('LEVEL'), SHARED: variable('SHARED:-off') };
   const follows = pick(['restart', undefined] as const);
   const services = [
@@ -78,11 +90,20 @@ export function generateDesign({ chance, pick }: Random): Design {
     createService('tools', { profile: 'tools', needs: [pick(['web', 'store'])], environment: { LEVEL: shared.LEVEL } }),
     createService('debug', { profile: 'debug' }),
     createService('search', { profile: 'search' }),
+    ...rivalProfiles.map((name) => createService(name, { profile: name, settings: { ...rivalSettings } })),
   ];
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
-  return { services, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' }, envFile: { SETTING: '0' } };
+  const link = hasLink ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
+  return {
+    services,
+    runsJobsAlways,
+    link,
+    override: {},
+    dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' },
+    envFile: { SETTING: '0' },
+  };
 }
 
 /** Returns these services and all that they need, directly or not. */
@@ -123,7 +144,7 @@ const formatVariables = (variables: Design['dotEnv']): string =>
     .map(([name, value]) => `${name}=${value}\n`)
     .join('');
 
-export function renderFiles(design: Design, project: string, registry: string): Record<string, string> {
+export function renderFiles(design: Design, project: string, registry: string, port: number): Record<string, string> {
   const mounts = design.services.flatMap(({ volumes = [] }) => volumes).filter((mount) => mount.includes(':'));
   const definition = {
     services: Object.fromEntries(design.services.map((service) => [service.name, defineService(design, service)])),
@@ -131,11 +152,16 @@ export function renderFiles(design: Design, project: string, registry: string): 
     networks: { back: null },
   };
   const files: Record<string, string> = {
-    'compose.yaml': stringify(definition).replaceAll('REPOSITORY', `${registry}/${project}`),
+    'compose.yaml': stringify(definition)
+      .replaceAll('REPOSITORY', `${registry}/${project}`)
+      .replaceAll('HOST_PORT', String(port)),
     'compose.override.yaml': stringify({ services: design.override }),
-    '.env': formatVariables(design.dotEnv),
+    [design.link?.target ?? '.env']: formatVariables(design.dotEnv),
     'app.env': formatVariables(design.envFile),
   };
+  const answers = design.services.filter(({ isJob }) => isJob).map(({ name }) => [name, 'always']);
+  if (design.runsJobsAlways) files['.paws-top.yaml'] = stringify({ jobs: Object.fromEntries(answers) });
+  if (design.link) files[design.link.other] = formatVariables({ ...design.dotEnv, LEVEL: design.link.otherLevel });
   for (const { name, source } of design.services.filter(({ source }) => source !== undefined)) {
     files[`${name}/Dockerfile`] = `FROM ${tinyImage}\nCOPY version /version\n`;
     // With a shared layer, one build would change what another finds in the cache.

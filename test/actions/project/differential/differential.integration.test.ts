@@ -5,11 +5,13 @@
  * PAWS_TEST_STEPS  the number of commands, ten to a day
  * PAWS_TEST_SEED   other days
  * PAWS_TEST_DAYS   only these days, such as 3,17
+ * PAWS_TEST_JOBS   `always` answers every job "as Compose does", and `unanswered` none; by default, the days alternate
  * PAWS_TEST_CLI    the absolute path of another build's cli.js
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { reserveAddresses } from '../../../helpers/addresses.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { cli } from '../../../helpers/pty.ts';
 import { runsLongScenarios } from '../../../setup/long-scenarios.ts';
@@ -47,9 +49,11 @@ const bystander = createProject({
 const readBystander = async () => (await inspectProject(bystander.name)).map(({ Id, State }) => ({ Id, State }));
 let registry: Registry;
 let hashesDependencies: boolean;
+let firstPort: number;
 
 beforeAll(async () => {
   registry = await startRegistry();
+  ({ firstPort } = await reserveAddresses());
   await bystander.compose('up -d');
   bystander.write('dependent.yaml', { services: { a: server, b: { ...server, depends_on: ['a'] } } });
   bystander.write('independent.yaml', { services: { a: server, b: server } });
@@ -112,16 +116,21 @@ test.each(days)(
   { timeout: 900_000 },
   async ({ day, steps }) => {
     const random = createRandom(`${seed} ${day}`);
-    const design = generateDesign(random);
-    const ours = createTwin(design, registry.address);
-    const theirs = createTwin(design, registry.address);
+    const jobs = process.env.PAWS_TEST_JOBS ?? (day % 2 === 0 ? 'always' : 'unanswered');
+    expect(['always', 'unanswered']).toContain(jobs);
+    const design = generateDesign(random, { runsJobsAlways: jobs === 'always', hasLink: day % 3 === 0 });
+    const ours = createTwin(design, registry.address, firstPort);
+    const theirs = createTwin(design, registry.address, firstPort + 1);
     const twins = [ours, theirs];
     for (const twin of twins) onTestFinished(twin.remove, 120_000);
 
     const shape = design.services.map(
       ({ name, needs, follows }) => `${name}(${needs}${follows ? `; ${follows}` : ''})`,
     );
-    const diary = [`PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day}`, `services and their needs: ${shape.join(' ')}`];
+    const diary = [
+      `PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day} PAWS_TEST_JOBS=${jobs}`,
+      `services and their needs: ${shape.join(' ')}`,
+    ];
     const output: string[] = [];
     const log = (line: string) => output.push(line);
     const reference = new Reference(design, theirs, log);

@@ -3,14 +3,16 @@
  *
  * 1. A manual scale and profiles that were switched on by hand stay; after `down`, as paws-top last saw them.
  * 2. A value from an earlier shell stays while a container has it.
- * 3. The running dependencies of a named service are left alone.
+ * 3. The running dependencies of a named service are left alone. `profile --add` leaves all servers alone.
  * 4. A finished job that nothing waits for runs only if it is named.
  * 5. A finished job that a service waits for runs if Compose replaces it, if it is named, or with `--run-jobs`.
  * 6. A service follows a replaced one whose network it shares, or on which it has `restart: true`.
  * 7. `down` covers the whole project: every profile, and the containers of deleted services.
+ *
+ * If every job is answered "as Compose does", 4 and 5 do not exist.
  */
 import type { ContainerInspectInfo } from 'dockerode';
-import { type Design, manualProfiles, type Service, withDependencies } from './design.ts';
+import { type Design, manualProfiles, rivalProfiles, type Service, withDependencies } from './design.ts';
 import { containersOf, inspectProject, type Twin } from './twin.ts';
 
 type Containers = readonly ContainerInspectInfo[];
@@ -25,6 +27,7 @@ export type UpFlag =
 export type Request =
   | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
   | { readonly kind: 'add' | 'remove'; readonly service: Service }
+  | { readonly kind: 'switch'; readonly service: Service; readonly rival: Service }
   | { readonly kind: 'down'; readonly flags: readonly '--volumes'[] };
 
 export const downCommand = '--profile * down --remove-orphans';
@@ -32,6 +35,7 @@ export const downCommand = '--profile * down --remove-orphans';
 const namesOf = (services: readonly Service[]): string[] => services.map(({ name }) => name);
 const isRunning = (all: Containers, { name }: Service): boolean =>
   containersOf(all, name).some(({ State }) => State.Running);
+const hasExited = ({ State }: ContainerInspectInfo): boolean => State.Status === 'exited';
 const isFinished = (all: Containers, { name, isJob }: Service): boolean =>
   isJob === true && containersOf(all, name).some(({ State }) => State.Status === 'exited' && State.ExitCode === 0);
 
@@ -66,11 +70,11 @@ export class Reference {
 
     if (request.kind === 'up') await this.#up(request.service, request.flags);
     else if (request.kind === 'down') await this.#compose(downCommand, ...request.flags);
-    else if (request.kind === 'add') await this.#createAndStart([request.service], ['--no-recreate'], []);
-    else {
-      await this.#compose('rm --stop --force', request.service.name);
-      this.#profiles.delete(request.service.name);
-    }
+    else if (request.kind === 'add') await this.#add(request.service);
+    else if (request.kind === 'switch') {
+      await this.#remove(request.rival);
+      await this.#add(request.service);
+    } else await this.#remove(request.service);
     this.#lastSeen = await inspectProject(this.#twin.name);
     this.#remember(this.#lastSeen);
   }
@@ -78,7 +82,8 @@ export class Reference {
   #remember(all: Containers): void {
     const isStartedAnew = all.length > 0 && !all.some(({ Id }) => this.#lastSeen.some((seen) => seen.Id === Id));
     if (isStartedAnew) this.#profiles.clear();
-    for (const name of manualProfiles) if (containersOf(all, name).length > 0) this.#profiles.add(name);
+    for (const name of [...manualProfiles, ...rivalProfiles])
+      if (containersOf(all, name).length > 0) this.#profiles.add(name);
     this.#scale = containersOf(all, 'web').length || this.#scale;
   }
 
@@ -90,6 +95,25 @@ export class Reference {
 
   #scaleFlags(services: readonly Service[]): string[] {
     return this.#scale !== 1 && namesOf(services).includes('web') ? [`--scale web=${this.#scale}`] : [];
+  }
+
+  /** Whether exception 4 or 5 may leave the service out. */
+  #isExcepted(all: Containers, service: Service): boolean {
+    return !this.#design.runsJobsAlways && isFinished(all, service);
+  }
+
+  async #remove({ name }: Service): Promise<void> {
+    if (containersOf(this.#before, name).length > 0) await this.#compose('rm --stop --force', name);
+    this.#profiles.delete(name);
+  }
+
+  async #add(service: Service): Promise<void> {
+    const needed = withDependencies(this.#design, [service]);
+    const jobs = needed.filter(({ name, isJob }) => isJob && containersOf(this.#before, name).some(hasExited));
+    // Exception 3.
+    const spared = withDependencies(this.#design, jobs).filter(({ isJob }) => !isJob);
+    if (jobs.length > 0) await this.#replaceOutdated(jobs, jobs, spared, []);
+    await this.#createAndStart([service], ['--no-recreate'], []);
   }
 
   async #up(named: Service | null, flags: readonly UpFlag[]): Promise<void> {
@@ -112,7 +136,7 @@ export class Reference {
 
     // Exception 4.
     const isWanted = (service: Service) =>
-      !isFinished(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
+      !this.#isExcepted(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
     const roots = named ? [named] : targets.filter(isWanted);
     const repeated = targets.filter((service) => service === named || flags.includes('--run-jobs'));
     const options = flags.filter((flag) => flag === '--renew-anon-volumes');
@@ -152,7 +176,7 @@ export class Reference {
     repeated: readonly Service[],
   ): Promise<void> {
     const services = withDependencies(this.#design, roots);
-    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !isFinished(all, service);
+    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !this.#isExcepted(all, service);
     const startsAll = services.every((service) => isDue(this.#before, service));
     await this.#compose(
       startsAll ? 'up -d' : 'up --no-start',

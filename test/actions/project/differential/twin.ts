@@ -1,5 +1,5 @@
 /** One copy of a generated project, as the engine reports it. */
-import { readFileSync, utimesSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { ContainerInspectInfo } from 'dockerode';
@@ -27,13 +27,14 @@ export async function inspectProject(name: string): Promise<ContainerInspectInfo
 const isAnonymous = (volume: string): boolean => /^[0-9a-f]{64}$/.test(volume);
 const tarHeaderBytes = 512;
 
-export function createTwin(design: Design, registry: string) {
+export function createTwin(design: Design, registry: string, port: number) {
   const project = createProject({ 'journal/runs': '' });
   const filters = { label: [`com.docker.compose.project=${project.name}`] };
   const contents = new Map<string, string>();
   const mountedVolumes = new Set<string>();
   const builtImages = new Set<string>();
   let written: Record<string, string> = {};
+  let linked: string | undefined;
 
   async function readContent({ Id, Image }: ContainerInspectInfo): Promise<void> {
     if (contents.has(Image)) return;
@@ -64,7 +65,7 @@ export function createTwin(design: Design, registry: string) {
     ...project,
     /** Leaves unchanged files alone, because their times are evidence for paws-top. */
     save(): void {
-      const files = renderFiles(design, project.name, registry);
+      const files = renderFiles(design, project.name, registry, port);
       for (const [file, content] of Object.entries(files)) {
         if (written[file] === content) continue;
         project.write(file, content);
@@ -73,6 +74,10 @@ export function createTwin(design: Design, registry: string) {
         utimesSync(join(project.folder, file), writeCount, Date.now() / 1_000 - writeCount);
       }
       written = files;
+      if (design.link === undefined || design.link.target === linked) return;
+      linked = design.link.target;
+      rmSync(join(project.folder, '.env'), { force: true });
+      symlinkSync(linked, join(project.folder, '.env'));
     },
     /** Waits for the jobs first. */
     async observe() {

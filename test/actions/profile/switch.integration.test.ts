@@ -1,0 +1,55 @@
+/** Profiles that are alternatives, because their services have the same port or the same container name. */
+import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../helpers/programs.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { expectChange, projectOf } from '../project/expect-change.ts';
+import { created, removed, server, variable } from '../project/own-project.ts';
+
+test('a service makes way for one that needs its port, and comes back if that one fails', async () => {
+  const shared = {
+    ...server,
+    ports: [`127.0.0.1:${await freePort()}:80`],
+    environment: { FLAG: variable('FLAG:-off') },
+  };
+  const services = {
+    one: { ...shared, profiles: ['a'] },
+    two: { ...shared, profiles: ['b'] },
+    broken: { ...shared, profiles: ['c'], command: 'false' },
+  };
+  const project = projectOf({ 'compose.yaml': { services: { ...services, base: server } } });
+  await project.compose('up -d');
+  const first = await project.paws('profile a --yes', { FLAG: 'on' });
+  expect(first.code, first.stderr).toBe(0);
+
+  await expectChange(project, 'profile --add b --yes', {}, 1);
+  await expectChange(project, 'profile b --yes', { 'one-1': removed, 'two-1': created });
+  const events = { 'two-1': 'create destroy kill start', 'broken-1': 'create destroy start' };
+  await expectChange(project, 'profile c --yes', events, 1);
+  expect(await project.variablesOf('two')).toContain('FLAG=on');
+  await expectChange(project, 'up .', {});
+  expect(await project.running()).toEqual(['base-1', 'two-1']);
+});
+
+test('a service makes way for one that needs its container name', async () => {
+  const project = projectOf({});
+  const shared = { ...server, container_name: `${project.name}-app` };
+  const services = { one: { ...shared, profiles: ['a'] }, two: { ...shared, profiles: ['b'] } };
+  project.write('compose.yaml', { services });
+  await project.compose('--profile a up -d');
+  await expectChange(project, 'profile b --yes', { app: 'create destroy kill start' });
+  expect((await project.compose('--profile b ps --services')).stdout).toBe('two');
+});
+
+test('profile --add asks nothing at a terminal, and a script still needs --yes', async () => {
+  const project = projectOf({
+    'compose.yaml': { services: { web: server, tool: { ...server, profiles: ['tools'] } } },
+  });
+  await project.compose('up -d');
+  await expectChange(project, 'profile --add tools', {}, 64);
+
+  const args = ['profile', '--add', 'tools'];
+  const terminal = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
+  onTestFinished(terminal.close);
+  await terminal.exit;
+  expect(await project.running()).toEqual(['tool-1', 'web-1']);
+});
