@@ -7,8 +7,13 @@ export type SqlToken = {
   readonly isOpen: boolean;
 };
 
+type TokenizeOptions = {
+  /** The caller knows that a backslash is an ordinary character outside E''. */
+  readonly hasStandardStrings?: boolean;
+};
+
 /** Returns the index just past the token's end, or -1 if it has none. `from` is just past its opening delimiter. */
-type FindEnd = (sql: string, from: number, opening: string) => number;
+type FindEnd = (sql: string, from: number, opening: string, options: TokenizeOptions) => number;
 
 /**
  * Highest precedence first. PostgreSQL treats every non-ASCII character as a letter (src/backend/parser/scan.l). In a
@@ -28,14 +33,14 @@ const rules: readonly (readonly [SqlToken['kind'], RegExp, FindEnd?])[] = [
 ];
 
 /** Splits SQL into tokens losslessly: concatenating their texts reproduces the input. */
-export function tokenizeSql(sql: string): readonly SqlToken[] {
+export function tokenizeSql(sql: string, options: TokenizeOptions = {}): readonly SqlToken[] {
   const tokens: SqlToken[] = [];
   for (let start = 0; start < sql.length; ) {
     for (const [kind, opening, findEnd] of rules) {
       opening.lastIndex = start;
       if (!opening.test(sql)) continue;
 
-      const end = findEnd?.(sql, opening.lastIndex, sql.slice(start, opening.lastIndex)) ?? opening.lastIndex;
+      const end = findEnd?.(sql, opening.lastIndex, sql.slice(start, opening.lastIndex), options) ?? opening.lastIndex;
       const text = sql.slice(start, end < 0 ? undefined : end);
       tokens.push({ kind, text, isOpen: end < 0 });
       start += text.length;
@@ -46,13 +51,13 @@ export function tokenizeSql(sql: string): readonly SqlToken[] {
 }
 
 /**
- * Outside E'', the meaning of `\'` depends on the session's standard_conforming_strings, which is unknown here, and on
+ * Outside E'', the meaning of `\'` depends on the session's standard_conforming_strings, which may be unknown, and on
  * whether the string continues an E'' from the previous line. The end of such a string is ambiguous.
  */
-function endOfString(sql: string, from: number, opening: string): number {
+function endOfString(sql: string, from: number, opening: string, { hasStandardStrings }: TokenizeOptions): number {
   const hasEscapes = /^e/i.test(opening);
   for (let at = from; at < sql.length; at++) {
-    if (sql[at] === '\\') {
+    if (sql[at] === '\\' && (hasEscapes || !hasStandardStrings)) {
       at += 1;
       if (sql[at] === "'" && !hasEscapes) return -1;
     } else if (sql[at] === "'") {

@@ -6,8 +6,8 @@
 import { StackError } from '../../../base/errors.ts';
 
 /**
- * A piece of a dump: a line of SQL without its newline, or raw COPY rows. A newline inside quotes does not end a line,
- * so a function body is never mistaken for a statement. Text is decoded as latin1, which preserves every byte.
+ * A piece of a dump: a line of SQL without its newline, or raw COPY rows. A newline inside quotes or a block comment does
+ * not end a line, so a function body is never mistaken for a statement. Text is decoded as latin1, which preserves every byte.
  */
 export type DumpPiece =
   | { readonly kind: 'line'; readonly text: string }
@@ -34,10 +34,10 @@ export function createDumpSplitter() {
   /** Whether `pending` starts in the middle of a row. */
   let isMidRow = false;
 
-  /** The current line: the part already scanned for quotes, and the rest. `quote` is the pending closing delimiter. */
+  /** The current line: the part already scanned for quotes, and the rest. */
   let scanned = '';
   let unscanned = '';
-  let quote: string | null = null;
+  let quote: OpenQuote | null = null;
   let quotedNewlines = 0;
 
   /** Consumes the pending row data, except for trailing bytes that could be the start of the COPY terminator. */
@@ -119,26 +119,50 @@ export function createDumpSplitter() {
 }
 
 /**
- * Matches a quote, a backslash, `--`, or a dollar quote such as `$body$`. A dollar quote cannot follow a letter: `a$b$`
- * is an identifier (PostgreSQL manual, Lexical Structure).
+ * Matches a quote, a backslash, a comment, or a dollar quote such as `$body$`. The last and `E'` cannot follow a letter:
+ * `a$b$` is an identifier (PostgreSQL manual, Lexical Structure).
  */
-const quoteOrCommentStart = /['"\\]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]{0,200})?\$/g;
+const quoteOrCommentStart =
+  /['"\\]|--[^\r]*|\/\*|(?<![\w$\x80-\xff])(?:[eE]'|\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]{0,200})?\$)/g;
+const escapeOrQuote = /\\.|''?/gs;
+const commentDelimiter = /\/\*|\*\//g;
 
-/** Returns the quote still open after `text`, or null. pg_dump escapes quotes only by doubling (appendStringLiteral). */
-function openQuoteAfter(text: string, openBefore: string | null): string | null {
+/** An opening delimiter. Only block comments can be nested. */
+type OpenQuote = { readonly opening: string; depth: number };
+
+/** Returns the quote or block comment still open after `text`, or null. */
+function openQuoteAfter(text: string, openBefore: OpenQuote | null): OpenQuote | null {
   let open = openBefore;
-  for (let at = 0; at < text.length; ) {
-    if (open !== null) {
-      const end = text.indexOf(open, at);
-      if (end < 0) return open;
-      at = end + open.length;
-    }
+  let at = 0;
+  for (;;) {
+    if (open !== null) at = findQuoteEnd(text, at, open);
+    if (at < 0) return open;
 
     quoteOrCommentStart.lastIndex = at;
-    open = quoteOrCommentStart.exec(text)?.[0] ?? null;
-    if (open === null || open === '--') return null;
-    if (open === '\\') throw invalidDumpError('has a backslash outside quotes, which pg_dump does not write');
+    const opening = quoteOrCommentStart.exec(text)?.[0];
+    if (opening === undefined) return null;
+    if (opening === '\\') throw invalidDumpError('has a backslash outside quotes, which pg_dump does not write');
+    open = opening.startsWith('--') ? null : { opening, depth: 1 };
     at = quoteOrCommentStart.lastIndex;
   }
-  return open;
+}
+
+/** Returns the index just past the closing delimiter, or -1. pg_dump escapes quotes only by doubling (appendStringLiteral). */
+function findQuoteEnd(text: string, from: number, open: OpenQuote): number {
+  const { opening } = open;
+  const isComment = opening === '/*';
+  if (!isComment && opening !== "E'" && opening !== "e'") {
+    const end = text.indexOf(opening, from);
+    return end < 0 ? -1 : end + opening.length;
+  }
+
+  const delimiter = isComment ? commentDelimiter : escapeOrQuote;
+  delimiter.lastIndex = from;
+  while (open.depth > 0) {
+    const found = delimiter.exec(text)?.[0];
+    if (found === undefined) return -1;
+    if (found === '/*') open.depth += 1;
+    if (found === '*/' || found === "'") open.depth -= 1;
+  }
+  return delimiter.lastIndex;
 }

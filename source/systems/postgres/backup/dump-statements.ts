@@ -41,7 +41,7 @@ export function formatConnectCommand(database: string): string {
 
 /** Captures the text before the name, and the name: `GRANT CONNECT ON DATABASE ` and `shop`, for example. */
 const databaseStatementPattern = new RegExp(
-  `^((?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR (?:${identifier}) ON|ALTER ROLE (?:${identifier}) IN|(?:GRANT|REVOKE) [A-Z, ]{1,100} ON) DATABASE )(${identifier})(?= (?!RENAME ))`,
+  `^((?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR (?:${identifier}) ON|ALTER ROLE (?:${identifier}) IN|(?:GRANT|REVOKE) [A-Z, ]{1,100} ON) DATABASE )(${identifier})(?= )`,
 );
 
 export type DatabaseStatement = {

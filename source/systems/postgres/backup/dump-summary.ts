@@ -1,10 +1,11 @@
 import { StackError } from '../../../base/errors.ts';
-import { createConfiner } from './dump-confine.ts';
+import { DumpConfiner } from './dump-confine.ts';
 import { ContentsCollector, type DatabaseContents } from './dump-contents.ts';
 import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
 import { settingsTitle } from './dump-settings.ts';
 import { parseConnectCommand, parseDatabaseStatement, parseGlobalStatementNames } from './dump-statements.ts';
 import { isTemporaryRestoreName } from './restore-names.ts';
+import { StatementReader } from './statement-reader.ts';
 
 export type DumpDatabase = {
   readonly name: string;
@@ -44,6 +45,8 @@ const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
 export const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
+/** The changes to existing roles are tried in a transaction that is rolled back. These would end it early. */
+const transactionEnd = /^(commit|end|rollback|abort|prepare)\b/i;
 
 export const builtInDatabases: readonly string[] = ['postgres', 'template1'];
 const notADump = 'is not a pg_dumpall dump or a file of pg_dump: their header is missing; load other SQL with psql';
@@ -77,7 +80,8 @@ type ScannedDatabase = { createOptions: string | null; openStatements: string[];
 /** Summarises a dump as it is streamed, without keeping its rows. After the first problem it only checks for the footer. */
 export class DumpScanner {
   readonly #splitter = createDumpSplitter();
-  readonly #confine = createConfiner();
+  readonly #confiner = new DumpConfiner();
+  readonly #globalStatements = new StatementReader();
   readonly #databases = new Map<string, ScannedDatabase>();
   readonly #names = new Set<string>();
   readonly #globals: string[] = [];
@@ -99,13 +103,24 @@ export class DumpScanner {
   push(chunk: Buffer): boolean {
     this.#bytes += chunk.length;
     this.#tail = Buffer.concat([this.#tail, chunk.subarray(-footerBytes)]).subarray(-footerBytes);
+    this.#noteProblem(() => this.#read(chunk));
+    return this.#problem === null && this.#format !== 'archive';
+  }
+
+  /** Checks the last statement, from which an editor may have removed the newline or the semicolon. */
+  end(): void {
+    if (!this.summary().complete) return;
+    this.push(Buffer.from('\n'));
+    this.#noteProblem(() => this.#confiner.end());
+  }
+
+  #noteProblem(read: () => void): void {
     try {
-      if (this.#problem === null) this.#read(chunk);
+      if (this.#problem === null) read();
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       this.#problem = error.message;
     }
-    return this.#problem === null && this.#format !== 'archive';
   }
 
   summary(): DumpSummary {
@@ -156,7 +171,9 @@ export class DumpScanner {
       );
     }
 
-    const text = this.#current === null ? line : this.#confine(line);
+    // The statement that creates the first database is confined too, with whatever shares its line.
+    const isGlobal = this.#current === null && parseDatabaseStatement(line) === null;
+    const text = isGlobal ? line : this.#confiner.push(line);
     if (text.startsWith('--')) this.#readComment(text);
     else if (text !== '') this.#readStatement(text);
   }
@@ -172,6 +189,8 @@ export class DumpScanner {
     const statement = parseDatabaseStatement(text);
     const name = statement?.database ?? parseConnectCommand(text);
     if (name !== null) {
+      if (this.#globalStatements.isInStatement())
+        throw invalidDumpError('has a statement without a semicolon before its first database; add one');
       this.#names.add(name);
       this.#current = this.#findOrAddDatabase(this.#format === 'cluster' ? name : '');
       if (statement?.kind === 'creates') this.#current.createOptions = statement.after;
@@ -193,7 +212,12 @@ export class DumpScanner {
     this.#globalBytes += text.length + 64;
     if (this.#globalBytes > maxDumpLineBytes)
       throw invalidDumpError('has more than 16 MB of SQL before its first database');
-    this.#globals.push(text);
+
+    for (const statement of this.#globalStatements.push(text)) {
+      const ending = transactionEnd.exec(statement)?.[0].toUpperCase();
+      if (ending !== undefined) throw invalidDumpError(`has "${ending}" among its roles; remove that statement`);
+      this.#globals.push(statement);
+    }
   }
 
   #findFinalProblem(complete: boolean, databases: readonly DumpDatabase[]): string | null {

@@ -65,8 +65,7 @@ async function scanOnce(
     if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted: nothing was changed');
     if (!scanner.push(chunk)) break;
   }
-  // An editor may have removed the last newline.
-  if (scanner.summary().complete) scanner.push(Buffer.from('\n'));
+  scanner.end();
 
   const scanned = { ...scanner.summary(), path, fileVersion };
   scans.set(kind, scanned);

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import { createConfiner, keepOnlyNewlines } from './dump-confine.ts';
+import { DumpConfiner, keepOnlyNewlines } from './dump-confine.ts';
 import { extensionPattern } from './dump-contents.ts';
 import { createDumpSplitter } from './dump-lines.ts';
 import {
@@ -31,7 +31,7 @@ const hasRestrict = (version: number): boolean =>
 export class DumpRewriter {
   readonly #plan: RestorePlan;
   readonly #splitter = createDumpSplitter();
-  readonly #confine = createConfiner();
+  readonly #confiner = new DumpConfiner();
   readonly #switchPath: ReturnType<typeof createPathSwitch>;
   /** After `\restrict`, psql refuses every command but this one. Empty while there is no restriction. */
   #unrestrict = '';
@@ -97,7 +97,8 @@ export class DumpRewriter {
 
   /** Returns null if the line must be omitted. */
   #rewriteLine(line: string): string | null {
-    const text = this.#database === undefined ? line : replaceMissingOwners(this.#confine(line), this.#plan.selection);
+    const text =
+      this.#database === undefined ? line : replaceMissingOwners(this.#confiner.push(line), this.#plan.selection);
     this.#trackPawsTopObject(text);
     if (text.startsWith('\\')) return this.#rewriteCommand(text);
 

@@ -41,18 +41,19 @@ const passwordClause = / PASSWORD '(?:[^']|'')*'/;
  */
 function splitGlobals(plan: RestorePlan): { early: string[]; late: string[] } {
   const existing = new Set([...plan.server.roles, ...plan.server.ownRoles]);
-  const scheduled = plan.selection.globals.map((text) => scheduleGlobal(text, plan, existing));
+  const added = new Set(plan.selection.roles.filter((role) => !existing.has(role)));
+  const scheduled = plan.selection.globals.map((text) => scheduleGlobal(text, plan, added));
   return {
     early: scheduled.map(({ early }) => early).filter((text) => text !== undefined),
     late: plan.selection.isWholeCluster ? scheduled.map(({ late }) => late).filter((text) => text !== undefined) : [],
   };
 }
 
-/** Returns what to run for one statement, and when; an empty object skips it. `existing` holds the server's roles. */
+/** Returns what to run for one statement, and when; an empty object skips it. `added` holds the roles that are created. */
 function scheduleGlobal(
   text: string,
   { runId, server }: RestorePlan,
-  existing: ReadonlySet<string>,
+  added: ReadonlySet<string>,
 ): { early?: string; late?: string } {
   const [created] = parseGlobalStatementNames('createRole', text);
   const [altered] = parseGlobalStatementNames('alterRole', text);
@@ -60,18 +61,17 @@ function scheduleGlobal(
   const definedRole = created ?? altered;
   const roles = definedRole === undefined ? parseGlobalStatementNames('grantRole', text) : [definedRole];
 
-  const isPsqlCommand = text.startsWith('\\');
-  if (isPsqlCommand || roles.some(isTemporaryRestoreName)) return {};
+  if (roles.some(isTemporaryRestoreName)) return {};
   if (text.startsWith('SET ')) return { early: text, late: text };
   if (tablespace !== undefined) return server.tablespaces.includes(tablespace) ? {} : { early: text };
   const [configured] = parseGlobalStatementNames('setRole', text);
-  if (configured !== undefined && !existing.has(configured)) return { early: text };
-  if (roles.some((role) => !existing.has(role))) {
+  if (configured !== undefined && added.has(configured)) return { early: text };
+  if (roles.some((role) => added.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
     const { run } = temporaryRestoreNames(runId);
     return { early: created === undefined ? text : `CREATE ROLE ${encodeName(created)} IN ROLE ${run};` };
   }
-  // From here on, every role that the statement names exists already.
+  // From here on, the statement names no new role.
   if (altered !== undefined) return server.ownRoles.includes(altered) ? {} : { late: text.replace(passwordClause, '') };
   return created === undefined ? { late: text } : {};
 }

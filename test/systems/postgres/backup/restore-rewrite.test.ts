@@ -33,6 +33,7 @@ function edited(text: string, sizes: readonly number[] = [1e9], plan = planFor(s
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
   const dump = new DumpScanner();
   for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
+  dump.end();
   return dump.summary();
 };
 const server = {
@@ -115,6 +116,18 @@ test('creates new roles first, and alters existing ones in the swap without chan
     'DROP ROLE paws_top_restore_0123abcd;',
     'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
   ]);
+});
+
+test.each([
+  'ALTER ROLE ALL SET work_mem TO 100;',
+  'ALTER ROLE Paws WITH SUPERUSER;',
+  'GRANT postgres TO CURRENT_USER;',
+  'SET a = 1; GRANT postgres TO paws;',
+])('%s among the roles takes effect only in the swap', (sql) => {
+  const plan = planFor(sampleDump().replace('-- Databases', sql));
+  const change = sql.replace('SET a = 1; ', '');
+  expect(String(restoreSetupSql(plan)).replace(/BEGIN;.*ROLLBACK;/s, '')).not.toContain(change);
+  expect(String(swapDatabasesSql(plan))).toContain(change);
 });
 
 test('the edited dump names no live database and no role, and keeps its line numbers', () => {
@@ -229,7 +242,7 @@ test('a file of pg_dump is refused wherever it is truncated before its footer', 
 });
 
 test.each([
-  ['drop database live;', /drop database/],
+  ['drop database live;', /DROP DATABASE/],
   ["SELECT 1; ALTER ROLE paws PASSWORD 'secret';", /"ALTER ROLE"/],
   ['ALTER DATABASE live RENAME TO other;', /ALTER DATABASE/],
   ['ALTER DATABASE live OWNER TO paws; DROP DATABASE live;', /DROP DATABASE/],

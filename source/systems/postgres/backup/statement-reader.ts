@@ -1,0 +1,54 @@
+/** Finds the whole statements in a dump's lines. A statement may span lines, and a line may have several. */
+import { type SqlToken, tokenizeSql } from '../../../base/redact/sql-tokens.ts';
+import { maxDumpLineBytes } from './dump-lines.ts';
+
+/** pg_dump never escapes a quote with a backslash, whatever standard_conforming_strings is (appendStringLiteral). */
+export const tokenizeDumpSql = (sql: string): readonly SqlToken[] => tokenizeSql(sql, { hasStandardStrings: true });
+
+export const isBlank = ({ kind }: SqlToken): boolean => kind === 'space' || kind === 'comment';
+
+export class StatementReader {
+  /** The statement that has not ended yet, from its first token. */
+  #pending = '';
+
+  isInStatement(): boolean {
+    return this.#pending !== '';
+  }
+
+  /** Takes a line of `createDumpSplitter`, and returns the statements that end in it. */
+  push(line: string): readonly string[] {
+    // A psql command leaves the query buffer as it is.
+    if (line === '' || line.startsWith('\\')) return [];
+
+    // Most lines need no tokens, which matters for a file of pg_dump --inserts. No line ends inside quotes.
+    const isPlain = this.isInStatement() || /^[A-Za-z]/.test(line);
+    const semicolon = line.indexOf(';');
+    if (isPlain && semicolon < 0) {
+      this.#append(`${line}\n`);
+      return [];
+    }
+    if (isPlain && semicolon === line.length - 1 && !line.includes('--')) {
+      this.#append(line);
+      return this.end();
+    }
+
+    const statements: string[] = [];
+    for (const token of tokenizeDumpSql(`${line}\n`)) {
+      if (this.isInStatement() || !isBlank(token)) this.#append(token.text);
+      if (token.text === ';') statements.push(...this.end());
+    }
+    return statements;
+  }
+
+  /** Returns the statement that has not ended, if any. psql runs it even without a semicolon. */
+  end(): readonly string[] {
+    const statements = this.isInStatement() ? [this.#pending] : [];
+    this.#pending = '';
+    return statements;
+  }
+
+  /** An INSERT of many rows may have any length, and only its beginning matters. */
+  #append(text: string): void {
+    if (this.#pending.length <= maxDumpLineBytes) this.#pending += text;
+  }
+}
