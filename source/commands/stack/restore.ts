@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
-import { inPlaceChoice } from '../../systems/contract/actions/operations.ts';
-import type { ActionContext, ActionDependencies } from '../../systems/contract/actions/types.ts';
+import { inPlaceChoice, throwAsUnchanged } from '../../systems/contract/actions/operations.ts';
+import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../systems/contract/actions/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
 import { runUntilAborted } from '../until-aborted.ts';
@@ -32,7 +32,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
   try {
     await runUntilAborted(signal, () => check(file, flags.database, signal));
   } catch (error) {
-    if (!signal.aborted) throw error;
+    if (!signal.aborted) throwAsUnchanged(error);
     stderr.write('interrupted; nothing was changed\n');
     return shellExitCodes.interrupted;
   }
@@ -44,16 +44,19 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
 
 type RestoreRequest = { readonly file: string; readonly confirm: TerminalPrompt; readonly signal: AbortSignal };
 
-async function confirmAndRestore(
-  { flags, stdout, stderr, env, color }: CommandDependencies,
+type PlannedRestore = { readonly action: Action; readonly context: ActionContext; readonly preview: ActionPreview };
+
+/** Only reads. @throws StackError if the file cannot be restored now */
+async function planRestore(
+  { flags }: CommandDependencies,
   dependencies: ActionDependencies,
-  { file, confirm, signal }: RestoreRequest,
-): Promise<number> {
+  { file, signal }: RestoreRequest,
+): Promise<PlannedRestore> {
   const { system, selectSource, createRestoreAction } = await loadDumpOperations(
     dependencies.stackState(),
     flags.cluster,
   );
-  const restoreAction = createRestoreAction({
+  const action = createRestoreAction({
     isAlwaysInPlace: flags.inPlace,
     database: flags.database,
     isVerifyOnly: flags.verify,
@@ -64,12 +67,24 @@ async function confirmAndRestore(
   if (stackState === null) throw new StackError('precondition.no-stack', `stack "${dependencies.project}" not found`);
 
   const target = { name: system, system, member: null, container: null };
-  const actionInput: ActionContext = { targets: [target], input: file, stackState, dependencies };
-  const obstacle = restoreAction.unavailable(target, stackState);
+  const context: ActionContext = { targets: [target], input: file, stackState, dependencies };
+  const obstacle = action.unavailable(target, stackState);
   if (obstacle !== null) throw new StackError('precondition.action-unavailable', `cannot restore now: ${obstacle}`);
 
-  const { effects, refused, choices } = await runUntilAborted(signal, () => restoreAction.preview(actionInput));
-  if (refused !== null) throw new StackError('precondition.action-refused', refused);
+  const preview = await runUntilAborted(signal, () => action.preview(context));
+  if (preview.refused !== null) throw new StackError('precondition.action-refused', preview.refused);
+  return { action, context, preview };
+}
+
+async function confirmAndRestore(
+  command: CommandDependencies,
+  dependencies: ActionDependencies,
+  request: RestoreRequest,
+): Promise<number> {
+  const { flags, stdout, stderr, env, color } = command;
+  const { file, confirm, signal } = request;
+  const { action, context, preview } = await planRestore(command, dependencies, request).catch(throwAsUnchanged);
+  const { effects, choices } = preview;
   await stdout.write(`${effects.join('\n')}\n`);
 
   // The preview also offers this choice if the disk cannot hold both copies. --yes alone does not accept that risk.
@@ -91,7 +106,7 @@ async function confirmAndRestore(
   progress.step('restore');
   try {
     const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');
-    const result = await restoreAction.run({ ...actionInput, choice, signal, log: progress.detail });
+    const result = await action.run({ ...context, choice, signal, log: progress.detail });
     progress.done(file);
     progress.close('done');
     await stdout.write(`${result}\n`);

@@ -1,3 +1,4 @@
+import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { Report } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
@@ -70,6 +71,13 @@ export type DumpOperations = {
 };
 
 export const backupScopeNote = 'Only PostgreSQL is backed up, not the data of Redis or other services.';
+
+/** A catch handler for the steps before a restore's first change, so that their errors say so. */
+export function throwAsUnchanged(error: unknown): never {
+  const note = 'nothing was changed';
+  if (!(error instanceof StackError) || error.message.endsWith(note)) throw error;
+  throw new StackError(error.code, `${error.message}; ${note}`, { cause: error.cause });
+}
 
 /** The restore option that drops the old data before loading the new data. */
 export const inPlaceChoice: ActionChoice = { id: 'in-place', label: 'drop the old data, then restore' };

@@ -4,9 +4,11 @@ import { ignoreError } from '../../../base/debug.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
+import { throwAsUnchanged } from '../../contract/actions/operations.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
 import { fileFingerprint, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
+import { describeGlobalChanges, readServerGlobals, type ServerGlobals } from '../backup/restore-globals.ts';
 import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
 import { DumpRewriter } from '../backup/restore-rewrite.ts';
@@ -64,14 +66,16 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
   const undoStep = restoreUndoStep(restore.system, runId, restore.info.systemId);
   // If this process dies, the journal entry lets a watchdog or `paws-top heal` clean up. `release` removes the entry.
-  const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs });
+  const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs }).catch(throwAsUnchanged);
   let stage: RestoreStage = 'loading';
+  let globals: ServerGlobals | null = null;
 
   try {
     // Without a run id, this removes what any earlier restore has left behind.
     const earlierStage = await removeRestoreLeftovers(server);
     const info = earlierStage === null ? restore.info : await readRestoreServerInfo(server, signal);
     const plan: RestorePlan = { runId, selection: selectFromDump(dump, restore.database, info), inPlace, server: info };
+    globals = await readServerGlobals(server, info.version, signal);
 
     await runPsql(server, restoreSetupSql(plan), { applicationName: runName, signal });
     if (!inPlace) await load(restore, plan);
@@ -92,13 +96,30 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
       await runPsql(server, finishInPlaceRestoreSql(plan));
     }
   } catch (error) {
-    const { state, keepEntry } = await recover(restore, runId, stage);
+    const { state, keepEntry } = await recover(restore, runId, stage, globals);
     await release({ keepEntry });
     if (!(error instanceof StackError)) throw error;
     const advice = adviseAfterFailure(error, restore, stage);
     throw new StackError(error.code, [error.message, state, ...advice].join('; '), { cause: error.cause });
   }
   await release();
+  if (mode !== 'verify') return;
+
+  const difference = await compareGlobals(restore, globals);
+  if (difference === null) return;
+  const message = `${file} loads, but ${difference.message}`;
+  throw new StackError(difference.code, `${message}; the old databases are still in place`);
+}
+
+/** Returns null only if the roles, memberships and settings are known to be as they were. */
+async function compareGlobals({ server, info }: RestoreOptions, before: ServerGlobals): Promise<StackError | null> {
+  try {
+    const changes = describeGlobalChanges(before, await readServerGlobals(server, info.version));
+    return changes === null ? null : new StackError('precondition.server-changed', changes);
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return new StackError(error.code, `it is unknown whether roles or settings have changed (${error.message})`);
+  }
 }
 
 /** Each step removes the cause that PostgreSQL's or TimescaleDB's message names. */
@@ -142,7 +163,8 @@ function adviseAfterFailure(
 }
 
 /** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
-async function recover({ server, mode }: RestoreOptions, runId: string, stage: RestoreStage) {
+async function recover(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: ServerGlobals | null) {
+  const { server, mode } = restore;
   const inPlace = mode === 'in-place';
   const states = {
     loading: 'the old data is unchanged',
@@ -155,9 +177,18 @@ async function recover({ server, mode }: RestoreOptions, runId: string, stage: R
     const incomplete = inPlace ? await listPartlyRestoredDatabases(server, runId) : [];
     // `heal` could do no more. The databases are marked, so `status` reports them without the journal.
     if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: false };
-    if (stage !== 'swapping' || stageOnServer === null) return { state: states[stage], keepEntry: false };
+
     // The swap may have committed even though its response was lost.
-    return { state: stageOnServer === 'swapped' ? states.swapped : states.loading, keepEntry: false };
+    let reached = stage;
+    if (stage === 'swapping' && stageOnServer !== null) reached = stageOnServer === 'swapped' ? 'swapped' : 'loading';
+    if (reached !== 'loading' || globals === null) return { state: states[reached], keepEntry: false };
+
+    const difference = await compareGlobals(restore, globals);
+    const state =
+      difference === null
+        ? `${states.loading}, as are the roles and settings`
+        : `${states.loading}; ${difference.message}`;
+    return { state, keepEntry: false };
   } catch (error) {
     const leftovers = `temporary databases may remain (${toProblem(error).message}): run paws-top heal`;
     return { state: `${states[stage]}; ${leftovers}`, keepEntry: true };

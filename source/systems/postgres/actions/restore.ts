@@ -8,7 +8,12 @@ import { resolveUserPath } from '../../../base/atomic-file.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
 import { waitUntilSystemStable } from '../../contract/actions/health.ts';
-import { inPlaceChoice, type RestoreSettings, type SystemOperations } from '../../contract/actions/operations.ts';
+import {
+  inPlaceChoice,
+  type RestoreSettings,
+  type SystemOperations,
+  throwAsUnchanged,
+} from '../../contract/actions/operations.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../contract/actions/types.ts';
 import { restoreVersionProblem, type ScannedDump, scanArchive, scanDumpFile } from '../backup/restore-file.ts';
@@ -162,19 +167,19 @@ export const createRestoreAction = (
 
     const before = dependencies.stackState() ?? stackState;
     const { database, isVerifyOnly } = settings;
-    const file = await scanRestorableDump(input, database, signal);
+    const file = await scanRestorableDump(input, database, signal).catch(throwAsUnchanged);
     const inPlace = choice === inPlaceChoice.id;
     const { server, info, dump, selection, obstacle } = await inspectServer(system, context, file, {
       database,
       isAlwaysInPlace: inPlace,
-    });
-    if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
+    }).catch(throwAsUnchanged);
+    if (obstacle !== null) throwAsUnchanged(new StackError('precondition.cannot-restore', obstacle));
 
     const { journalUndo } = dependencies;
     const restore = { system: system.name, journalUndo, server, info, dump, database, signal, log };
     if (isVerifyOnly) {
       await restoreDump({ ...restore, mode: 'verify' });
-      return `${basename(dump.path)} loads on ${server.leader.member}; the old data is unchanged`;
+      return `${basename(dump.path)} loads on ${server.leader.member}; the old data is unchanged, as are the roles and settings`;
     }
     await restoreDump({ ...restore, mode: inPlace ? 'in-place' : 'swap' });
 

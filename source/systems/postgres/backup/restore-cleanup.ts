@@ -1,6 +1,7 @@
 /**
  * A restore loads a dump into temporary databases, and then exchanges their names with the real ones: the swap. Until
- * then, each role that it adds is a member of one temporary role. A database with a temporary name holds a partial copy
+ * then, each role that it adds is a member of one temporary role, which also has a privilege on each tablespace that it
+ * adds. A database with a temporary name holds a partial copy
  * or the replaced data, so it is always safe to drop.
  */
 
@@ -26,6 +27,14 @@ const leftoversQuery = (pattern: string): string => `select json_build_object(
   'subscriptions', (select coalesce(json_agg(json_build_object('name', subname, 'database', datname)), '[]')
     from pg_subscription join pg_database as db on db.oid = subdbid where datname ~ '${pattern}'))`;
 
+/** Runs a command, in which `%I` stands for the name, on each tablespace that the restore has added. */
+const forAddedTablespaces = (role: string, command: string): string =>
+  `SELECT format('${command}', spcname) FROM pg_tablespace, aclexplode(spcacl) WHERE grantee = to_regrole('${role}') \\gexec`;
+
+/** A role cannot be dropped while it has a privilege. */
+export const unmarkTablespacesSql = (role: string): string =>
+  forAddedTablespaces(role, `REVOKE ALL ON TABLESPACE %I FROM ${role}`);
+
 /** DROP DATABASE refuses a template, a database with subscriptions, and one with an active logical slot (dbcommands.c, dropdb). */
 function dropScript({ databases, roles, subscriptions }: Leftovers): string {
   const dropSubscription = ({ name, database }: Leftovers['subscriptions'][number]): string => `
@@ -44,8 +53,12 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
     DROP DATABASE IF EXISTS ${database} WITH (FORCE);`;
 
   // If the temporary role still exists, there was no swap, so the roles that the restore added are not needed. They are
-  // its members, and are dropped unless they own objects.
+  // its members, and are dropped unless they own objects. Likewise, a tablespace stays if another session has used it.
   const dropRole = (role: string): string => `
+    \\set ON_ERROR_STOP off
+    ${forAddedTablespaces(role, 'DROP TABLESPACE %I')}
+    \\set ON_ERROR_STOP on
+    ${unmarkTablespacesSql(role)}
     DO $$ DECLARE added text; BEGIN
       FOR added IN SELECT member::regrole::text FROM pg_auth_members WHERE roleid = to_regrole('${role}') AND member <> current_user::regrole LOOP
         BEGIN EXECUTE 'DROP ROLE ' || added; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END;

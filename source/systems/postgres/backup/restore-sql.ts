@@ -12,6 +12,7 @@ import {
   utf8BytesAsLatin1,
 } from './dump-statements.ts';
 import { builtInDatabases } from './dump-summary.ts';
+import { unmarkTablespacesSql } from './restore-cleanup.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
 import { removeLentPathsSql } from './restore-search-path.ts';
 import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
@@ -61,14 +62,18 @@ function scheduleGlobal(
   const definedRole = created ?? altered;
   const roles = definedRole === undefined ? parseGlobalStatementNames('grantRole', text) : [definedRole];
 
-  if (roles.some(isTemporaryRestoreName)) return {};
+  const { run } = temporaryRestoreNames(runId);
+  if (text.split(/[ ";]/).some(isTemporaryRestoreName)) return {};
   if (text.startsWith('SET ')) return { early: text, late: text };
-  if (tablespace !== undefined) return server.tablespaces.includes(tablespace) ? {} : { early: text };
+  if (tablespace !== undefined) {
+    // The privilege marks a new tablespace, so that the cleanup can find it if the restore fails.
+    const mark = `GRANT CREATE ON TABLESPACE ${encodeName(tablespace)} TO ${run};`;
+    return server.tablespaces.includes(tablespace) ? {} : { early: `${text}\n${mark}` };
+  }
   const [configured] = parseGlobalStatementNames('setRole', text);
   if (configured !== undefined && added.has(configured)) return { early: text };
   if (roles.some((role) => added.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
-    const { run } = temporaryRestoreNames(runId);
     return { early: created === undefined ? text : `CREATE ROLE ${encodeName(created)} IN ROLE ${run};` };
   }
   // From here on, the statement names no new role.
@@ -184,6 +189,7 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
     'BEGIN;',
     // Patroni cannot connect while the locks are held, so this commit must not wait for a standby. The next one will.
     "SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '3s';",
+    unmarkTablespacesSql(run),
     // Once the temporary role is gone, other sessions know that the swap has committed.
     `DROP ROLE ${run};`,
     ...splitGlobals(plan).late,

@@ -110,9 +110,11 @@ test('creates new roles first, and alters existing ones in the swap without chan
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
+    'GRANT CREATE ON TABLESPACE "fast" TO paws_top_restore_0123abcd;',
     'GRANT paws TO "Odd one" GRANTED BY postgres;',
   ]);
   expect(linesOf(swapDatabasesSql(planFor(sampleDump())))).toEqual([
+    expect.stringContaining('REVOKE ALL ON TABLESPACE %I FROM paws_top_restore_0123abcd'),
     'DROP ROLE paws_top_restore_0123abcd;',
     'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
   ]);
@@ -166,7 +168,10 @@ test('passes quoted text through unchanged, even if it looks like a statement', 
 test('a backup taken during a restore does not bring back the temporary objects of that restore', () => {
   const run = 'paws_top_restore_ffffffff';
   const dump = sampleDump()
-    .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
+    .replace(
+      'GRANT paws',
+      `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT ALL ON TABLESPACE fast TO ${run};\nGRANT paws`,
+    )
     .replace(
       '\\connect postgres',
       `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
