@@ -104,9 +104,16 @@ async function confirmAndRestore(
 
   const progress = createProgressReporter({ output: stderr, env, color });
   progress.step('restore');
+
+  // A pipe gets every note, but only one detail in ten seconds.
+  function log(phase: string): void {
+    progress.detail('');
+    progress.note(phase);
+  }
+
   try {
     const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');
-    const result = await action.run({ ...context, choice, signal, log: progress.detail });
+    const result = await action.run({ ...context, choice, signal, log, showOutput: progress.detail });
     progress.done(file);
     progress.close('done');
     await stdout.write(`${result}\n`);

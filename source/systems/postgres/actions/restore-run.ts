@@ -7,7 +7,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import { throwAsUnchanged } from '../../contract/actions/operations.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
-import { fileFingerprint, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
+import { inspectFile, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
 import { describeGlobalChanges, readServerGlobals, type ServerGlobals } from '../backup/restore-globals.ts';
 import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
@@ -37,6 +37,7 @@ const watchdogTimeoutMs = 7 * 24 * 3_600_000;
 /** A check starts three processes, so the next one is due only when a load at 1 GB/s could have filled the disk. */
 const spaceCheck = { minMs: 1_000, maxMs: 30_000, bytesPerMs: 1_000_000 };
 const swapAttempts = 3;
+const progressIntervalMs = 250;
 
 type RestoreStage = 'loading' | 'swapping' | 'swapped';
 
@@ -51,6 +52,8 @@ type RestoreOptions = {
   readonly mode: 'swap' | 'in-place' | 'verify';
   readonly signal: AbortSignal;
   readonly log: (text: string) => void;
+  /** Called regularly during the load, also while psql reads no input. */
+  readonly showProgress?: ((text: string) => void) | undefined;
 };
 
 /**
@@ -88,8 +91,8 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
       stage = 'swapped';
       const restart = restartSchedulersSql(plan);
       if (!inPlace && restart.length > 0) await runPsql(server, restart);
-      log('removing the old databases');
     }
+    log(mode === 'verify' ? 'removing the temporary databases' : 'removing the old databases');
     await removeRestoreLeftovers(server, runId);
     if (inPlace) {
       await load(restore, plan);
@@ -201,10 +204,18 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
   const { run } = temporaryRestoreNames(plan.runId);
   const stop = new AbortController();
   const stopped = AbortSignal.any([signal, stop.signal]);
+  let readBytes = 0;
+
+  function onRead(bytes: number): void {
+    readBytes = bytes;
+  }
 
   async function* rewritten(): AsyncGenerator<Buffer> {
     const rewriter = new DumpRewriter(plan);
-    const chunks = dump.format === 'archive' ? readArchiveSql(server, dump.path, stopped) : readDumpChunks(dump.path);
+    const chunks =
+      dump.format === 'archive'
+        ? readArchiveSql(server, dump.path, stopped, onRead)
+        : readDumpChunks(dump.path, onRead);
     yield rewriter.start();
     for await (const chunk of chunks) yield* rewriter.push(chunk);
     yield rewriter.end();
@@ -212,12 +223,23 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
 
   log(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
   void stopBeforeDiskIsFull(restore, stop);
+  const timer = setInterval(
+    () => restore.showProgress?.(formatProgress(readBytes, dump.fileBytes)),
+    progressIntervalMs,
+  );
+  stop.signal.addEventListener('abort', () => clearInterval(timer));
 
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
   await runPsql(server, rewritten(), { ...session, isAsynchronous: true, signal: stopped }).finally(() => stop.abort());
-  if ((await fileFingerprint(dump.path)) !== dump.fileVersion)
+  if ((await inspectFile(dump.path)).fileVersion !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
+}
+
+/** The indexes come last in a dump, so PostgreSQL may have much to do after the whole file has been read. */
+function formatProgress(readBytes: number, fileBytes: number): string {
+  const text = `read ${Math.floor((100 * readBytes) / fileBytes)}% of ${formatBytes(fileBytes)}`;
+  return readBytes < fileBytes ? text : `${text}; waiting for PostgreSQL`;
 }
 
 /** Aborts the load when disk space runs low. An in-place load continues longer, as there is no old data to keep. */

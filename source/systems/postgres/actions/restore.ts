@@ -176,7 +176,17 @@ export const createRestoreAction = (
     if (obstacle !== null) throwAsUnchanged(new StackError('precondition.cannot-restore', obstacle));
 
     const { journalUndo } = dependencies;
-    const restore = { system: system.name, journalUndo, server, info, dump, database, signal, log };
+    const restore = {
+      system: system.name,
+      journalUndo,
+      server,
+      info,
+      dump,
+      database,
+      signal,
+      log,
+      showProgress: context.showOutput,
+    };
     if (isVerifyOnly) {
       await restoreDump({ ...restore, mode: 'verify' });
       return `${basename(dump.path)} loads on ${server.leader.member}; the old data is unchanged, as are the roles and settings`;

@@ -15,13 +15,18 @@ const collectEveryBytes = 2 * 1024 * 1024;
 /** About how much larger the SQL is than a compressed archive. */
 const archiveExpansion = 5;
 
+/** Receives the number of the file's bytes that have been read so far, before any decompression. */
+type OnRead = (bytes: number) => void;
+
 /** Opens a dump for reading, and decompresses it if it has a gzip header, regardless of the file name. */
-async function openDump(path: string): Promise<Readable> {
+async function openDump(path: string, onRead: OnRead | undefined): Promise<Readable> {
   const head = Buffer.alloc(2);
   const handle = await open(path);
   await handle.read(head, 0, 2, 0).finally(() => handle.close());
 
   const file = createReadStream(path, { highWaterMark: chunkBytes });
+  // Without the pause, a listener would start the flow before there is a consumer.
+  file.pause().on('data', () => onRead?.(file.bytesRead));
   if (head.readUInt16BE() !== gzipMagicNumber) return file;
 
   const gunzip = createGunzip({ chunkSize: chunkBytes });
@@ -30,8 +35,11 @@ async function openDump(path: string): Promise<Readable> {
   return file.pipe(gunzip);
 }
 
-/** Returns a fingerprint that changes when the file changes. @throws StackError `precondition` */
-export async function fileFingerprint(path: string): Promise<string> {
+/** `fileVersion` changes when the file changes. */
+type FileFacts = { readonly fileVersion: string; readonly fileBytes: number };
+
+/** @throws StackError `precondition` */
+export async function inspectFile(path: string): Promise<FileFacts> {
   const file = await stat(path).catch((error: unknown) => {
     throw new StackError('precondition.unreadable-file', `cannot read ${path}`, { cause: error });
   });
@@ -42,10 +50,10 @@ export async function fileFingerprint(path: string): Promise<string> {
     );
   if (!file.isFile())
     throw new StackError('precondition.not-a-file', `${path} must be a regular file, because it is read twice`);
-  return [path, file.ino, file.size, file.mtimeMs].join();
+  return { fileVersion: [path, file.ino, file.size, file.mtimeMs].join(), fileBytes: file.size };
 }
 
-export type ScannedDump = DumpSummary & { readonly path: string; readonly fileVersion: string };
+export type ScannedDump = DumpSummary & FileFacts & { readonly path: string };
 
 /** Caches the scans of the last file, because the preview and the restore both check the same, possibly large, file. */
 const scans = new Map<'file' | 'schema' | 'archive', ScannedDump>();
@@ -56,7 +64,7 @@ async function scanOnce(
   chunks: AsyncIterable<Buffer>,
   signal: AbortSignal | undefined,
 ): Promise<ScannedDump> {
-  const fileVersion = await fileFingerprint(path);
+  const { fileVersion, fileBytes } = await inspectFile(path);
   const cached = scans.get(kind);
   if (cached?.fileVersion === fileVersion) return cached;
 
@@ -67,7 +75,7 @@ async function scanOnce(
   }
   scanner.end();
 
-  const scanned = { ...scanner.summary(), path, fileVersion };
+  const scanned = { ...scanner.summary(), path, fileVersion, fileBytes };
   scans.set(kind, scanned);
   return scanned;
 }
@@ -86,7 +94,7 @@ export async function scanArchive(server: PsqlTarget, path: string, options: Con
     ? convertArchiveSchema(server, readDumpChunks(path), signal)
     : readArchiveSql(server, path, signal);
   const dump = await scanOnce(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
-  const bytes = isSchemaOnly ? archiveExpansion * (await stat(path)).size : dump.bytes;
+  const bytes = isSchemaOnly ? archiveExpansion * dump.fileBytes : dump.bytes;
   return { ...dump, format: 'archive', bytes };
 }
 
@@ -135,16 +143,20 @@ function exposeGarbageCollector(): NodeJS.GCFunction {
   return runInNewContext('gc');
 }
 
-export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
+export async function* readDumpChunks(path: string, onRead?: OnRead): AsyncGenerator<Buffer> {
   try {
-    yield* withUnixLineEndings(freeingUsedChunks(await openDump(path)));
+    yield* withUnixLineEndings(freeingUsedChunks(await openDump(path, onRead)));
   } catch (error) {
     throw new StackError('precondition.unreadable-file', `cannot read ${path} to the end`, { cause: error });
   }
 }
 
-export const readArchiveSql = (server: PsqlTarget, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> =>
-  freeingUsedChunks(convertArchive(server, readDumpChunks(path), { signal }));
+export const readArchiveSql = (
+  server: PsqlTarget,
+  path: string,
+  signal?: AbortSignal,
+  onRead?: OnRead,
+): AsyncGenerator<Buffer> => freeingUsedChunks(convertArchive(server, readDumpChunks(path, onRead), { signal }));
 
 /** Returns why the dump cannot be restored on this server version, or null. `server` is `server_version_num`. */
 export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
