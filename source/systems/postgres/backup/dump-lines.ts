@@ -64,7 +64,7 @@ export function createDumpSplitter() {
     pending = pending.subarray(end < 0 ? pending.length : end + 1);
     if (scanned.length + unscanned.length > maxDumpLineBytes || quotedNewlines > maxQuotedNewlines) {
       throw invalidDumpError(
-        `has a statement longer than ${maxDumpLineBytes / 1024 / 1024} MB or ${maxQuotedNewlines} lines`,
+        `has a statement longer than ${maxDumpLineBytes / 1024 / 1024} MB or ${maxQuotedNewlines} lines; if the file was created with --inserts, create it without`,
       );
     }
     return end >= 0;

@@ -40,6 +40,15 @@ export type DumpSummary = {
 const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump([ \t]*(?:\r\n?|\n))/m;
 /** How the custom and tar formats begin (pg_backup_archiver.c, _discoverArchiveFormat). */
 const archiveHeader = /^(PGDMP|toc\.dat\0)/;
+/** A terminal puts a carriage return before each newline, as after this first entry (pg_dump.c, dumpEncoding). */
+const entryFromTerminal = /SET client_encoding = '\w+';\r\n/;
+/** The magic numbers of other compressors, by the program that reads each (RFC 8878 for zstd, and each format's specification). */
+const compressedHeaders: Readonly<Record<string, string>> = {
+  zstd: '\x28\xb5\x2f\xfd',
+  lz4: '\x04\x22\x4d\x18',
+  xz: '\xfd7zXZ\0',
+  bzip2: 'BZh',
+};
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
 export const footerBytes = 400;
@@ -62,7 +71,16 @@ function countNewlines(bytes: Buffer): number {
 
 /** Returns null if more of the file is needed to tell. @throws StackError `garbage` */
 function detectFormat(head: string): DumpSummary['format'] | null {
-  if (archiveHeader.test(head)) return 'archive';
+  if (archiveHeader.test(head)) {
+    if (!entryFromTerminal.test(head)) return 'archive';
+    throw invalidDumpError(
+      'was corrupted by a terminal or a conversion of line endings; create it again with docker exec without -t, or with pg_dump --file',
+    );
+  }
+  for (const [program, magic] of Object.entries(compressedHeaders)) {
+    if (head.startsWith(magic))
+      throw invalidDumpError(`is compressed with ${program}; decompress it first with ${program} -d`);
+  }
   // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
   if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
 

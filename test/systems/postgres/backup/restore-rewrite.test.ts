@@ -91,6 +91,19 @@ test.each([
   expect(facts(text).problem).toMatch(message);
 });
 
+test.each([
+  ['\x28\xb5\x2f\xfd', /zstd -d/],
+  ['\x04\x22\x4d\x18', /lz4 -d/],
+  ['\xfd7zXZ\0', /xz -d/],
+  ['BZh9', /bzip2 -d/],
+  ["PGDMP\x01\x0e\0SET client_encoding = 'UTF8';\r\n", /without -t/],
+  ["-- PostgreSQL database dump\nINSERT INTO t VALUES ('", /--inserts/],
+])('the advice for a file that begins with %j names its cause', (start, advice) => {
+  const scanner = new DumpScanner();
+  scanner.push(Buffer.concat([Buffer.from(start, 'latin1'), Buffer.alloc(17 * 1024 * 1024, 'x')]));
+  expect(scanner.summary().problem).toMatch(advice);
+});
+
 test('rejects a UTF-16 dump and a dump from a newer server', () => {
   const utf16 = new DumpScanner();
   utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
