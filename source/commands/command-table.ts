@@ -417,14 +417,17 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     argsUsage: 'FILE',
     maxArgs: 1,
     completion: 'file',
-    flags: ['yes'],
-    flagOverrides: { yes: { description: 'overwrite an existing file' } },
-    description: 'dump all PostgreSQL databases from the primary to a file',
+    flags: ['yes', 'database'],
+    flagOverrides: {
+      yes: { description: 'overwrite an existing file' },
+      database: { description: 'dump only this database, without roles' },
+    },
+    description: 'dump the PostgreSQL databases from the primary to a file',
     details: [
-      'Runs pg_dumpall, which includes roles, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file.',
+      'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file. To go back to it, run "paws-top restore FILE".',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top backup stack.sql.gz'],
+    examples: ['paws-top backup stack.sql.gz', 'paws-top backup before-migration.sql.gz --database shop'],
   },
   restore: {
     argsUsage: 'FILE',

@@ -10,7 +10,7 @@ import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
 /**
- * `paws-top backup FILE`: dumps all data of the PostgreSQL primary to FILE, which is written atomically. Exits 0 on
+ * `paws-top backup FILE`: dumps the PostgreSQL primary, or one database, to FILE, which is written atomically. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
 export async function backupCommand(context: CommandDependencies): Promise<number> {
@@ -38,7 +38,7 @@ export async function backupCommand(context: CommandDependencies): Promise<numbe
 
   return runBackupOrRestore(context, signal, async (dependencies) => {
     const operations = await loadDumpOperations(dependencies.stackState(), flags.cluster);
-    const { member, write } = await operations.selectSource(dependencies);
+    const { member, write } = await operations.selectSource(dependencies, flags.database);
     const progress = createProgressReporter({ output: stderr, env, color });
     progress.step('backup');
     progress.detail(`from ${member}`);

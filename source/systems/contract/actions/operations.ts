@@ -47,7 +47,7 @@ export type SystemOperations = {
 export type RestoreSettings = {
   /** Drops the old data first, even if there seems to be room for both copies. */
   readonly isAlwaysInPlace: boolean;
-  /** The only database to restore. A dump of one database needs it. */
+  /** The only database to restore. A file of pg_dump needs it, unless `backup` wrote it. */
   readonly database?: string | undefined;
   /** Loads the dump beside the old data, and then discards it. */
   readonly isVerifyOnly?: boolean;
@@ -56,8 +56,11 @@ export type RestoreSettings = {
 export type DumpOperations = {
   /** Says why the user must select the cluster, although only one is known; null if there is no doubt. */
   describeAmbiguity?(state: StackState): string | null;
-  /** Selects the member to dump from. @throws StackError if none is available */
-  readonly selectSource: (dependencies: ActionDependencies) => Promise<{
+  /** Selects the member to dump from. With `database`, the file has only that one. @throws StackError if none is available */
+  readonly selectSource: (
+    dependencies: ActionDependencies,
+    database?: string,
+  ) => Promise<{
     readonly member: string;
     /** Writes the file completely or not at all. Returns a message describing the dump. @throws StackError */
     readonly write: (

@@ -6,6 +6,7 @@ import { writeFileAtomically } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
+import { formatLabel } from '../backup/dump-label.ts';
 import { formatSettingsSection } from '../backup/dump-settings.ts';
 import { DumpScanner, type DumpSummary, footerBytes } from '../backup/dump-summary.ts';
 import {
@@ -13,6 +14,7 @@ import {
   lastErrorLine,
   type PostgresExecProcess,
   type PostgresExecTarget,
+  selectDumpProgram,
 } from '../backup/exec.ts';
 import { temporaryDatabasePattern } from '../backup/restore-names.ts';
 import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
@@ -23,8 +25,10 @@ const leaderCheckTimeoutMs = 15_000;
 const noBackupNote = 'no backup was saved';
 
 /** Leaves out the temporary databases of a restore. pg_dumpall has that option since PostgreSQL 12. */
-export function buildDumpArgv(state: StackState | null, member: string): readonly string[] {
-  const argv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'];
+export function buildDumpArgv(state: StackState | null, member: string, database?: string): readonly string[] {
+  const argv = [selectDumpProgram(database), '--no-password', '--lock-wait-timeout=10s'];
+  if (database !== undefined) return [...argv, '--create'];
+
   const server = state && postgresServersIn(state.snapshot).find(({ name }) => name === member);
   const major = Number.parseInt(server?.reading.value?.version ?? '0', 10);
   return major >= 12 ? [...argv, `--exclude-database=${temporaryDatabasePattern}`] : argv;
@@ -60,7 +64,9 @@ type DumpLeaderOptions = {
   readonly system: PostgresSystemName;
   readonly dependencies: ActionDependencies;
   readonly leader: { readonly member: string };
-  /** Starts pg_dumpall. */
+  /** The only database to dump. */
+  readonly database?: string | undefined;
+  /** Starts pg_dumpall, or pg_dump for one database. */
   readonly start: () => Promise<PostgresExecProcess>;
   /** Starts `settingsDumpArgv` for the database `postgres`. */
   readonly startSettings: () => Promise<PostgresExecProcess>;
@@ -70,7 +76,7 @@ type DumpLeaderOptions = {
 };
 
 /**
- * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
+ * Dumps the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
  * @throws StackError that gives the cause and states that no file was kept
  */
 export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<DumpSummary> {
@@ -93,9 +99,7 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
         tail = unwritten.subarray(-footerBytes);
         yield unwritten.subarray(0, -tail.length);
       }
-      const { complete, databases } = scanner.summary();
-      const hasPostgres = complete && process.exitCode() === 0 && databases.some(({ name }) => name === 'postgres');
-      yield hasPostgres ? await insertSettings(tail, options) : tail;
+      yield process.exitCode() === 0 ? await finishDump(tail, scanner.summary(), options) : tail;
     }
 
     try {
@@ -122,6 +126,14 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
     if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
     return summary;
   });
+}
+
+/** Returns the end of a dump with what a backup adds to it. */
+async function finishDump(tail: Buffer, summary: DumpSummary, options: DumpLeaderOptions): Promise<Buffer> {
+  const { database, dependencies } = options;
+  if (!summary.complete) return tail;
+  if (database !== undefined) return Buffer.concat([tail, Buffer.from(formatLabel(database, dependencies.project))]);
+  return summary.databases.some(({ name }) => name === 'postgres') ? insertSettings(tail, options) : tail;
 }
 
 /** Returns the end of a dump with the settings of `postgres` before its footer. */
@@ -158,7 +170,8 @@ async function incompleteDumpError(options: DumpLeaderOptions, reason: string, c
   const { leader } = options;
   const currentLeader = await fetchCurrentLeader(options);
   if (currentLeader !== leader.member) return leaderChangedError(leader, currentLeader);
-  return new StackError('closed.dump-failed', `pg_dumpall on ${leader.member} ${reason}; ${noBackupNote}`, { cause });
+  const program = selectDumpProgram(options.database);
+  return new StackError('closed.dump-failed', `${program} on ${leader.member} ${reason}; ${noBackupNote}`, { cause });
 }
 
 function leaderChangedError({ member }: DumpLeaderOptions['leader'], to: string | null): StackError {

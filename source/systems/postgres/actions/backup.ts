@@ -10,8 +10,10 @@ import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } f
 import { findMemberAccess } from '../../contract/actions/targets.ts';
 import type { Action, ActionChoice, ActionDependencies } from '../../contract/actions/types.ts';
 import { settingsDumpArgv } from '../backup/dump-settings.ts';
+import { formatDatabaseOption } from '../backup/dump-statements.ts';
 import type { DumpSummary } from '../backup/dump-summary.ts';
 import { type LocalDumpPlan, planLocalDump, spawnLocalDump } from '../backup/local-dump.ts';
+import { isRestorableName } from '../backup/restore-selection.ts';
 import { prepareLibpqClient } from '../local-client.ts';
 import type { PostgresSystem } from '../servers.ts';
 import { buildDumpArgv, dumpLeaderToFile, startDumpInContainer } from './backup-dump.ts';
@@ -19,9 +21,12 @@ import { findPostgresPrimary, isPrimaryListed, waitForPrimary } from './primary.
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
 
-function describeDump(path: string, { databases, bytes }: DumpSummary, member: string): string {
-  const names = databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1');
-  return `${basename(path)}: ${formatList(names)}, ${formatBytes(bytes)} of SQL, from ${member}`;
+function describeDump(path: string, summary: DumpSummary, member: string, database: string | undefined): string {
+  const { databases, bytes, problem } = summary;
+  const all = databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1');
+  const names = database === undefined ? formatList(all) : `${database} without roles`;
+  const description = `${basename(path)}: ${names}, ${formatBytes(bytes)} of SQL, from ${member}`;
+  return problem === null ? description : `${description}. Only psql can load it, because it ${problem}`;
 }
 
 export function backupUnavailableReason(
@@ -33,29 +38,39 @@ export function backupUnavailableReason(
 }
 
 /**
- * Returns the primary's name, and a function that dumps it. pg_dumpall runs in the primary's container or, if the
- * primary is only "listed" by its address, on this machine.
+ * Returns the primary's name, and a function that dumps it, or only its `database`. The dump runs in the primary's container
+ * or, if the primary is only "listed" by its address, on this machine.
  */
 export async function selectDumpSource(
   system: PostgresSystem,
   dependencies: ActionDependencies,
+  database?: string,
 ): ReturnType<DumpOperations['selectSource']> {
+  if (database !== undefined && !isRestorableName(database)) {
+    const message = `cannot back up "${sanitizeLine(database)}", because restore does not accept that name; leave out --database`;
+    throw new StackError('usage.invalid-value', message);
+  }
+
   const primary = await waitForPrimary(system, dependencies);
-  if (isPrimaryListed(system, dependencies.stackState())) return selectLocalDumpSource(system, dependencies, primary);
+  if (isPrimaryListed(system, dependencies.stackState()))
+    return selectLocalDumpSource(system, dependencies, primary, database);
 
   const leader = await findPostgresPrimary(system, dependencies);
+  const connection = database === undefined ? [] : [`--dbname=${formatDatabaseOption(database)}`];
+  const argv = [...buildDumpArgv(dependencies.stackState(), leader.member, database), ...connection];
   const source = {
     system: system.name,
     dependencies,
     leader,
-    start: () => startDumpInContainer(dependencies, leader, buildDumpArgv(dependencies.stackState(), leader.member)),
+    database,
+    start: () => startDumpInContainer(dependencies, leader, argv),
     startSettings: () => startDumpInContainer(dependencies, leader, [...settingsDumpArgv, '--dbname=postgres']),
   };
   return {
     member: leader.member,
     async write(path, options) {
       const summary = await dumpLeaderToFile({ ...source, path, ...options });
-      return describeDump(path, summary, leader.member);
+      return describeDump(path, summary, leader.member, database);
     },
   };
 }
@@ -64,23 +79,26 @@ function selectLocalDumpSource(
   system: PostgresSystem,
   dependencies: ActionDependencies,
   member: string,
+  database: string | undefined,
 ): Awaited<ReturnType<DumpOperations['selectSource']>> {
   const { env } = dependencies;
   return {
     member,
     async write(path, options) {
       const access = await findMemberAccess(dependencies, system.name, member);
-      const plan = await planLocalDump(access, env);
+      const plan = await planLocalDump(access, env, database);
       const summary = await withLocalClient(prepareLibpqClient, { access, env }, (setup) => {
-        const argv = buildDumpArgv(dependencies.stackState(), member);
-        const start = async () => spawnLocalDump([...argv, ...plan.args, ...setup.args], setup.env);
         // Of a repeated keyword, libpq takes the last value (manual, "Connection Strings").
-        const inPostgres = setup.args.map((connection) => `${connection} dbname=postgres`);
-        const startSettings = async () => spawnLocalDump([...settingsDumpArgv, ...inPostgres], setup.env);
-        const source = { system: system.name, dependencies, leader: { member }, start, startSettings };
+        const connectTo = (name: string) =>
+          setup.args.map((connection) => `${connection} ${formatDatabaseOption(name)}`);
+        const argv = buildDumpArgv(dependencies.stackState(), member, database);
+        const connection = database === undefined ? setup.args : connectTo(database);
+        const start = async () => spawnLocalDump([...argv, ...plan.args, ...connection], setup.env);
+        const startSettings = async () => spawnLocalDump([...settingsDumpArgv, ...connectTo('postgres')], setup.env);
+        const source = { system: system.name, dependencies, leader: { member }, database, start, startSettings };
         return dumpLeaderToFile({ ...source, path, ...options });
       });
-      return [describeDump(path, summary, member), ...describeOmissions(plan)].join('. ');
+      return [describeDump(path, summary, member, database), ...describeOmissions(plan)].join('. ');
     },
   };
 }

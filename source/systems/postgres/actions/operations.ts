@@ -9,7 +9,7 @@ import { createRestoreAction, scanRestorableDump } from './restore.ts';
 /** Returns the operations that every PostgreSQL cluster has. `isStable` tells when the standbys have caught up. */
 export function createPostgresOperations(system: PostgresSystem, isStable: NonNullable<SystemOperations['isStable']>) {
   const dump: DumpOperations = {
-    selectSource: (dependencies) => selectDumpSource(system, dependencies),
+    selectSource: (dependencies, database) => selectDumpSource(system, dependencies, database),
     check: scanRestorableDump,
     createRestoreAction: (settings) => createRestoreAction(system, isStable, settings),
   };

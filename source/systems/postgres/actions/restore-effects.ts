@@ -67,7 +67,7 @@ function listNewSuperusers({ selection, info }: Restore): readonly string[] {
 }
 
 /** A file of pg_dump may have only some tables, or only their definitions. */
-function describeSingleDatabase({ selection: { databases, format, heir }, info }: Restore): readonly string[] {
+function describeSingleDatabase({ dump, selection: { databases, format, heir }, info }: Restore): readonly string[] {
   const [database] = databases;
   if (heir === null || database === undefined) return [];
 
@@ -75,6 +75,8 @@ function describeSingleDatabase({ selection: { databases, format, heir }, info }
   const rows = hasRows ? '' : ', without rows';
   const newOwner = `will belong to ${sanitizeLine(heir.role)}`;
   const otherOwners = without(owners, [heir.role, 'pg_database_owner', ...heir.missingOwners]);
+  // A backup has the database's own owner, and the privileges that it had.
+  const mayLoseAccess = dump.backedUpDatabase === null && !info.ownRoles.includes(heir.role);
   const remedy =
     format === 'archive'
       ? 'convert the file with pg_restore --no-owner --file=FILE'
@@ -84,7 +86,7 @@ function describeSingleDatabase({ selection: { databases, format, heir }, info }
     ...sentenceIfAny('Owners that do not exist here: ', heir.missingOwners, `. Their objects ${newOwner}`),
     ...sentenceIfAny(
       `${sanitizeLine(heir.role)} owns the database, but may be denied access to the objects of `,
-      info.ownRoles.includes(heir.role) ? [] : otherOwners,
+      mayLoseAccess ? otherOwners : [],
       `. To make it their owner, ${remedy}`,
     ),
     ...(owners.length === 0 ? [`The file names no owners, so its objects ${newOwner}.`] : []),

@@ -33,11 +33,11 @@ export function parseConnectCommand(text: string): string | null {
   return unquoteIdentifier(`"${quoted}"`).replace(/\\(.)/g, '$1');
 }
 
-/** Uses a connection string, because psql could misread a bare database name as one. */
-export function formatConnectCommand(database: string): string {
-  const escapedName = database.replace(/['\\]/g, '\\$&');
-  return `\\connect -reuse-previous=on ${encodeName(`dbname='${escapedName}'`)}`;
-}
+/** Returns a connection string, because psql and pg_dump could misread a bare database name as one. */
+export const formatDatabaseOption = (database: string): string => `dbname='${database.replace(/['\\]/g, '\\$&')}'`;
+
+export const formatConnectCommand = (database: string): string =>
+  `\\connect -reuse-previous=on ${encodeName(formatDatabaseOption(database))}`;
 
 /** Captures the text before the name, and the name: `GRANT CONNECT ON DATABASE ` and `shop`, for example. */
 const databaseStatementPattern = new RegExp(

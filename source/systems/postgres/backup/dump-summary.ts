@@ -1,6 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { DumpConfiner } from './dump-confine.ts';
 import { ContentsCollector, type DatabaseContents } from './dump-contents.ts';
+import { parseLabel } from './dump-label.ts';
 import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
 import { settingsTitle } from './dump-settings.ts';
 import { parseConnectCommand, parseDatabaseStatement, parseGlobalStatementNames } from './dump-statements.ts';
@@ -30,8 +31,10 @@ export type DumpSummary = {
   readonly globals: readonly string[];
   /** Version of the source server, such as `15.14`; null if the dump does not state it. */
   readonly version: string | null;
-  /** The percent-encoded project of a backup that has the settings of `postgres`; null for any other dump. */
+  /** The percent-encoded project of a backup of one database, or of one that has the settings of `postgres`; else null. */
   readonly project: string | null;
+  /** The database of a file of `backup --database`; null for any other dump. */
+  readonly backedUpDatabase: string | null;
   readonly bytes: number;
   readonly rows: number;
 };
@@ -51,6 +54,7 @@ const compressedHeaders: Readonly<Record<string, string>> = {
 };
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
+const plainFooter = /\n--\n-- PostgreSQL database dump complete\n--\s*(\\unrestrict \w+\s*)?$/;
 export const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
@@ -115,6 +119,7 @@ export class DumpScanner {
   #format: DumpSummary['format'] | null = null;
   #version: string | null = null;
   #project: string | null = null;
+  #backedUpDatabase: string | null = null;
   #problem: string | null = null;
 
   /** Returns false once more input is of no use: the dump has a problem, or is an archive. */
@@ -143,7 +148,7 @@ export class DumpScanner {
 
   summary(): DumpSummary {
     const format = this.#format ?? 'cluster';
-    const complete = format === 'cluster' ? footer.test(this.#tail.toString('latin1')) : this.#openDumps === 0;
+    const complete = this.#isComplete(format);
     // A dump taken during a restore may contain the temporary objects of that restore.
     const databases = [...this.#databases]
       .filter(([name]) => !isTemporaryRestoreName(name))
@@ -159,9 +164,16 @@ export class DumpScanner {
       globals: this.#globals,
       version: this.#version,
       project: this.#project,
+      backedUpDatabase: this.#backedUpDatabase,
       bytes: this.#bytes,
       rows: this.#rows,
     };
+  }
+
+  #isComplete(format: DumpSummary['format']): boolean {
+    const tail = this.#tail.toString('latin1');
+    if (format === 'cluster') return footer.test(tail);
+    return this.#problem === null ? this.#openDumps === 0 : plainFooter.test(tail);
   }
 
   #read(chunk: Buffer): void {
@@ -201,6 +213,11 @@ export class DumpScanner {
     if (text === '-- PostgreSQL database dump') this.#openDumps += 1;
     if (text === '-- PostgreSQL database dump complete') this.#openDumps -= 1;
     if (text.startsWith(settingsTitle)) this.#project = text.slice(settingsTitle.length);
+
+    const label = this.#format === 'plain' ? parseLabel(text) : null;
+    if (label === null) return;
+    this.#project = label.project;
+    this.#backedUpDatabase = label.database;
   }
 
   #readStatement(text: string): void {

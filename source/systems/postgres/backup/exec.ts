@@ -15,6 +15,9 @@ export type PostgresExecTarget = {
 
 export const maxStderrLength = 8_192;
 
+export const selectDumpProgram = (onlyDatabase: string | undefined): string =>
+  onlyDatabase === undefined ? 'pg_dumpall' : 'pg_dump';
+
 /** Adds to PATH the directories in which common images install the Postgres programs. */
 const extendPathScript = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /opt/bitnami/postgresql/bin; do
   [ -d "$folder" ] && PATH="$PATH:$folder"

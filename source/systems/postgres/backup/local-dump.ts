@@ -1,4 +1,4 @@
-/** pg_dumpall on this machine, for a primary without a container (PostgreSQL manual, "pg_dumpall"). */
+/** pg_dumpall or pg_dump on this machine, for a primary without a container (PostgreSQL manual, "pg_dumpall"). */
 
 import { PassThrough } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
@@ -8,7 +8,7 @@ import type { MemberAccess } from '../../../model/access.ts';
 import { readProgramVersion } from '../../clients/local-client.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import { withPostgresClient } from '../query-once.ts';
-import { maxStderrLength, type PostgresExecProcess } from './exec.ts';
+import { maxStderrLength, type PostgresExecProcess, selectDumpProgram } from './exec.ts';
 
 export type LocalDumpPlan = {
   readonly args: readonly string[];
@@ -42,8 +42,12 @@ const factsQuery = `select current_setting('server_version_num')::int / 10000 as
 
 const queryTimeoutMs = 5_000;
 
-/** Checks the program against the server, and selects what the role can dump. @throws StackError */
-export async function planLocalDump(access: MemberAccess, env: NodeJS.ProcessEnv): Promise<LocalDumpPlan> {
+/** Checks the program against the server. Unless `onlyDatabase` is given, selects what the role can dump. @throws StackError */
+export async function planLocalDump(
+  access: MemberAccess,
+  env: NodeJS.ProcessEnv,
+  onlyDatabase?: string,
+): Promise<LocalDumpPlan> {
   const { name } = access.member;
   const [facts] = await withPostgresClient(access, queryTimeoutMs, async (client) => {
     if (!(await client.isPooled())) return client.query<ServerFacts>(factsQuery);
@@ -52,7 +56,9 @@ export async function planLocalDump(access: MemberAccess, env: NodeJS.ProcessEnv
     throw new StackError('precondition.pooled-backup', message);
   });
   if (facts === undefined) throw new StackError('garbage', `${name} did not describe its databases`);
-  await checkVersion(facts.major, name, { ...env, PGHOST: access.postgres?.endpoint?.host });
+  const program = selectDumpProgram(onlyDatabase);
+  await checkVersion(program, facts.major, name, { ...env, PGHOST: access.postgres?.endpoint?.host });
+  if (onlyDatabase !== undefined) return { args: [], omissions: [] };
 
   const args = [`--database=${facts.database}`];
   const omissions: string[] = [];
@@ -79,15 +85,20 @@ export async function planLocalDump(access: MemberAccess, env: NodeJS.ProcessEnv
   return { args, omissions };
 }
 
-/** pg_dumpall refuses a server of a newer major version. */
-async function checkVersion(serverMajor: number, member: string, env: NodeJS.ProcessEnv): Promise<void> {
+/** Both programs refuse a server of a newer major version. */
+async function checkVersion(
+  program: string,
+  serverMajor: number,
+  member: string,
+  env: NodeJS.ProcessEnv,
+): Promise<void> {
   const hint = `install the client programs of PostgreSQL ${serverMajor} or newer, and put them first in PATH`;
-  const version = await readProgramVersion('pg_dumpall', env);
-  if (version === null) throw new StackError('precondition.no-client', `pg_dumpall was not found in PATH; ${hint}`);
+  const version = await readProgramVersion(program, env);
+  if (version === null) throw new StackError('precondition.no-client', `${program} was not found in PATH; ${hint}`);
 
   const major = Number(/\d+/.exec(version)?.[0]);
   if (major < serverMajor)
-    throw new StackError('precondition.old-client', `pg_dumpall ${major} is too old for ${member}; ${hint}`);
+    throw new StackError('precondition.old-client', `${program} ${major} is too old for ${member}; ${hint}`);
 }
 
 /** Starts a program. Its output ends once the exit code is known, and destroying the output ends the program. */

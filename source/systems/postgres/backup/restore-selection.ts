@@ -24,16 +24,22 @@ type Server = Pick<RestoreServerInfo, 'properties' | 'roles' | 'login'>;
 /** PostgreSQL shortens a longer name, which could then be another database's. */
 const maxNameBytes = 63;
 
-/** Returns why `database` cannot be restored from the dump, worded to follow the file name in a sentence, or null. */
-export function findSelectionProblem(dump: DumpSummary, database: string | undefined): string | null {
+export function isRestorableName(database: string): boolean {
+  const isReserved = database === 'template0' || isTemporaryRestoreName(database);
+  const isPrintable = database !== '' && database === sanitizeLine(database);
+  return !isReserved && isPrintable && Buffer.byteLength(database) <= maxNameBytes;
+}
+
+/** Returns why `requested` cannot be restored from the dump, worded to follow the file name in a sentence, or null. */
+export function findSelectionProblem(dump: DumpSummary, requested: string | undefined): string | null {
+  const database = requested ?? dump.backedUpDatabase ?? undefined;
   if (database === undefined)
     return dump.format === 'cluster'
       ? null
       : 'is a dump of one database; name the one to replace or create: paws-top restore FILE --database NAME';
 
   const shown = sanitizeLine(database);
-  const isReserved = database === 'template0' || isTemporaryRestoreName(database);
-  if (isReserved || database === '' || database !== shown || Buffer.byteLength(database) > maxNameBytes)
+  if (!isRestorableName(database))
     return `cannot be restored as "${shown}"; choose another name, of 1 to ${maxNameBytes} bytes`;
 
   const names = dump.databases.map(({ name }) => name);
@@ -66,9 +72,10 @@ function formatLocalOptions(server: Server, name: string, owner = server.login):
   return utf8BytesAsLatin1(` TEMPLATE template0 ${options} OWNER ${quoteSqlLiteral(owner)};`);
 }
 
-export function selectFromDump(dump: DumpSummary, name: string | undefined, server: Server): RestoreSelection {
+export function selectFromDump(dump: DumpSummary, requested: string | undefined, server: Server): RestoreSelection {
+  const name = requested ?? dump.backedUpDatabase ?? undefined;
   const [first] = dump.databases;
-  if (dump.format !== 'cluster' && first && name) return selectSingleDatabase(dump.format, { ...first, name }, server);
+  if (dump.format !== 'cluster' && first && name) return selectSingleDatabase(dump, { ...first, name }, server);
 
   const databases = dump.databases
     .filter((database) => name === undefined || database.name === name)
@@ -84,20 +91,22 @@ export function selectFromDump(dump: DumpSummary, name: string | undefined, serv
   return { format, globals, roles, databases, isWholeCluster: name === undefined, heir: null };
 }
 
-/** The file comes from another server, whose roles and locales this one may lack. */
-function selectSingleDatabase(format: DumpSummary['format'], database: DumpDatabase, server: Server): RestoreSelection {
+/** The file may come from another server, whose roles and locales this one lacks. Only a backup brings its own locale. */
+function selectSingleDatabase(dump: DumpSummary, database: DumpDatabase, server: Server): RestoreSelection {
+  const { format } = dump;
+  const backedUpOptions = dump.backedUpDatabase === null ? null : database.createOptions;
   const { name, contents } = database;
   const existing = findProperties(server, name);
   const owner = existing?.owner ?? server.login;
   // Every archive has its database's properties, whereas in a plain file they were asked for with --create.
   const bringsProperties = format === 'plain' && database.createOptions !== null && !builtInDatabases.includes(name);
-  const isKept = existing !== undefined && !bringsProperties;
+  const isKept = existing !== undefined && !bringsProperties && backedUpOptions === null;
 
   const isMissing = (role: string): boolean => !server.roles.includes(role);
   const roles = contents.roles.filter((role) => isMissing(role) && !contents.owners.includes(role));
   const selected: SelectedDatabase = {
     ...database,
-    createOptions: formatLocalOptions(server, name, owner),
+    createOptions: backedUpOptions ?? formatLocalOptions(server, name, owner),
     openStatements: isKept ? [` CONNECTION LIMIT = ${existing.connectionLimit};`] : database.openStatements,
     keeps: isKept ? 'access-and-settings' : 'nothing',
   };

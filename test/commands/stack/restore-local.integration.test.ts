@@ -1,0 +1,167 @@
+/** Backs up and restores a server that runs as a plain process. Its programs run here as they would in its container. */
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import pg from 'pg';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Platform } from '../../../source/platform/platform.ts';
+import { scanRestorableDump } from '../../../source/systems/postgres/actions/restore.ts';
+import { restoreDump } from '../../../source/systems/postgres/actions/restore-run.ts';
+import { scanArchive } from '../../../source/systems/postgres/backup/restore-file.ts';
+import { readRestoreServerInfo } from '../../../source/systems/postgres/backup/restore-server.ts';
+import { runCli } from '../../helpers/cli.ts';
+import { type PostgresServer, postgresBin, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
+import { createLocalExec } from '../../systems/versions/local-programs.ts';
+
+let postgres: PostgresServer;
+const inFolder = (name: string): string => join(postgres.folder, name);
+
+const createLoginEnv = (): Record<string, string> => ({
+  PGHOST: '127.0.0.1',
+  PGPORT: String(postgres.port),
+  PGUSER: 'postgres',
+  PGPASSWORD: postgresPassword,
+  PGDATABASE: 'postgres',
+});
+const runProgram = (program: string, ...args: readonly string[]) =>
+  execa(join(postgresBin, program), args, { env: createLoginEnv() });
+
+/** Everything on the server. The key of `\restrict` is random. */
+const dumpServer = async (): Promise<string> =>
+  (await runProgram('pg_dumpall')).stdout.replace(/^\\(un)?restrict .*/gm, '');
+
+function backUp(file: string, ...flags: readonly string[]) {
+  const address = `postgres://postgres:${postgresPassword}@127.0.0.1:${postgres.port}/postgres`;
+  const env = { XDG_STATE_HOME: postgres.folder, DOCKER_HOST: `unix://${inFolder('none.sock')}` };
+  return runCli(['backup', inFolder(file), address, '--yes', ...flags], { env });
+}
+
+type RestoreRequest = { readonly database?: string; readonly showProgress?: (text: string) => void };
+
+async function restore(
+  file: string,
+  mode: 'swap' | 'verify',
+  { database, showProgress }: RestoreRequest = {},
+): Promise<void> {
+  const platform = { exec: createLocalExec(postgresBin) } as Platform;
+  const server = { platform, leader: { member: 'db', containerId: 'db', env: createLoginEnv(), roles: [] } };
+  const { signal } = new AbortController();
+  const scanned = await scanRestorableDump(inFolder(file), database, signal);
+  await restoreDump({
+    system: 'postgres',
+    journalUndo: async () => async () => {},
+    server,
+    info: await readRestoreServerInfo(server),
+    dump: scanned.format === 'archive' ? await scanArchive(server, scanned.path, { isSchemaOnly: true }) : scanned,
+    database,
+    mode,
+    signal,
+    log: () => {},
+    showProgress,
+  });
+}
+
+/** Writes the backup of shop with `sql` at its end. */
+function appendToBackup(sql: string): string {
+  writeFileSync(inFolder('edited.sql'), readFileSync(inFolder('shop.sql')));
+  appendFileSync(inFolder('edited.sql'), sql);
+  return 'edited.sql';
+}
+
+beforeAll(async () => {
+  postgres = await startPostgres();
+  await postgres.query('create role app login');
+  await postgres.query('create database shop owner app');
+  await postgres.query("create table wares as select 'C:\\' as name; grant select on wares to app", 'shop');
+  expect(await backUp('shop.sql', '--database', 'shop')).toMatchObject({ code: 0 });
+});
+afterAll(() => postgres.stop());
+
+test('a backup of one database brings back its data and properties, and no other database', async () => {
+  const name = `a=b "ä's" \\`;
+  const quoted = pg.escapeIdentifier(name);
+  await postgres.query(
+    `create database ${quoted} owner app template template0 encoding SQL_ASCII locale 'POSIX' connection limit 7`,
+  );
+  await postgres.query(`alter database ${quoted} set work_mem = '7MB'; revoke temp on database ${quoted} from public`);
+  await postgres.query('create table items as select 1 as id', name);
+  expect(await backUp('one.sql.gz', '--database', name)).toMatchObject({ code: 0 });
+  await postgres.query("insert into wares values ('later')", 'shop');
+  const before = await dumpServer();
+
+  await postgres.query(`alter table items add note text; alter database ${quoted} set lock_timeout = 1000`, name);
+  await restore('one.sql.gz', 'swap');
+  expect(await dumpServer()).toBe(before);
+
+  await postgres.query(`drop database ${quoted}`);
+  await restore('one.sql.gz', 'swap', { database: 'copy' });
+  expect(await postgres.query("select id, current_setting('server_encoding') as encoding from items", 'copy')).toEqual([
+    { id: 1, encoding: 'SQL_ASCII' },
+  ]);
+  await postgres.query('drop database copy');
+});
+
+test('a backup of a missing database leaves no file', async () => {
+  const result = await backUp('none.sql', '--database', 'missing');
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('"missing" does not exist') });
+  expect(readdirSync(postgres.folder).filter((name) => name.startsWith('none'))).toEqual([]);
+});
+
+test('--verify leaves neither the roles nor the tablespaces of the file, which a restore keeps', async () => {
+  mkdirSync(inFolder('fast'));
+  await execa('chown', ['--reference', inFolder('data'), inFolder('fast')]);
+  await postgres.query('create role guest in role app; alter role app connection limit 3');
+  await postgres.query(`create tablespace fast owner guest location '${inFolder('fast')}'`);
+  await postgres.query('create table quick () tablespace fast', 'shop');
+  expect(await backUp('all.sql')).toMatchObject({ code: 0 });
+  const backedUp = await dumpServer();
+
+  await postgres.query('drop table quick', 'shop');
+  await postgres.query('drop tablespace fast');
+  await postgres.query('drop role guest; alter role app connection limit 4');
+  const before = await dumpServer();
+  await restore('all.sql', 'verify');
+  expect(await dumpServer()).toBe(before);
+
+  await restore('all.sql', 'swap');
+  expect(await dumpServer()).toBe(backedUp);
+});
+
+test('what a scan cannot see is reported afterwards, without its value', async () => {
+  onTestFinished(async () => void (await postgres.query('revoke pg_monitor from app; alter role app reset all')));
+  const hidden = "DO $$ BEGIN EXECUTE 'GRANT pg_monitor TO app; ALTER ROLE app SET app.key = hush'; END $$;";
+  const verified = restore(appendToBackup(hidden), 'verify');
+  await expect(verified).rejects.toMatchObject({
+    code: 'precondition.server-changed',
+    message: expect.stringMatching(/app in pg_monitor was added.*app\.key of app/),
+  });
+  await expect(verified).rejects.not.toThrow(/hush/);
+
+  const failing = "DO $$ BEGIN EXECUTE 'ALTER ROLE app RESET ALL'; END $$; SELECT 1 / 0;";
+  await expect(restore(appendToBackup(failing), 'swap')).rejects.toMatchObject({
+    code: 'rejected.sql-error',
+    message: expect.stringMatching(/app\.key of app.* removed/),
+  });
+});
+
+test('progress is reported while PostgreSQL is busy, and a failure says that nothing has changed', async () => {
+  const before = await dumpServer();
+  const reports: string[] = [];
+  const file = appendToBackup("/* don't */ SELECT pg_sleep(1); SELECT 1 / 0;");
+  await expect(restore(file, 'swap', { showProgress: (text) => reports.push(text) })).rejects.toMatchObject({
+    code: 'rejected.sql-error',
+    message: expect.stringMatching(/unchanged.*roles/),
+  });
+  expect(reports.at(-1)).toContain('100%');
+  expect(await dumpServer()).toBe(before);
+});
+
+test('an archive is verified, unless a terminal has changed it', async () => {
+  for (const format of ['custom', 'tar']) {
+    await runProgram('pg_dump', `--format=${format}`, '--file', inFolder(format), 'shop');
+    await restore(format, 'verify', { database: 'shop' });
+
+    writeFileSync(inFolder(format), readFileSync(inFolder(format), 'latin1').replaceAll('\n', '\r\n'), 'latin1');
+    await expect(restore(format, 'verify', { database: 'shop' })).rejects.toThrow(/without -t/);
+  }
+});
