@@ -30,6 +30,7 @@ const names = [
   'clients',
   'rehearse',
   'rows',
+  'backup',
   'restore',
   'gitea',
   'trace',

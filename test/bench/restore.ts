@@ -7,10 +7,10 @@ import { execa } from 'execa';
 import { defineForeignStack } from '../helpers/foreign-stack.ts';
 import { cli } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
+import { createOrdersSql } from './orders.ts';
 
 const { values } = parseArgs({ options: { megabytes: { type: 'string', default: '300' } } });
 const goals = { time: 1.3, memory: 1.1 };
-const rowsPerMegabyte = 9_600;
 const project = 'bench-restore';
 const peers = { plain: 'psql -q -v ON_ERROR_STOP=1 -d shop', custom: 'pg_restore -d shop' };
 
@@ -31,10 +31,7 @@ async function measureSeconds(restore: () => Promise<unknown>): Promise<number> 
 
 async function measure(megabytes: number) {
   await emptyShop();
-  await exec(`psql shop -c "create table orders as select n as id, hashint4(n) % 50000 as customer, md5(n::text) as code,
-      timestamptz '2026-01-01' + n * interval '1 s' as at, n % 9999 / 100.0::float as total, 'leave the parcel at the door' as note
-    from generate_series(1, ${Math.round(megabytes * rowsPerMegabyte)}) as n;
-    alter table orders add primary key (id); create index on orders (customer); create index on orders (code)"`);
+  await exec(`psql shop -c "${createOrdersSql(megabytes)}"`);
   await Promise.all(Object.keys(peers).map((format) => exec(`pg_dump --format=${format} shop > ${format}`)));
 
   const results = [];

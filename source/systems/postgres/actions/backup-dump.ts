@@ -1,7 +1,7 @@
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { createGzip } from 'node:zlib';
+import { constants, createGzip } from 'node:zlib';
 import { writeFileAtomically } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
@@ -22,6 +22,15 @@ import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
 const leaderCheckTimeoutMs = 15_000;
+/** Each write to zlib or the file waits for another thread, so the small chunks of a socket are joined first. */
+const batchBytes = 1024 * 1024;
+/** Higher levels make a file only a little smaller, and cannot keep up with pg_dump. */
+const gzipOptions = {
+  level: constants.Z_BEST_SPEED,
+  chunkSize: batchBytes,
+  // With room for further batches, pg_dump goes on while one is compressed.
+  writableHighWaterMark: 4 * batchBytes,
+};
 const noBackupNote = 'no backup was saved';
 
 /** Leaves out the temporary databases of a restore. pg_dumpall has that option since PostgreSQL 12. */
@@ -89,22 +98,30 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
     let bytes = 0;
 
     async function* scanChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-      let tail = Buffer.alloc(0);
+      let batch: Buffer[] = [];
+      let batchStart = 0;
       for await (const chunk of chunks) {
         timer.refresh();
         scanner.push(chunk);
         bytes += chunk.length;
         onBytes?.(bytes);
-        const unwritten = Buffer.concat([tail, chunk]);
-        tail = unwritten.subarray(-footerBytes);
-        yield unwritten.subarray(0, -tail.length);
+        batch.push(chunk);
+        if (bytes - batchStart < batchBytes) continue;
+
+        // What may be the footer is held back, for `finishDump`.
+        const unwritten = Buffer.concat(batch);
+        batch = [unwritten.subarray(-footerBytes)];
+        batchStart = bytes;
+        yield unwritten.subarray(0, -footerBytes);
       }
+      const tail = Buffer.concat(batch);
       yield process.exitCode() === 0 ? await finishDump(tail, scanner.summary(), options) : tail;
     }
 
     try {
       const pipelineOptions = { signal: AbortSignal.any([signal, idleTimeout.signal]) };
-      if (path.endsWith('.gz')) await pipeline(process.stdio, scanChunks, createGzip(), file, pipelineOptions);
+      if (path.endsWith('.gz'))
+        await pipeline(process.stdio, scanChunks, createGzip(gzipOptions), file, pipelineOptions);
       else await pipeline(process.stdio, scanChunks, file, pipelineOptions);
     } catch (error) {
       if (signal.aborted) throw interruptedError(error);

@@ -81,6 +81,21 @@ test('compresses the dump if the file name ends in .gz', async () => {
   expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(backup);
 });
 
+test.each([0, 30, 399, 401])('a large dump is complete if its last chunk has %i bytes', async (lastBytes) => {
+  const enlarge = (text: string): string => text.replace('1\tä\n', '1\tä\n'.repeat(500_000));
+  const dump = enlarge(sampleDump());
+  const { run } = setUp((process) => {
+    if (process.argv.includes('pg_dump')) return dumping(process);
+    process.writeStdout(dump.slice(0, dump.length - lastBytes));
+    setImmediate(() => {
+      process.writeStdout(dump.slice(dump.length - lastBytes));
+      process.exit(0);
+    });
+  });
+  await run(backupAction, 'x.sql.gz');
+  expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).equals(Buffer.from(enlarge(backup)))).toBe(true);
+});
+
 test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'pg_dumpall fails',
