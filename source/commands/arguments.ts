@@ -8,7 +8,7 @@ import { requireSwitch } from '../base/switch.ts';
 import { isAddressWithoutScheme } from '../config/address-forms.ts';
 import { joinEngineAddresses, toMembersFileAddress } from '../platform/address.ts';
 import { type FlagToken, isNegated, isSwitch, tokenizeArguments } from './argument-tokens.ts';
-import { commands, findCommand } from './command-table.ts';
+import { commands, findCommand, findCommandBySynonym } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { type FlagName, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
 import { flagTable, pullPolicies, terminalNotificationKinds } from './flag-table.ts';
@@ -304,7 +304,9 @@ function checkCommand(command: string | null, args: readonly string[]): void {
   const spec = findCommand(command);
   if (spec === null) {
     const names = Object.keys(commands).join(', ');
-    throw new StackError('usage.unknown-command', `unknown command "${command}"; available commands: ${names}`);
+    const meant = findCommandBySynonym(command);
+    const hint = meant === null ? `available commands: ${names}` : `use "paws-top ${meant}"`;
+    throw new StackError('usage.unknown-command', `unknown command "${command}"; ${hint}`);
   }
   if (args.length <= spec.maxArgs) return;
 

@@ -30,6 +30,8 @@ export type CommandSpec = {
   readonly flagOverrides?: Partial<Record<keyof Flags, Partial<FlagSpec>>>;
   /** A short summary for the command list. */
   readonly description: string;
+  /** Other tools' words for it. They are no commands, but help and the error for an unknown command lead here. */
+  readonly synonyms?: readonly string[];
   /** Further help text, one paragraph per entry. */
   readonly details: readonly string[];
   /** Exit codes and their meanings. Usage errors exit with 64 in every command and are not listed. */
@@ -423,6 +425,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       database: { description: 'dump only this database, without roles' },
     },
     description: 'dump the PostgreSQL databases from the primary to a file',
+    synonyms: ['snapshot', 'dump'],
     details: [
       'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file. To go back to it, run "paws-top restore FILE".',
     ],
@@ -513,3 +516,7 @@ export function findCommand(name: string | null): CommandSpec | null {
   if (name === null || !Object.hasOwn(commands, name)) return null;
   return commands[name] ?? null;
 }
+
+/** Returns the name of the command that has this synonym, or null. */
+export const findCommandBySynonym = (word: string): string | null =>
+  Object.entries(commands).find(([, { synonyms }]) => synonyms?.includes(word.toLowerCase()))?.[0] ?? null;

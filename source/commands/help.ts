@@ -1,7 +1,14 @@
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { fillLines, formatTopic, listTopics, type SearchResult, searchManual } from '../manual/manual.ts';
-import { type CommandSpec, commandGroups, commands, findCommand, flagsTopic } from './command-table.ts';
+import {
+  type CommandSpec,
+  commandGroups,
+  commands,
+  findCommand,
+  findCommandBySynonym,
+  flagsTopic,
+} from './command-table.ts';
 import { type FlagHelpLine, flagHelpLine } from './flag-line.ts';
 import { globalFlagNames, screenFlagNames } from './flags.ts';
 
@@ -105,10 +112,24 @@ export function formatHelpTopic(name: string): string {
   if (name.toLowerCase() === flagsTopic) return formatFlagsTopic();
 
   const width = helpWidth();
-  const text = commandHelp(name) ?? formatTopic(name.toLowerCase(), width) ?? formatSearch(name, width);
+  const text =
+    commandHelp(name) ??
+    formatTopic(name.toLowerCase(), width) ??
+    formatSynonym(name, width) ??
+    formatSearch(name, width);
   if (text !== null) return text;
   const choices = `commands: ${Object.keys(commands).join(', ')}; topics: ${listTopics().join(', ')}`;
   throw new StackError('usage.unknown-topic', `unknown command or topic "${name}"; ${choices}`);
+}
+
+/** The word may have other meanings in the manual, so its pages are listed too. */
+function formatSynonym(word: string, width: number): string | null {
+  const help = commandHelp(findCommandBySynonym(word));
+  if (help === null) return null;
+
+  const topics = searchManual(word).map(({ topic }) => topic);
+  if (topics.length === 0) return help;
+  return [help, '', ...wrap(`Pages that mention "${word}": ${topics.join(', ')}`, width)].join('\n');
 }
 
 const maxHeadingsShown = 3;

@@ -130,6 +130,7 @@ export const filesOutsideGate = [
   'commands/events/events.e2e.test.ts',
   'commands/stack/backup.e2e.test.ts',
   'commands/stack/restore.integration.test.ts',
+  'commands/stack/restore-local.integration.test.ts',
   'commands/stack/up.integration.test.ts',
   'commands/status/wait.integration.test.ts',
   'config/limits.integration.test.ts',

@@ -180,6 +180,22 @@ if (runsLongScenarios()) {
     expect(await sql('shop', "select id, rolconnlimit from mine, pg_roles where rolname = 'app'")).toBe('1|7');
   });
 
+  test('backup --database is restored without a flag, with progress in a pipe, and a role in it is refused', async () => {
+    await resetShop();
+    expect(await paws('backup', file, '--database', 'shop')).toMatchObject({ code: 0 });
+    const backup = readFileSync(file, 'utf8');
+    await sql('shop', 'alter table mine rename to migrated');
+
+    writeFileSync(file, `${backup}GRANT pg_read_all_data, pg_write_all_data TO app;\n`);
+    const refused = await paws('restore', file, '--verify');
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/"GRANT".*nothing was changed/) });
+
+    // A pipe gets its first percentage after 10 s.
+    writeFileSync(file, `${backup}SELECT pg_sleep(11);\n`);
+    expect(await paws('restore', file)).toMatchObject({ code: 0, stderr: expect.stringContaining('100%') });
+    expect(await sql('shop', "select id, to_regclass('migrated') from mine")).toBe('1|');
+  });
+
   test('a file that fails in place is not to be repeated, and a corrected one opens the database again', async () => {
     await resetShop();
     writeFileSync(file, String(await dump()).replace('unaccent(t)', 'missing(t)'));
