@@ -1,11 +1,11 @@
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { constants, createGzip } from 'node:zlib';
 import { writeFileAtomically } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
+import { gzipBatches } from '../backup/dump-gzip.ts';
 import { formatLabel } from '../backup/dump-label.ts';
 import { formatSettingsSection } from '../backup/dump-settings.ts';
 import { DumpScanner, type DumpSummary, footerBytes } from '../backup/dump-summary.ts';
@@ -24,13 +24,6 @@ const idleTimeoutMs = 60_000;
 const leaderCheckTimeoutMs = 15_000;
 /** Each write to zlib or the file waits for another thread, so the small chunks of a socket are joined first. */
 const batchBytes = 1024 * 1024;
-/** Higher levels make a file only a little smaller, and cannot keep up with pg_dump. */
-const gzipOptions = {
-  level: constants.Z_BEST_SPEED,
-  chunkSize: batchBytes,
-  // With room for further batches, pg_dump goes on while one is compressed.
-  writableHighWaterMark: 4 * batchBytes,
-};
 const noBackupNote = 'no backup was saved';
 
 /** Leaves out the temporary databases of a restore. pg_dumpall has that option since PostgreSQL 12. */
@@ -120,8 +113,7 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
 
     try {
       const pipelineOptions = { signal: AbortSignal.any([signal, idleTimeout.signal]) };
-      if (path.endsWith('.gz'))
-        await pipeline(process.stdio, scanChunks, createGzip(gzipOptions), file, pipelineOptions);
+      if (path.endsWith('.gz')) await pipeline(process.stdio, scanChunks, gzipBatches, file, pipelineOptions);
       else await pipeline(process.stdio, scanChunks, file, pipelineOptions);
     } catch (error) {
       if (signal.aborted) throw interruptedError(error);

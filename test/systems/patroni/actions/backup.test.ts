@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { cancelledMessage } from '../../../../source/systems/contract/actions/preview.ts';
@@ -82,15 +83,22 @@ test('compresses the dump if the file name ends in .gz', async () => {
 });
 
 test.each([0, 30, 399, 401])('a large dump is complete if its last chunk has %i bytes', async (lastBytes) => {
-  const enlarge = (text: string): string => text.replace('1\tä\n', '1\tä\n'.repeat(500_000));
+  const rows = Array.from({ length: 5_000 }, (_, id) => `${id}\t${'x'.repeat(1_090)}\n`).join('');
+  const enlarge = (text: string): string => text.replace('1\tä\n', rows);
   const dump = enlarge(sampleDump());
   const { run } = setUp((process) => {
     if (process.argv.includes('pg_dump')) return dumping(process);
-    process.writeStdout(dump.slice(0, dump.length - lastBytes));
-    setImmediate(() => {
-      process.writeStdout(dump.slice(dump.length - lastBytes));
+    const chunks = [
+      ...(dump.slice(0, dump.length - lastBytes).match(/.{1,1100000}/gs) ?? []),
+      dump.slice(dump.length - lastBytes),
+    ];
+    void (async () => {
+      for (const chunk of chunks) {
+        process.writeStdout(chunk);
+        await nextTurn();
+      }
       process.exit(0);
-    });
+    })();
   });
   await run(backupAction, 'x.sql.gz');
   expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).equals(Buffer.from(enlarge(backup)))).toBe(true);
