@@ -30,6 +30,8 @@ export type CommandSpec = {
   readonly flagOverrides?: Partial<Record<keyof Flags, Partial<FlagSpec>>>;
   /** A short summary for the command list. */
   readonly description: string;
+  /** Other tools' words for it. They are no commands, but help and the error for an unknown command lead here. */
+  readonly synonyms?: readonly string[];
   /** Further help text, one paragraph per entry. */
   readonly details: readonly string[];
   /** Exit codes and their meanings. Usage errors exit with 64 in every command and are not listed. */
@@ -417,14 +419,18 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     argsUsage: 'FILE',
     maxArgs: 1,
     completion: 'file',
-    flags: ['yes'],
-    flagOverrides: { yes: { description: 'overwrite an existing file' } },
-    description: 'dump all PostgreSQL databases from the primary to a file',
+    flags: ['yes', 'database'],
+    flagOverrides: {
+      yes: { description: 'overwrite an existing file' },
+      database: { description: 'dump only this database, without roles' },
+    },
+    description: 'dump the PostgreSQL databases from the primary to a file',
+    synonyms: ['snapshot', 'dump'],
     details: [
-      'Runs pg_dumpall, which includes roles, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file.',
+      'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file. To go back to it, run "paws-top restore FILE".',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top backup stack.sql.gz'],
+    examples: ['paws-top backup stack.sql.gz', 'paws-top backup before-migration.sql.gz --database shop'],
   },
   restore: {
     argsUsage: 'FILE',
@@ -510,3 +516,7 @@ export function findCommand(name: string | null): CommandSpec | null {
   if (name === null || !Object.hasOwn(commands, name)) return null;
   return commands[name] ?? null;
 }
+
+/** Returns the name of the command that has this synonym, or null. */
+export const findCommandBySynonym = (word: string): string | null =>
+  Object.entries(commands).find(([, { synonyms }]) => synonyms?.includes(word.toLowerCase()))?.[0] ?? null;

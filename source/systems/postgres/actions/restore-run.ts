@@ -4,9 +4,11 @@ import { ignoreError } from '../../../base/debug.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
+import { throwAsUnchanged } from '../../contract/actions/operations.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
-import { fileFingerprint, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
+import { inspectFile, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
+import { describeGlobalChanges, readServerGlobals, type ServerGlobals } from '../backup/restore-globals.ts';
 import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
 import { DumpRewriter } from '../backup/restore-rewrite.ts';
@@ -35,6 +37,7 @@ const watchdogTimeoutMs = 7 * 24 * 3_600_000;
 /** A check starts three processes, so the next one is due only when a load at 1 GB/s could have filled the disk. */
 const spaceCheck = { minMs: 1_000, maxMs: 30_000, bytesPerMs: 1_000_000 };
 const swapAttempts = 3;
+const progressIntervalMs = 250;
 
 type RestoreStage = 'loading' | 'swapping' | 'swapped';
 
@@ -49,6 +52,8 @@ type RestoreOptions = {
   readonly mode: 'swap' | 'in-place' | 'verify';
   readonly signal: AbortSignal;
   readonly log: (text: string) => void;
+  /** Called regularly during the load, also while psql reads no input. */
+  readonly showProgress?: ((text: string) => void) | undefined;
 };
 
 /**
@@ -64,14 +69,16 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
   const undoStep = restoreUndoStep(restore.system, runId, restore.info.systemId);
   // If this process dies, the journal entry lets a watchdog or `paws-top heal` clean up. `release` removes the entry.
-  const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs });
+  const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs }).catch(throwAsUnchanged);
   let stage: RestoreStage = 'loading';
+  let globals: ServerGlobals | null = null;
 
   try {
     // Without a run id, this removes what any earlier restore has left behind.
     const earlierStage = await removeRestoreLeftovers(server);
     const info = earlierStage === null ? restore.info : await readRestoreServerInfo(server, signal);
     const plan: RestorePlan = { runId, selection: selectFromDump(dump, restore.database, info), inPlace, server: info };
+    globals = await readServerGlobals(server, info.version, signal);
 
     await runPsql(server, restoreSetupSql(plan), { applicationName: runName, signal });
     if (!inPlace) await load(restore, plan);
@@ -84,21 +91,38 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
       stage = 'swapped';
       const restart = restartSchedulersSql(plan);
       if (!inPlace && restart.length > 0) await runPsql(server, restart);
-      log('removing the old databases');
     }
+    log(mode === 'verify' ? 'removing the temporary databases' : 'removing the old databases');
     await removeRestoreLeftovers(server, runId);
     if (inPlace) {
       await load(restore, plan);
       await runPsql(server, finishInPlaceRestoreSql(plan));
     }
   } catch (error) {
-    const { state, keepEntry } = await recover(restore, runId, stage);
+    const { state, keepEntry } = await recover(restore, runId, stage, globals);
     await release({ keepEntry });
     if (!(error instanceof StackError)) throw error;
     const advice = adviseAfterFailure(error, restore, stage);
     throw new StackError(error.code, [error.message, state, ...advice].join('; '), { cause: error.cause });
   }
   await release();
+  if (mode !== 'verify') return;
+
+  const difference = await compareGlobals(restore, globals);
+  if (difference === null) return;
+  const message = `${file} loads, but ${difference.message}`;
+  throw new StackError(difference.code, `${message}; the old databases are still in place`);
+}
+
+/** Returns null only if the roles, memberships and settings are known to be as they were. */
+async function compareGlobals({ server, info }: RestoreOptions, before: ServerGlobals): Promise<StackError | null> {
+  try {
+    const changes = describeGlobalChanges(before, await readServerGlobals(server, info.version));
+    return changes === null ? null : new StackError('precondition.server-changed', changes);
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return new StackError(error.code, `it is unknown whether roles or settings have changed (${error.message})`);
+  }
 }
 
 /** Each step removes the cause that PostgreSQL's or TimescaleDB's message names. */
@@ -142,7 +166,8 @@ function adviseAfterFailure(
 }
 
 /** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
-async function recover({ server, mode }: RestoreOptions, runId: string, stage: RestoreStage) {
+async function recover(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: ServerGlobals | null) {
+  const { server, mode } = restore;
   const inPlace = mode === 'in-place';
   const states = {
     loading: 'the old data is unchanged',
@@ -155,9 +180,18 @@ async function recover({ server, mode }: RestoreOptions, runId: string, stage: R
     const incomplete = inPlace ? await listPartlyRestoredDatabases(server, runId) : [];
     // `heal` could do no more. The databases are marked, so `status` reports them without the journal.
     if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: false };
-    if (stage !== 'swapping' || stageOnServer === null) return { state: states[stage], keepEntry: false };
+
     // The swap may have committed even though its response was lost.
-    return { state: stageOnServer === 'swapped' ? states.swapped : states.loading, keepEntry: false };
+    let reached = stage;
+    if (stage === 'swapping' && stageOnServer !== null) reached = stageOnServer === 'swapped' ? 'swapped' : 'loading';
+    if (reached !== 'loading' || globals === null) return { state: states[reached], keepEntry: false };
+
+    const difference = await compareGlobals(restore, globals);
+    const state =
+      difference === null
+        ? `${states.loading}, as are the roles and settings`
+        : `${states.loading}; ${difference.message}`;
+    return { state, keepEntry: false };
   } catch (error) {
     const leftovers = `temporary databases may remain (${toProblem(error).message}): run paws-top heal`;
     return { state: `${states[stage]}; ${leftovers}`, keepEntry: true };
@@ -170,10 +204,18 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
   const { run } = temporaryRestoreNames(plan.runId);
   const stop = new AbortController();
   const stopped = AbortSignal.any([signal, stop.signal]);
+  let readBytes = 0;
+
+  function onRead(bytes: number): void {
+    readBytes = bytes;
+  }
 
   async function* rewritten(): AsyncGenerator<Buffer> {
     const rewriter = new DumpRewriter(plan);
-    const chunks = dump.format === 'archive' ? readArchiveSql(server, dump.path, stopped) : readDumpChunks(dump.path);
+    const chunks =
+      dump.format === 'archive'
+        ? readArchiveSql(server, dump.path, stopped, onRead)
+        : readDumpChunks(dump.path, onRead);
     yield rewriter.start();
     for await (const chunk of chunks) yield* rewriter.push(chunk);
     yield rewriter.end();
@@ -181,12 +223,23 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
 
   log(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
   void stopBeforeDiskIsFull(restore, stop);
+  const timer = setInterval(
+    () => restore.showProgress?.(formatProgress(readBytes, dump.fileBytes)),
+    progressIntervalMs,
+  );
+  stop.signal.addEventListener('abort', () => clearInterval(timer));
 
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
   await runPsql(server, rewritten(), { ...session, isAsynchronous: true, signal: stopped }).finally(() => stop.abort());
-  if ((await fileFingerprint(dump.path)) !== dump.fileVersion)
+  if ((await inspectFile(dump.path)).fileVersion !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
+}
+
+/** The indexes come last in a dump, so PostgreSQL may have much to do after the whole file has been read. */
+function formatProgress(readBytes: number, fileBytes: number): string {
+  const text = `read ${Math.floor((100 * readBytes) / fileBytes)}% of ${formatBytes(fileBytes)}`;
+  return readBytes < fileBytes ? text : `${text}; waiting for PostgreSQL`;
 }
 
 /** Aborts the load when disk space runs low. An in-place load continues longer, as there is no old data to keep. */

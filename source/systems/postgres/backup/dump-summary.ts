@@ -1,10 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
-import { createConfiner } from './dump-confine.ts';
+import { DumpConfiner } from './dump-confine.ts';
 import { ContentsCollector, type DatabaseContents } from './dump-contents.ts';
+import { parseLabel } from './dump-label.ts';
 import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
 import { settingsTitle } from './dump-settings.ts';
 import { parseConnectCommand, parseDatabaseStatement, parseGlobalStatementNames } from './dump-statements.ts';
 import { isTemporaryRestoreName } from './restore-names.ts';
+import { StatementReader } from './statement-reader.ts';
 
 export type DumpDatabase = {
   readonly name: string;
@@ -29,8 +31,10 @@ export type DumpSummary = {
   readonly globals: readonly string[];
   /** Version of the source server, such as `15.14`; null if the dump does not state it. */
   readonly version: string | null;
-  /** The percent-encoded project of a backup that has the settings of `postgres`; null for any other dump. */
+  /** The percent-encoded project of a backup of one database, or of one that has the settings of `postgres`; else null. */
   readonly project: string | null;
+  /** The database of a file of `backup --database`; null for any other dump. */
+  readonly backedUpDatabase: string | null;
   readonly bytes: number;
   readonly rows: number;
 };
@@ -39,11 +43,23 @@ export type DumpSummary = {
 const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump([ \t]*(?:\r\n?|\n))/m;
 /** How the custom and tar formats begin (pg_backup_archiver.c, _discoverArchiveFormat). */
 const archiveHeader = /^(PGDMP|toc\.dat\0)/;
+/** A terminal puts a carriage return before each newline, as after this first entry (pg_dump.c, dumpEncoding). */
+const entryFromTerminal = /SET client_encoding = '\w+';\r\n/;
+/** The magic numbers of other compressors, by the program that reads each (RFC 8878 for zstd, and each format's specification). */
+const compressedHeaders: Readonly<Record<string, string>> = {
+  zstd: '\x28\xb5\x2f\xfd',
+  lz4: '\x04\x22\x4d\x18',
+  xz: '\xfd7zXZ\0',
+  bzip2: 'BZh',
+};
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
+const plainFooter = /\n--\n-- PostgreSQL database dump complete\n--\s*(\\unrestrict \w+\s*)?$/;
 export const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
+/** The changes to existing roles are tried in a transaction that is rolled back. These would end it early. */
+const transactionEnd = /^(commit|end|rollback|abort|prepare)\b/i;
 
 export const builtInDatabases: readonly string[] = ['postgres', 'template1'];
 const notADump = 'is not a pg_dumpall dump or a file of pg_dump: their header is missing; load other SQL with psql';
@@ -59,7 +75,16 @@ function countNewlines(bytes: Buffer): number {
 
 /** Returns null if more of the file is needed to tell. @throws StackError `garbage` */
 function detectFormat(head: string): DumpSummary['format'] | null {
-  if (archiveHeader.test(head)) return 'archive';
+  if (archiveHeader.test(head)) {
+    if (!entryFromTerminal.test(head)) return 'archive';
+    throw invalidDumpError(
+      'was corrupted by a terminal or a conversion of line endings; create it again with docker exec without -t, or with pg_dump --file',
+    );
+  }
+  for (const [program, magic] of Object.entries(compressedHeaders)) {
+    if (head.startsWith(magic))
+      throw invalidDumpError(`is compressed with ${program}; decompress it first with ${program} -d`);
+  }
   // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
   if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
 
@@ -77,7 +102,8 @@ type ScannedDatabase = { createOptions: string | null; openStatements: string[];
 /** Summarises a dump as it is streamed, without keeping its rows. After the first problem it only checks for the footer. */
 export class DumpScanner {
   readonly #splitter = createDumpSplitter();
-  readonly #confine = createConfiner();
+  readonly #confiner = new DumpConfiner();
+  readonly #globalStatements = new StatementReader();
   readonly #databases = new Map<string, ScannedDatabase>();
   readonly #names = new Set<string>();
   readonly #globals: string[] = [];
@@ -93,24 +119,36 @@ export class DumpScanner {
   #format: DumpSummary['format'] | null = null;
   #version: string | null = null;
   #project: string | null = null;
+  #backedUpDatabase: string | null = null;
   #problem: string | null = null;
 
   /** Returns false once more input is of no use: the dump has a problem, or is an archive. */
   push(chunk: Buffer): boolean {
     this.#bytes += chunk.length;
     this.#tail = Buffer.concat([this.#tail, chunk.subarray(-footerBytes)]).subarray(-footerBytes);
+    this.#noteProblem(() => this.#read(chunk));
+    return this.#problem === null && this.#format !== 'archive';
+  }
+
+  /** Checks the last statement, from which an editor may have removed the newline or the semicolon. */
+  end(): void {
+    if (!this.summary().complete) return;
+    this.push(Buffer.from('\n'));
+    this.#noteProblem(() => this.#confiner.end());
+  }
+
+  #noteProblem(read: () => void): void {
     try {
-      if (this.#problem === null) this.#read(chunk);
+      if (this.#problem === null) read();
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       this.#problem = error.message;
     }
-    return this.#problem === null && this.#format !== 'archive';
   }
 
   summary(): DumpSummary {
     const format = this.#format ?? 'cluster';
-    const complete = format === 'cluster' ? footer.test(this.#tail.toString('latin1')) : this.#openDumps === 0;
+    const complete = this.#isComplete(format);
     // A dump taken during a restore may contain the temporary objects of that restore.
     const databases = [...this.#databases]
       .filter(([name]) => !isTemporaryRestoreName(name))
@@ -126,9 +164,16 @@ export class DumpScanner {
       globals: this.#globals,
       version: this.#version,
       project: this.#project,
+      backedUpDatabase: this.#backedUpDatabase,
       bytes: this.#bytes,
       rows: this.#rows,
     };
+  }
+
+  #isComplete(format: DumpSummary['format']): boolean {
+    const tail = this.#tail.toString('latin1');
+    if (format === 'cluster') return footer.test(tail);
+    return this.#problem === null ? this.#openDumps === 0 : plainFooter.test(tail);
   }
 
   #read(chunk: Buffer): void {
@@ -156,7 +201,9 @@ export class DumpScanner {
       );
     }
 
-    const text = this.#current === null ? line : this.#confine(line);
+    // The statement that creates the first database is confined too, with whatever shares its line.
+    const isGlobal = this.#current === null && parseDatabaseStatement(line) === null;
+    const text = isGlobal ? line : this.#confiner.push(line);
     if (text.startsWith('--')) this.#readComment(text);
     else if (text !== '') this.#readStatement(text);
   }
@@ -166,12 +213,19 @@ export class DumpScanner {
     if (text === '-- PostgreSQL database dump') this.#openDumps += 1;
     if (text === '-- PostgreSQL database dump complete') this.#openDumps -= 1;
     if (text.startsWith(settingsTitle)) this.#project = text.slice(settingsTitle.length);
+
+    const label = this.#format === 'plain' ? parseLabel(text) : null;
+    if (label === null) return;
+    this.#project = label.project;
+    this.#backedUpDatabase = label.database;
   }
 
   #readStatement(text: string): void {
     const statement = parseDatabaseStatement(text);
     const name = statement?.database ?? parseConnectCommand(text);
     if (name !== null) {
+      if (this.#globalStatements.isInStatement())
+        throw invalidDumpError('has a statement without a semicolon before its first database; add one');
       this.#names.add(name);
       this.#current = this.#findOrAddDatabase(this.#format === 'cluster' ? name : '');
       if (statement?.kind === 'creates') this.#current.createOptions = statement.after;
@@ -193,7 +247,12 @@ export class DumpScanner {
     this.#globalBytes += text.length + 64;
     if (this.#globalBytes > maxDumpLineBytes)
       throw invalidDumpError('has more than 16 MB of SQL before its first database');
-    this.#globals.push(text);
+
+    for (const statement of this.#globalStatements.push(text)) {
+      const ending = transactionEnd.exec(statement)?.[0].toUpperCase();
+      if (ending !== undefined) throw invalidDumpError(`has "${ending}" among its roles; remove that statement`);
+      this.#globals.push(statement);
+    }
   }
 
   #findFinalProblem(complete: boolean, databases: readonly DumpDatabase[]): string | null {

@@ -12,6 +12,7 @@ import {
   utf8BytesAsLatin1,
 } from './dump-statements.ts';
 import { builtInDatabases } from './dump-summary.ts';
+import { unmarkTablespacesSql } from './restore-cleanup.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
 import { removeLentPathsSql } from './restore-search-path.ts';
 import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
@@ -41,18 +42,19 @@ const passwordClause = / PASSWORD '(?:[^']|'')*'/;
  */
 function splitGlobals(plan: RestorePlan): { early: string[]; late: string[] } {
   const existing = new Set([...plan.server.roles, ...plan.server.ownRoles]);
-  const scheduled = plan.selection.globals.map((text) => scheduleGlobal(text, plan, existing));
+  const added = new Set(plan.selection.roles.filter((role) => !existing.has(role)));
+  const scheduled = plan.selection.globals.map((text) => scheduleGlobal(text, plan, added));
   return {
     early: scheduled.map(({ early }) => early).filter((text) => text !== undefined),
     late: plan.selection.isWholeCluster ? scheduled.map(({ late }) => late).filter((text) => text !== undefined) : [],
   };
 }
 
-/** Returns what to run for one statement, and when; an empty object skips it. `existing` holds the server's roles. */
+/** Returns what to run for one statement, and when; an empty object skips it. `added` holds the roles that are created. */
 function scheduleGlobal(
   text: string,
   { runId, server }: RestorePlan,
-  existing: ReadonlySet<string>,
+  added: ReadonlySet<string>,
 ): { early?: string; late?: string } {
   const [created] = parseGlobalStatementNames('createRole', text);
   const [altered] = parseGlobalStatementNames('alterRole', text);
@@ -60,18 +62,21 @@ function scheduleGlobal(
   const definedRole = created ?? altered;
   const roles = definedRole === undefined ? parseGlobalStatementNames('grantRole', text) : [definedRole];
 
-  const isPsqlCommand = text.startsWith('\\');
-  if (isPsqlCommand || roles.some(isTemporaryRestoreName)) return {};
+  const { run } = temporaryRestoreNames(runId);
+  if (text.split(/[ ";]/).some(isTemporaryRestoreName)) return {};
   if (text.startsWith('SET ')) return { early: text, late: text };
-  if (tablespace !== undefined) return server.tablespaces.includes(tablespace) ? {} : { early: text };
+  if (tablespace !== undefined) {
+    // The privilege marks a new tablespace, so that the cleanup can find it if the restore fails.
+    const mark = `GRANT CREATE ON TABLESPACE ${encodeName(tablespace)} TO ${run};`;
+    return server.tablespaces.includes(tablespace) ? {} : { early: `${text}\n${mark}` };
+  }
   const [configured] = parseGlobalStatementNames('setRole', text);
-  if (configured !== undefined && !existing.has(configured)) return { early: text };
-  if (roles.some((role) => !existing.has(role))) {
+  if (configured !== undefined && added.has(configured)) return { early: text };
+  if (roles.some((role) => added.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
-    const { run } = temporaryRestoreNames(runId);
     return { early: created === undefined ? text : `CREATE ROLE ${encodeName(created)} IN ROLE ${run};` };
   }
-  // From here on, every role that the statement names exists already.
+  // From here on, the statement names no new role.
   if (altered !== undefined) return server.ownRoles.includes(altered) ? {} : { late: text.replace(passwordClause, '') };
   return created === undefined ? { late: text } : {};
 }
@@ -184,6 +189,7 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
     'BEGIN;',
     // Patroni cannot connect while the locks are held, so this commit must not wait for a standby. The next one will.
     "SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '3s';",
+    unmarkTablespacesSql(run),
     // Once the temporary role is gone, other sessions know that the swap has committed.
     `DROP ROLE ${run};`,
     ...splitGlobals(plan).late,

@@ -33,6 +33,7 @@ function edited(text: string, sizes: readonly number[] = [1e9], plan = planFor(s
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
   const dump = new DumpScanner();
   for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
+  dump.end();
   return dump.summary();
 };
 const server = {
@@ -90,6 +91,19 @@ test.each([
   expect(facts(text).problem).toMatch(message);
 });
 
+test.each([
+  ['\x28\xb5\x2f\xfd', /zstd -d/],
+  ['\x04\x22\x4d\x18', /lz4 -d/],
+  ['\xfd7zXZ\0', /xz -d/],
+  ['BZh9', /bzip2 -d/],
+  ["PGDMP\x01\x0e\0SET client_encoding = 'UTF8';\r\n", /without -t/],
+  ["-- PostgreSQL database dump\nINSERT INTO t VALUES ('", /--inserts/],
+])('the advice for a file that begins with %j names its cause', (start, advice) => {
+  const scanner = new DumpScanner();
+  scanner.push(Buffer.concat([Buffer.from(start, 'latin1'), Buffer.alloc(17 * 1024 * 1024, 'x')]));
+  expect(scanner.summary().problem).toMatch(advice);
+});
+
 test('rejects a UTF-16 dump and a dump from a newer server', () => {
   const utf16 = new DumpScanner();
   utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
@@ -109,12 +123,26 @@ test('creates new roles first, and alters existing ones in the swap without chan
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
+    'GRANT CREATE ON TABLESPACE "fast" TO paws_top_restore_0123abcd;',
     'GRANT paws TO "Odd one" GRANTED BY postgres;',
   ]);
   expect(linesOf(swapDatabasesSql(planFor(sampleDump())))).toEqual([
+    expect.stringContaining('REVOKE ALL ON TABLESPACE %I FROM paws_top_restore_0123abcd'),
     'DROP ROLE paws_top_restore_0123abcd;',
     'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
   ]);
+});
+
+test.each([
+  'ALTER ROLE ALL SET work_mem TO 100;',
+  'ALTER ROLE Paws WITH SUPERUSER;',
+  'GRANT postgres TO CURRENT_USER;',
+  'SET a = 1; GRANT postgres TO paws;',
+])('%s among the roles takes effect only in the swap', (sql) => {
+  const plan = planFor(sampleDump().replace('-- Databases', sql));
+  const change = sql.replace('SET a = 1; ', '');
+  expect(String(restoreSetupSql(plan)).replace(/BEGIN;.*ROLLBACK;/s, '')).not.toContain(change);
+  expect(String(swapDatabasesSql(plan))).toContain(change);
 });
 
 test('the edited dump names no live database and no role, and keeps its line numbers', () => {
@@ -153,7 +181,10 @@ test('passes quoted text through unchanged, even if it looks like a statement', 
 test('a backup taken during a restore does not bring back the temporary objects of that restore', () => {
   const run = 'paws_top_restore_ffffffff';
   const dump = sampleDump()
-    .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
+    .replace(
+      'GRANT paws',
+      `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT ALL ON TABLESPACE fast TO ${run};\nGRANT paws`,
+    )
     .replace(
       '\\connect postgres',
       `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
@@ -229,7 +260,7 @@ test('a file of pg_dump is refused wherever it is truncated before its footer', 
 });
 
 test.each([
-  ['drop database live;', /drop database/],
+  ['drop database live;', /DROP DATABASE/],
   ["SELECT 1; ALTER ROLE paws PASSWORD 'secret';", /"ALTER ROLE"/],
   ['ALTER DATABASE live RENAME TO other;', /ALTER DATABASE/],
   ['ALTER DATABASE live OWNER TO paws; DROP DATABASE live;', /DROP DATABASE/],
