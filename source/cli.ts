@@ -161,6 +161,7 @@ async function up(flags: Flags, [argument]: readonly string[]): Promise<number> 
     pull: flags.pull,
     renewAnonVolumes: flags.renewAnonVolumes,
     runJobs: flags.runJobs,
+    watch: flags.watch,
     leader: flags.leader,
     resetVariables: flags.resetVariables,
     async ready(project) {

@@ -21,6 +21,7 @@ const layers = [
   'actions',
   'ledger',
   'journal',
+  'compose-watch',
   'application',
   'drills',
   'rehearsal',
@@ -222,6 +223,17 @@ test('the screen and its layers import the code that attaches and relays only on
     /(^|\/)(attach|relay|rehearsal|rehearse|trace)\//.test(file),
   );
   expect(own.sort()).toEqual(['ui/trace/commands.ts', 'ui/trace/feature.ts']);
+});
+
+test('the screen and up import the code that watches files only on use', () => {
+  const first = [
+    'cli.ts',
+    'ui/App.tsx',
+    'commands/screen-dependencies.ts',
+    'actions/catalogue.ts',
+    'commands/stack/up.ts',
+  ];
+  expect([...loadedWith(...first).seen].filter((file) => top(file) === 'compose-watch')).toEqual([]);
 });
 
 test('the first frame loads 267 files at most', () => {

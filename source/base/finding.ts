@@ -38,6 +38,8 @@ export type Finding = {
   readonly isLastKnown?: true;
   /** Its evidence shows that waiting will not end it, although other findings with its code may pass. */
   readonly isLasting?: true;
+  /** It is a note, because clients are served, but the user's work waits for it. The screen shows it like a problem. */
+  readonly needsAttention?: true;
   /** It is a note only because the project file accepts its code. */
   readonly isAccepted?: true;
 };

@@ -49,6 +49,8 @@ export type ProjectStatus = {
 export type ProjectFacts = Pick<ProjectStatus, 'profiles'> & {
   /** The services of the profiles that are switched off. */
   readonly inactiveServices: readonly string[];
+  /** The services that declare `develop.watch`; absent if there are none. */
+  readonly watchableServices?: readonly string[];
   /** Why the files cannot be read as they are now. */
   readonly fileProblem?: string;
   /** Set for the included stack. */

@@ -59,6 +59,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'pull',
       'runJobs',
       'renewAnonVolumes',
+      'watch',
       'service',
       'leader',
       'resetVariables',

@@ -136,6 +136,11 @@ export const flagTable = {
     description: 'keep the data of this Redis node, and let the others copy it',
   },
   runJobs: { type: 'boolean', default: false, description: 'also run the unchanged jobs that the services wait for' },
+  watch: {
+    type: 'boolean',
+    default: false,
+    description: 'then sync or rebuild at each save, as develop.watch declares',
+  },
   service: {
     type: 'string',
     isMultiple: true,

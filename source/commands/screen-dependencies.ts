@@ -2,6 +2,7 @@ import { ignoreError } from '../base/debug.ts';
 import { fallbackOnStackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
+import type { ScreenWatch } from '../compose-watch/screen.ts';
 import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
@@ -62,6 +63,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const { redirectWarnings } = await import('../base/warnings.ts');
   redirectWarnings((text) => monitor.addEvent({ ...warningEvent, at: Date.now(), text }));
 
+  const watch = flags.readOnly ? () => null : loadWatchIfDeclared(options);
   schedulePastEventsLoad(options);
   warnIfIncludedStackStandsIn(options);
   if (flags.host === undefined) suggestAddressesIfNothingIsFound(options);
@@ -69,7 +71,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   return {
     dependencies: {
       drills,
-      actions: drills === null ? null : await createScreenActions(options, drills),
+      actions: drills === null ? null : await createScreenActions(options, drills, watch),
       attach: flags.readOnly ? null : createLazyAttachController(options),
       ...(await createScreenConsoles(options)),
       doctor: await createScreenDoctor(options),
@@ -91,7 +93,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
     mouse: flags.mouse,
     async close(print) {
       logs?.close();
-      await Promise.all([stopRecordingOnExit(recording, print), stopAlerts?.()]);
+      await Promise.all([stopRecordingOnExit(recording, print), stopAlerts?.(), watch()?.close(print)]);
     },
   };
 }
@@ -186,6 +188,34 @@ function suggestAddressesIfNothingIsFound({ env, monitor }: ScreenDependenciesOp
   });
 }
 
+/** Returns a function that gives null until a project that declares `develop.watch` is shown. */
+function loadWatchIfDeclared(options: ScreenDependenciesOptions): () => ScreenWatch | null {
+  const { flags, env, monitor } = options;
+  let watch: ScreenWatch | null = null;
+  const unsubscribe = monitor.store.subscribe(async () => {
+    if (monitor.store.get()?.snapshot.project?.watchableServices === undefined) return;
+
+    unsubscribe();
+    const [{ ScreenWatch }, { connectPlatform }] = await Promise.all([
+      import('../compose-watch/screen.ts'),
+      import('../platform/connect.ts'),
+    ]);
+    watch = new ScreenWatch({
+      env,
+      monitor,
+      connect: () => connectPlatform({ host: flags.host ?? null, env }),
+      async openDependencies(project) {
+        const { openActionDependencies } = await import('./action-dependencies.ts');
+        return openActionDependencies({
+          ...buildStackOptions(options, project),
+          composeFile: flags.composeFile ?? null,
+        });
+      },
+    });
+  });
+  return () => watch;
+}
+
 async function createScreenDrills(options: ScreenDependenciesOptions): Promise<DrillController> {
   const { flags, monitor, leftoverFaults } = options;
   const { createDrillController } = await import('../drills/controller.ts');
@@ -258,6 +288,7 @@ function loadBuiltInActionsLazily(monitor: Monitor): () => readonly Action[] {
 async function createScreenActions(
   options: ScreenDependenciesOptions,
   drills: DrillController,
+  watch: () => ScreenWatch | null,
 ): Promise<ActionController> {
   const { createActionController } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
@@ -269,9 +300,10 @@ async function createScreenActions(
     await monitor.refresh({ rediscovers: true });
   }
 
+  const listActions = loadBuiltInActionsLazily(monitor);
   return createActionController({
     currentStack,
-    builtInActions: loadBuiltInActionsLazily(monitor),
+    builtInActions: () => watch()?.extend(listActions()) ?? listActions(),
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
       const system = subject === null ? null : systemOfMember(monitor.store.get()?.snapshot ?? null, subject);

@@ -60,6 +60,8 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'start project', help: 'Start the services that do not run, or the included stack if there is no project (asks for confirmation)', hint: { priority: 7, label: 'start' } },
   { id: 'list.apply', chords: ['U'], scope: 'list', intent: { ui: 'act', actions: ['stack.apply'] }, changesStack: true, yieldsKey: true, needs: 'lifecycle',
     label: 'apply changes', help: 'Apply the changes of the Compose files (asks for confirmation)', hint: { priority: 6, label: 'apply' } },
+  { id: 'list.watch', chords: ['W'], scope: 'list', intent: { ui: 'act', actions: ['stack.watch', 'stack.unwatch'] }, changesStack: true, yieldsKey: true, needs: 'lifecycle',
+    label: 'watch files', help: 'Start or stop watching the files, if the project declares develop.watch (asks for confirmation)', hint: { priority: 5, label: 'watch' } },
   { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true, needs: 'exec',
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
   { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,

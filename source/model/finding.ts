@@ -8,6 +8,10 @@ export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 export const problemsOf = ({ reasons }: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   reasons.filter(({ level }) => level !== 'ok');
 
+/** Returns the level whose mark a finding gets on the screen. */
+export const shownLevelOf = ({ level, needsAttention }: Finding): Finding['level'] =>
+  needsAttention ? 'degraded' : level;
+
 export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
   code,
   ...(member !== undefined && { member }),

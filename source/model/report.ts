@@ -12,6 +12,7 @@ import type {
   SystemName,
 } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from './by-system.ts';
+import type { ServiceWatch } from './compose-watch.ts';
 import type { Evidence } from './evidence.ts';
 import type { Finding } from './finding.ts';
 import type { ServiceState } from './service.ts';
@@ -42,6 +43,8 @@ type ContainerFields = {
   readonly state: ContainerState;
   /** What it does for its users. A container that runs may be `starting` or `failing`. */
   readonly serviceState: ServiceState;
+  /** What `docker compose watch` last did to it, and when, in epoch ms. Only the screen and its recordings have it. */
+  readonly watch?: Omit<ServiceWatch, 'service'>;
   readonly health: ContainerHealth;
   readonly exitCode: number | null;
   readonly cpuPercent: number | null;

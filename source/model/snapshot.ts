@@ -8,6 +8,7 @@ import type { FaultOffer } from '../platform/faults/kinds.ts';
 import type { OrchestratorStatus } from '../platform/orchestrator.ts';
 import type { HostStatus, UserCapability } from '../platform/platform.ts';
 import type { BySystem, MembersBySystem } from './by-system.ts';
+import type { WatchStatus } from './compose-watch.ts';
 import type { Evidence } from './evidence.ts';
 
 /** A client that is still connected to the former leader and has no connection to the current leader. */
@@ -77,6 +78,8 @@ export type Snapshot = {
   readonly untrustedFiles?: readonly string[];
   /** Absent unless the stack is a Compose project whose files are on this machine. */
   readonly project?: ProjectFacts;
+  /** Only the screen has it, and only for a project that declares `develop.watch`. */
+  readonly watch?: WatchStatus;
   /** Every container that still runs has been asked to stop. */
   readonly isStopping?: true;
   /** Absent if no client is stranded or the check has not run. */

@@ -9,6 +9,7 @@ import { type Container, compareByName, isCutOff, type Member } from '../base/to
 import { startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
+import type { WatchStatus } from '../model/compose-watch.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
 import type { ContainerEvent } from '../platform/container.ts';
@@ -77,6 +78,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
     restartUsageRates: () => monitor.restartUsageRates(),
+    setWatchStatus: (status) => monitor.setWatchStatus(status),
     addEvent: (event) => monitor.addEvent(event),
     addPastEvents: (events, incidentsAmong) => monitor.addPastEvents(events, incidentsAmong),
     stop: () => monitor.stop(),
@@ -115,6 +117,7 @@ class StackMonitor {
   #startAndStop: StartAndStopTracker | null = null;
   #discovered: DiscoveredStack | null = null;
   #unhealed: readonly UnhealedFault[] = [];
+  #watchStatus: WatchStatus | null = null;
   /** The containers whose resource usage is read; null for all. */
   #sampledContainers: ReadonlySet<string> | null = null;
   #diffBaseline: DiffBaseline | null = null;
@@ -222,6 +225,11 @@ class StackMonitor {
   restartUsageRates(): void {
     const platform = this.#watch?.platform;
     if (platform) void this.#sampleUsage(platform, 'baseline');
+  }
+
+  setWatchStatus(status: WatchStatus): void {
+    this.#watchStatus = status;
+    this.#publish([]);
   }
 
   addEvent(event: EventInput): void {
@@ -426,6 +434,7 @@ class StackMonitor {
         this.#members.read(name, topology?.members ?? [], at, expectedMs, this.#containers),
       ),
       ...(this.#isProjectStopping() && { isStopping: true }),
+      ...(this.#watchStatus !== null && { watch: this.#watchStatus }),
       ...this.#readInspectionFailures(),
       ...this.#heartbeat.read(),
       ...this.#stranded.read(),

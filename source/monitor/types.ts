@@ -1,6 +1,7 @@
 import type { EventInput } from '../base/events.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { DiscoveredStack } from '../model/access.ts';
+import type { WatchStatus } from '../model/compose-watch.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
 import type { ContainerDetails, UninspectedContainer } from '../platform/container.ts';
@@ -113,6 +114,8 @@ export type Monitor = {
   slowDownWhen(conditions: SlowDownConditions): void;
   /** The snapshots retained since the start. */
   readonly past: SnapshotHistory;
+  /** Puts the state of `docker compose watch` into the snapshots. */
+  setWatchStatus(status: WatchStatus): void;
   /** Adds one of paws-top's own events to the timeline. */
   addEvent(event: EventInput): void;
   /** Prepends events from before monitoring began, oldest first, skipping any already logged. Takes effect only once. */

@@ -70,6 +70,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...containers.reasons,
     ...strandedClientReasons(snapshot),
     ...unhealedReasons(snapshot),
+    ...(snapshot.watch?.reasons ?? []),
     ...listProjectNotes(snapshot),
   ];
   const verdict = overallVerdict(snapshot, withInspectionReasons(allReasons, snapshot));

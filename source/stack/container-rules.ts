@@ -4,6 +4,7 @@ import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
 import type { ServiceFacts } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
+import type { ServiceWatch } from '../model/compose-watch.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import { adviseIfMissing, rowErrorFields } from '../model/presence.ts';
@@ -26,7 +27,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
     .filter(({ input }) => !input.isMember)
     .flatMap(({ input, remarks }) => remarks.map((remark) => ({ ...remark, container: input.container })));
   return {
-    rows: judged.map(({ input, state }) => containerRow(input.container, state, snapshot.at)),
+    rows: judged.map(({ input, state }) => withWatch(containerRow(input.container, state, snapshot.at), input.watch)),
     reasons: [
       ...toReasons(remarks, snapshot),
       ...findNoticeReasons(snapshot.containers),
@@ -35,6 +36,9 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
     ],
   };
 }
+
+const withWatch = (row: ContainerRow, watch: ServiceWatch | undefined): ContainerRow =>
+  watch === undefined ? row : { ...row, watch: { activity: watch.activity, since: watch.since } };
 
 export const listOneOffRows = ({ oneOffs = [], at }: Snapshot): readonly ContainerRow[] =>
   oneOffs.map((container) =>

@@ -55,6 +55,7 @@ test('every key that changes the stack is flagged and can be filtered out', () =
     'B',
     'u',
     'U',
+    'W',
     'e',
     'E',
     'x',

@@ -27,8 +27,8 @@ const suites: Readonly<Record<string, Suite>> = {
     sources: systemSources,
   },
   commands: {
-    tests: ['actions/', 'commands/', 'config/', 'helpers/'],
-    sources: [...systemSources, 'doctor/', 'logs/'],
+    tests: ['actions/', 'commands/', 'compose-watch/', 'config/', 'helpers/'],
+    sources: [...systemSources, 'compose-watch/', 'doctor/', 'logs/'],
   },
   'current-docker': {
     tests: ['platform/current-docker/'],
@@ -116,6 +116,7 @@ export const filesOutsideGate = [
   'actions/project/recovery/resources.integration.test.ts',
   'actions/project/recovery/sentinel.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
+  'compose-watch/command.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
   'application/app.e2e.test.ts',
   'application/correct-app.integration.test.ts',

@@ -21,7 +21,7 @@ const findGiven = (options: Readonly<Record<string, boolean | undefined>>): stri
 
 /** Returns one of the given flags that the included stack does not take. */
 export const findOwnProjectFlag = (
-  options: Pick<UpOptions, 'noCache' | 'build' | 'pull' | 'renewAnonVolumes' | 'runJobs' | 'services'>,
+  options: Pick<UpOptions, 'noCache' | 'build' | 'pull' | 'renewAnonVolumes' | 'runJobs' | 'services' | 'watch'>,
 ): string | undefined =>
   findGiven({
     '--no-cache': options.noCache,
@@ -29,6 +29,7 @@ export const findOwnProjectFlag = (
     '--pull': options.pull !== undefined,
     '--renew-anon-volumes': options.renewAnonVolumes,
     '--run-jobs': options.runJobs,
+    '--watch': options.watch,
     '--service': Boolean(options.services?.length),
   });
 

@@ -37,6 +37,7 @@ export type UpOptions = StackCommandOptions & {
   readonly pull?: 'always' | 'missing' | 'never' | undefined;
   readonly renewAnonVolumes?: boolean;
   readonly runJobs?: boolean;
+  readonly watch?: boolean;
   readonly leader?: string | undefined;
   readonly resetVariables?: boolean;
   /** Decides when the stack is ready. Default: when every container is healthy. */

@@ -12,6 +12,7 @@ import { requireProfile } from '../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ComposeEngine } from '../../platform/compose/engine.ts';
 import { findComposeProject } from '../../platform/compose/project/find.ts';
+import { assertNoOtherWatch } from '../../platform/compose/watch-lock.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
 import {
@@ -51,7 +52,10 @@ export async function up(options: UpOptions): Promise<number> {
   const withoutFile = folder ? 'folder' : 'labels';
   const files = options.composeFile === null ? withoutFile : 'given';
 
-  return runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
+  const watches = options.watch === true && !options.dryRun;
+  let startedProject = '';
+
+  const code = await runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
     // A dry run neither installs nor starts an engine.
     if (options.dryRun) (await connect(options)).close();
     progress.step('engine');
@@ -75,15 +79,22 @@ export async function up(options: UpOptions): Promise<number> {
       : await findComposeProject({ ...query, containers: [...containers, ...omitted] });
     const project = found.isShipped ? (presumed ?? found) : found;
     checkFlags(project, options);
+    if (watches) await assertNoOtherWatch(project.name, env);
     const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
     rejectIfVerdictIsNeeded(omitted, { ...options, profile });
     const context = { ...options, project, files, profile, progress, mover, setup, containers } as const;
     const isUp = profile === null ? await startProject(context) : await startProfile(context, profile);
+    startedProject = project.name;
     return isUp ? 0 : 1;
   }).finally(async () => {
     if (!options.signal?.aborted) await installer.cleanUp(); // after an interrupt, the next run deletes the root filesystem
     setup?.platform.close();
   });
+  if (code !== 0 || !watches) return code;
+
+  const { watchInForeground } = await import('../../compose-watch/command.ts');
+  const services = options.services?.length ? options.services : null;
+  return watchInForeground({ ...options, project: startedProject, services, connect: () => connect(options) });
 }
 
 /** With `--allow-data-loss`, the returned platform leaves out the containers that cannot be inspected. */
@@ -115,6 +126,9 @@ function checkFlags({ file, isShipped }: ComposeProject, options: UpOptions): vo
   const ownProjectFlag = findOwnProjectFlag(options);
   if (isShipped && ownProjectFlag !== undefined)
     throw conflictingFlagsError(`${ownProjectFlag} is for your own project; name its folder, as in \`paws-top up .\``);
+  const isSelected = (name: string): boolean => services.length === 0 || services.includes(name);
+  if (options.watch && !file.services.some(({ name, isWatchable }) => isWatchable && isSelected(name)))
+    throw conflictingFlagsError('--watch needs a service that declares develop.watch; add that to the Compose file');
   if (profile !== null && services.length > 0)
     throw conflictingFlagsError('give either a profile or --service, not both');
 }

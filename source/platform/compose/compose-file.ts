@@ -59,6 +59,8 @@ export type ComposeService = {
   /** The restart policy, such as `no` or `unless-stopped`. */
   readonly restart: string;
   readonly hasHealthCheck: boolean;
+  /** It has rules in `develop.watch`. */
+  readonly isWatchable?: true;
 };
 
 export type ComposeFile = {

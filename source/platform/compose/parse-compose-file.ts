@@ -77,6 +77,7 @@ function parseService(
     scale: Number(interpolate(body.scale ?? (isRecord(body.deploy) ? body.deploy.replicas : null)) || 1),
     restart: interpolate(body.restart) || 'no',
     hasHealthCheck: isRecord(body.healthcheck) && body.healthcheck.disable !== true,
+    ...(isRecord(body.develop) && toList(body.develop.watch).length > 0 && { isWatchable: true }),
   };
 }
 

@@ -50,6 +50,7 @@ export function listServiceInputs(snapshot: Snapshot): readonly PolledService[] 
       hasFailingWork: !isMember && problems.some(({ member }) => member === displayName(container)),
       isAnswering: answers.get(container.name) === true,
       isProjectStopped,
+      watch: snapshot.watch?.services.find(({ service }) => service === container.service),
       isMember,
     };
   });

@@ -23,6 +23,8 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   const { container } = input;
   const { state, exitCode, isJob, role } = container;
   if (container.isNotStarted) return { state: 'stopped', remarks: [] };
+  if (input.watch?.activity === 'replacing' && (state !== 'running' || container.health === 'starting'))
+    return toProblem('starting', 'is being replaced after an edit', { code: 'containers.rebuilding', level: 'ok' });
   if (state === 'running') return judgeRunning(input);
   if (state === 'exited' && isJob)
     return exitCode === 0

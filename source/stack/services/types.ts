@@ -1,4 +1,5 @@
 import type { Container } from '../../base/topology.ts';
+import type { ServiceWatch } from '../../model/compose-watch.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { ServiceObservation, ServiceState } from '../../model/service.ts';
 
@@ -16,6 +17,7 @@ export type ServiceInput = {
   /** It runs a member that answers our polls. */
   readonly isAnswering?: boolean;
   readonly isProjectStopped?: boolean;
+  readonly watch?: ServiceWatch | undefined;
 };
 
 /** A finding whose text and quote are worded to follow the service's name. */

@@ -1,4 +1,4 @@
-import { describeCode, type Finding, fixOf, problemsOf } from '../../model/finding.ts';
+import { describeCode, type Finding, fixOf, problemsOf, shownLevelOf } from '../../model/finding.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
@@ -19,10 +19,12 @@ function selectRootCause(
   { step }: LayerOfKind<'finding'>,
   { view, now }: ModelPart<'now'>,
 ): { readonly causes: readonly RootCause[]; readonly shown: RootCause | undefined } {
-  const problems = view === null ? [] : problemsOf({ reasons: listVerdictReasons(view, now) });
-  const causes = groupByCause(problems)
+  const reasons = view === null ? [] : listVerdictReasons(view, now);
+  const problems = problemsOf({ reasons });
+  const causes: RootCause[] = groupByCause(problems)
     .flatMap(({ roots, consequences }) => roots.map((finding) => ({ finding, consequences })))
     .sort((a, b) => problems.indexOf(a.finding) - problems.indexOf(b.finding));
+  for (const finding of reasons) if (finding.needsAttention) causes.push({ finding, consequences: [] });
   return { causes, shown: causes.at(step % causes.length) };
 }
 
@@ -61,7 +63,7 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
     ...drawField('others', others, 'faint'),
   ];
   const position = causes.length > 1 ? [`${causes.indexOf(shown) + 1} of ${causes.length}`] : [];
-  const title = [levelMark(finding.level), span(' '), ...titleSpans('Cause and fix', ...position)];
+  const title = [levelMark(shownLevelOf(finding)), span(' '), ...titleSpans('Cause and fix', ...position)];
   return <ScrollView title={title} lines={lines} position={layer} />;
 }
 

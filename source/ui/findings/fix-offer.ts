@@ -23,6 +23,8 @@ const actionsByCode: Readonly<Record<string, readonly string[]>> = {
   'all-down': startActions,
   'containers.not-running': startActions,
   'containers.project-stopped': [startAll],
+  'containers.watch-failed': ['container.rebuild'],
+  'containers.watch-ended': ['stack.watch'],
   'network-lost': [startAll],
   'etcd.no-space': ['etcd.free-space'],
   'etcd.corrupt': ['etcd.rejoin'],

@@ -35,7 +35,7 @@ export function Footer({ rowKeys, ...model }: ModelPart<'actions'> & { readonly 
   const input = state.typing ? describeFilterInput(model, columns) : [];
   const { lacks, faults } = view?.snapshot.engine ?? {};
   const panes = Object.values(panesInStack(view, state.pane)).map((page) => page.map(({ id }) => id));
-  const facts = JSON.stringify([row, input, panes, lacks, faults, view?.report.verdict.level, view?.report.profile]);
+  const facts = JSON.stringify([row, input, panes, lacks, faults, hasCauseToShow(model), view?.report.profile]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings a new model, but rarely other keys
   return useMemo(
     () => <StatusLines lines={[fitHints(listUsefulKeys(model, row), columns, theme, input)]} />,
@@ -127,12 +127,17 @@ function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): 
   return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
 }
 
+function hasCauseToShow({ view }: ModelPart): boolean {
+  const { level = 'ok', reasons = [] } = view?.report.verdict ?? {};
+  return level !== 'ok' || reasons.some(({ needsAttention }) => needsAttention);
+}
+
 function listUsefulKeys(model: ModelPart<'actions'>, row: SelectedRow): readonly KeyBinding[] {
   const { view, state } = model;
   const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
   const canChoose = hasChoices(state.layers.at(-1));
   const hasProfiles = view?.report.profile !== null || (view.report.project?.profiles.length ?? 0) > 0;
-  const hasFinding = state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
+  const hasFinding = state.layers.length === 0 && hasCauseToShow(model);
 
   const isUseful = ({ intent, scope }: KeyBinding): boolean => {
     if (!isIntentEnabled(state, intent) || blockedIntentReason(state, intent) !== null) return false;

@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
-import type { Finding } from '../../model/finding.ts';
+import { type Finding, shownLevelOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
@@ -191,7 +191,8 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
     // The footer has this key too, so the reason is cut for it only where the panes repeat its details.
     const hasRoom =
       (columns >= 100 && isSmallStack(view.report)) || spansWidth(line) + fixHint.length + more.length <= columns - 2;
-    const hints = index === 0 && reason.level !== 'ok' && !isProjectStop(reason) && hasRoom ? fixHint + more : more;
+    const hints =
+      index === 0 && shownLevelOf(reason) !== 'ok' && !isProjectStop(reason) && hasRoom ? fixHint + more : more;
     const width = columns - 2 - hints.length;
     return [...fitSpans(line, width), span(hints, 'faint')];
   });
@@ -199,7 +200,7 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
 
 /** A consequence is indented under its cause. */
 export function reasonMarkSpans(reason: Finding): Spans {
-  const mark = isProjectStop(reason) ? stoppedMark : levelMark(reason.level);
+  const mark = isProjectStop(reason) ? stoppedMark : levelMark(shownLevelOf(reason));
   return reason.cause === undefined ? [mark, span(' ')] : [span('  '), mark, span(' ')];
 }
 

@@ -18,7 +18,7 @@ import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText, shortenSimilarNames } from '../../text/text.ts';
-import { describeWait, drawNotes, drawPorts } from './service-cells.ts';
+import { describeWait, drawNotes, drawPorts, drawWatchNote } from './service-cells.ts';
 
 type Row = ContainerRow & {
   readonly shownName: string;
@@ -110,6 +110,7 @@ function rankRow(row: Row, report: Report): number {
 function hasFailed(row: ContainerRow, { project }: Report): boolean {
   if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
   if (row.isNotStarted || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
+  if (row.watch?.activity === 'replacing') return false;
   if (project?.state === 'starting') return row.state !== 'created' && row.state !== 'missing';
   return project?.state !== 'stopped' && project?.state !== 'stopping';
 }
@@ -132,7 +133,7 @@ function nameRow(row: ContainerRow, rowsByService: ReadonlyMap<string | null, re
   return row.replica ?? (isUnique ? service : row.name || row.id.slice(0, 12));
 }
 
-function listRows(report: Report, { errors = [], findHost }: PaneOptions): readonly Row[] {
+function listRows(report: Report, { errors = [], findHost, now }: PaneOptions): readonly Row[] {
   const rowsByService = Map.groupBy(report.containers, serviceWithHostSuffix);
   const applicationLinks = (report.evidence?.links ?? []).filter(({ kind }) => kind === 'application');
   const linksByClient = Map.groupBy(applicationLinks, ({ client }) => client);
@@ -148,7 +149,7 @@ function listRows(report: Report, { errors = [], findHost }: PaneOptions): reado
       errorCount,
       isFailing: hasFailed(row, report) || links.some(({ state }) => state === 'failing'),
       portsCell: row.ports === undefined ? [] : drawPorts(row, findHost?.(row.id) ?? null),
-      notesCell: drawNotes(row, links, errorCount),
+      notesCell: drawNotes(row, links, errorCount, now),
     };
   });
 }
@@ -174,6 +175,7 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
 
   const ports = row.portsCell.map(({ text }) => text).join('');
   const notes = [
+    drawWatchNote(row, now)?.text ?? '',
     row.exitCode === null && !row.isFailing ? '' : sanitizeText(row.error ?? '').replace(/^container /, ''),
     row.errorCount > 0 ? plural(row.errorCount, 'error') : '',
     row.differsFromFile ? 'file changed' : '',

@@ -87,10 +87,11 @@ export function paneById(id: PaneId): OverviewPane {
 
 type Shown = { readonly view: StackView | null; readonly state: { readonly isByAddress: boolean } };
 
-/** Whether a key binding needs a capability that the platform lacks. */
-export function lacksCapabilityFor({ needs, orFaultCommand }: KeyBinding, { view, state }: Shown): boolean {
+/** Whether a key binding needs a capability that the platform lacks, or a `develop.watch` that the project lacks. */
+export function lacksCapabilityFor({ id, needs, orFaultCommand }: KeyBinding, { view, state }: Shown): boolean {
   const { lacks, faults } = view?.snapshot.engine ?? {};
   if (needs === undefined) return false;
+  if (id === 'list.watch' && view?.snapshot.watch === undefined) return true;
   if (orFaultCommand !== undefined && faults?.usesCommands && faults.kinds.includes(orFaultCommand)) return false;
   return state.isByAddress || lacks?.includes(needs) === true;
 }

@@ -1,5 +1,5 @@
 /** The cells of a service's row that say where it listens, and how it is doing. */
-import { formatCount, formatList } from '../../base/format.ts';
+import { formatAge, formatCount, formatList } from '../../base/format.ts';
 import { isApplication } from '../../base/topology.ts';
 import type { Link } from '../../model/link.ts';
 import type { ContainerRow } from '../../model/report.ts';
@@ -50,9 +50,19 @@ const joinWith = (parts: Spans, separator: string): Spans =>
 
 const isBroken = ({ state, lostAt }: Link): boolean => state === 'failing' || lostAt !== undefined;
 
+export function drawWatchNote({ watch }: ContainerRow, now: number): TextSpan | null {
+  if (watch === undefined) return null;
+  const { activity, since } = watch;
+  if (activity.endsWith('-failed')) return span(activity.replace('-', ' '), 'bad');
+  if (activity === 'building' || activity === 'replacing') return span(activity, 'strong');
+  if (activity === 'synced' || activity === 'rebuilt')
+    return span(`${activity} ${formatAge(Math.max(0, now - since))} ago`);
+  return activity === 'watching' ? span(activity) : span(`watch ${activity}`, activity === 'off' ? 'faint' : 'plain');
+}
+
 /** Draws what is notable about a running service, the most urgent first. */
-export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount: number): Spans {
-  if (links.length === 0 && errorCount === 0 && !row.differsFromFile && !row.isJob) return [];
+export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount: number, now: number): Spans {
+  if (links.length === 0 && errorCount === 0 && !row.differsFromFile && !row.isJob && !row.watch) return [];
 
   const notes: TextSpan[] = [];
   const named = new Set<string>();
@@ -63,6 +73,8 @@ export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount:
     if (servers.size > 0) notes.push(span(`${mark} ${sanitizeText([...servers].sort().join(' '))}`, style));
   }
 
+  const watchNote = drawWatchNote(row, now);
+  if (watchNote !== null && watchNote.style !== 'faint') notes.push(watchNote);
   noteLinks('✖', 'bad', isBroken);
   if (errorCount > 0) notes.push(span(`${formatCount(errorCount)} ${errorCount === 1 ? 'error' : 'errors'}`, 'bad'));
   if (row.differsFromFile) notes.push(span('file changed', 'strong'));
@@ -71,6 +83,7 @@ export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount:
   // The connections of a program that has ended may not have been counted again yet.
   if (row.serviceState !== 'failing') noteLinks('✔', 'plain', ({ state }) => state === 'connected');
   noteLinks('→', 'faint', ({ isExternal, state }) => !isExternal && state !== 'connected');
+  if (watchNote?.style === 'faint') notes.push(watchNote);
   return joinWith(notes, '  ');
 }
 

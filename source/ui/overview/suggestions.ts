@@ -15,6 +15,8 @@ export function suggestActions(report: Report, container: string | null): readon
   if (row === undefined) return suggestions;
 
   if (row.differsFromFile) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
+  if (row.watch?.activity === 'off' && row.state === 'running')
+    suggestions.push({ action: 'stack.watch', label: 'watch' });
   suggestions.push(suggestForState(row));
   if (row.hasBuild && isApplication(row) && !row.isNotStarted)
     suggestions.push({ action: 'container.rebuild', label: 'rebuild' });

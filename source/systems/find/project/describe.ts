@@ -55,13 +55,18 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
   const unneeded = absent.filter((service) => !missing.includes(service));
   const notStarted = unneeded.filter(({ declared }) => active.includes(declared));
   const inactive = unneeded.filter((service) => !notStarted.includes(service));
+  const watchable = file.services.filter(({ isWatchable }) => isWatchable).map(({ name }) => name);
   return {
     profile,
     expected: [
       ...missing.map(toExpected),
       ...notStarted.map((service) => ({ ...toExpected(service), isNotStarted: true })),
     ],
-    facts: { profiles, inactiveServices: inactive.map(({ declared }) => declared.name) },
+    facts: {
+      profiles,
+      inactiveServices: inactive.map(({ declared }) => declared.name),
+      ...(watchable.length > 0 && { watchableServices: watchable }),
+    },
   };
 }
 

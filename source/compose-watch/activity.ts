@@ -1,0 +1,115 @@
+/** Keeps what last happened to each watched service, from Compose's output and from the session's own steps. */
+import type { ServiceWatch, WatchActivity } from '../model/compose-watch.ts';
+import type { WatchLine } from './output.ts';
+
+export type FailedActivity = Extract<WatchActivity, `${string}-failed`>;
+
+export type WatchFailure = {
+  readonly service: string;
+  readonly activity: FailedActivity;
+  readonly error: string;
+  readonly output: readonly string[];
+};
+
+export type ActivityChange = Pick<ServiceWatch, 'service' | 'activity'> & { readonly failure?: WatchFailure };
+
+const maxOutputLines = 20;
+
+export class ActivityLog {
+  readonly #onChange: (change: ActivityChange) => void;
+  readonly #now: () => number;
+  readonly #services = new Map<string, ServiceWatch>();
+  /** By service. A sync does not repair an image, so only the next build ends any failure other than a sync's. */
+  readonly #failures = new Map<string, WatchFailure>();
+  /** The services of the last announcement, since a failure names none. */
+  #announced: readonly string[] = [];
+  #output: readonly string[] = [];
+
+  constructor(onChange: (change: ActivityChange) => void, now: () => number) {
+    this.#onChange = onChange;
+    this.#now = now;
+  }
+
+  list(): readonly ServiceWatch[] {
+    return [...this.#services.values()].map((entry) => ({
+      ...entry,
+      activity: this.#failures.get(entry.service)?.activity ?? entry.activity,
+    }));
+  }
+
+  listFailures(): readonly WatchFailure[] {
+    return [...this.#failures.values()];
+  }
+
+  listServices(activity: WatchActivity): readonly string[] {
+    return [...this.#services.values()].filter((entry) => entry.activity === activity).map(({ service }) => service);
+  }
+
+  hasSyncedWithin(ms: number): boolean {
+    return [...this.#services.values()].some(
+      ({ activity, since }) => activity === 'synced' && this.#now() - since < ms,
+    );
+  }
+
+  /** Forgets the previous process's work. */
+  reset(services: readonly string[]): void {
+    this.#services.clear();
+    this.#failures.clear();
+    this.set(services, 'watching');
+  }
+
+  set(services: readonly string[], activity: WatchActivity): void {
+    for (const service of services) {
+      const hasSyncFailed = this.#failures.get(service)?.activity === 'sync-failed';
+      if (activity === 'building' || (activity === 'synced' && hasSyncFailed)) this.#failures.delete(service);
+      this.#services.set(service, { service, activity, since: this.#now() });
+      this.#onChange({ service, activity });
+    }
+  }
+
+  fail(services: readonly string[], cause: Omit<WatchFailure, 'service'>): void {
+    const { activity } = cause;
+    for (const service of services) {
+      const failure = { ...cause, service };
+      if (activity !== 'sync-failed' || !this.#failures.has(service)) this.#failures.set(service, failure);
+      this.#services.set(service, { service, activity, since: this.#now() });
+      this.#onChange({ service, activity, failure });
+    }
+  }
+
+  follow(line: WatchLine): void {
+    switch (line.kind) {
+      case 'syncing':
+      case 'building':
+      case 'built':
+        this.#announced = line.services;
+        this.#output = [];
+        this.set(line.services, announcedActivities[line.kind]);
+        break;
+      case 'build-failed':
+      case 'start-failed':
+        this.fail(this.#announced, { activity: line.kind, error: line.text, output: this.#output });
+        this.#announced = [];
+        break;
+      case 'batch-failed':
+        this.#failBatch(line.text);
+        break;
+      case 'output':
+        if (line.text.trim() !== '') this.#output = [...this.#output.slice(1 - maxOutputLines), line.text];
+        break;
+      case 'enabled':
+      case 'warning':
+        break;
+    }
+  }
+
+  #failBatch(error: string): void {
+    for (const service of this.#announced) {
+      const activity = this.#services.get(service)?.activity === 'synced' ? 'sync-failed' : 'start-failed';
+      this.fail([service], { activity, error, output: this.#output });
+    }
+    this.#announced = [];
+  }
+}
+
+const announcedActivities = { syncing: 'synced', building: 'building', built: 'replacing' } as const;

@@ -1,0 +1,46 @@
+/** Brings in the edits that were made while nothing watched, as `up --build` would for the watched services. */
+import { makeImages } from '../actions/project/apply.ts';
+import { executeChanges } from '../actions/project/execute.ts';
+import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
+import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
+import { OutputError } from '../actions/project/progress.ts';
+import { StackError } from '../base/errors.ts';
+import type { ActivityLog } from './activity.ts';
+
+type CatchUpContext = {
+  readonly activities: ActivityLog;
+  readonly openDependencies: ActionDependenciesOpener;
+  readonly lock: () => Promise<() => Promise<void>>;
+  /** Ends the build. A replacement that has begun goes on. */
+  readonly signal: AbortSignal;
+};
+
+/**
+ * The build takes no lock, so that it holds up no other change. A failure goes into the log, because the next save may
+ * repair it. The replaced services are left as `replacing`. @throws StackError `precondition.busy`, or the signal's reason
+ */
+export async function catchUp(change: PreparedChange, context: CatchUpContext): Promise<void> {
+  const { activities, openDependencies, lock, signal } = context;
+  const { engine, launch, request } = change;
+  const services = request.services ?? [];
+  const progress = { note: () => {}, detail: () => {} };
+  let failedActivity: 'build-failed' | 'start-failed' = 'build-failed';
+
+  try {
+    activities.set(services, 'building');
+    await makeImages(change, { ...progress, signal });
+    failedActivity = 'start-failed';
+    const built = await prepareChange(engine, launch.project, { ...request, hasImages: true });
+    signal.throwIfAborted();
+
+    const isReplaced = (name: string): boolean =>
+      built.plan.changes.some(({ service, kind }) => service === name && kind === 'replace');
+    for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
+    if (built.plan.changes.length === 0) return;
+    await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
+  } catch (error) {
+    if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
+    const { summary, output } = error instanceof OutputError ? error : { summary: error.message, output: [] };
+    activities.fail(services, { activity: failedActivity, error: summary, output });
+  }
+}

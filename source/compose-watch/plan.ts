@@ -1,0 +1,166 @@
+/**
+ * Decides whether and how a project can be watched, and changes nothing.
+ *
+ * Compose's rebuild is an `up` of the watched services and all that they depend on, with the files as they were when the
+ * watch began (docker/compose, pkg/compose/watch.go and convergence.go). The guard therefore judges those files now.
+ */
+import { assertUnblocked } from '../actions/project/apply.ts';
+import { createCall } from '../actions/project/calls.ts';
+import { guardChange } from '../actions/project/guard.ts';
+import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
+import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
+import { exists, selectServices } from '../actions/project/select.ts';
+import type { ProjectRequest, ServiceFacts } from '../actions/project/types.ts';
+import { StackError } from '../base/errors.ts';
+import { formatFullList } from '../base/format.ts';
+import { harmCodes } from '../guard/guard.ts';
+import type { ComposeInput, ProjectEngine } from '../platform/compose/project/config.ts';
+import { assertNoOtherWatch } from '../platform/compose/watch-lock.ts';
+import type { ComposeDependencies } from '../systems/contract/actions/types.ts';
+import type { WatchCall } from './process.ts';
+
+export type WatchPlan = {
+  readonly call: WatchCall;
+  /** Builds the watched services, since Compose misses earlier edits (docker/compose#11079). Null if none has a build. */
+  readonly catchUp: PreparedChange | null;
+  /** Sentences on what the user would not expect. */
+  readonly notices: readonly string[];
+};
+
+type WatchQuery = ComposeDependencies & {
+  readonly engine: ProjectEngine;
+  readonly openDependencies: ActionDependenciesOpener;
+  /** Null selects every service that declares `develop.watch`. */
+  readonly services: readonly string[] | null;
+};
+
+type Services = readonly ServiceFacts[];
+
+/** Earlier versions print other messages, and do not say when they are ready. */
+const firstVersion = '2.26.0';
+/** Earlier versions refuse to watch a service that has no build section. */
+const firstVersionWithoutBuild = '2.32.0';
+
+/** Earlier versions may also replace an unchanged dependency that has a build section (docker/compose#13717). */
+const firstVersionKeepingDependencies = '5.2.0';
+
+const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
+const listNames = (services: Services): readonly string[] => services.map(({ name }) => name);
+const formatNames = (services: Services): string => formatFullList(listNames(services));
+
+/** Returns null if no service that declares `develop.watch` has a container. @throws StackError */
+export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
+  const { engine, project, containers, files } = query;
+  const { version } = await engine.compose();
+  if (isBefore(version, firstVersion))
+    throw new StackError('precondition.old-compose', `watching needs Compose 2.26 or later, but this is ${version}`);
+  await assertNoOtherWatch(project.name, engine.env);
+
+  const readings: PreparedChange['readings'] = new Map();
+  const prepare = (request: Omit<ProjectRequest, 'starts'>): Promise<PreparedChange> =>
+    prepareChange(engine, project, { ...request, starts: 'new', files }, containers, readings);
+  const pending = await prepare({ services: null, replaces: 'changed' });
+  const declaring = pending.facts.services
+    .filter((service) => exists(service) && (query.services?.includes(service.name) ?? true))
+    .filter(({ name }) => listActions(pending, name).length > 0);
+  if (declaring.length === 0) return null;
+
+  const watched = declaring.filter(({ image }) => image.isBuilt || !isBefore(version, firstVersionWithoutBuild));
+  if (watched.length === 0) {
+    const message = `Compose ${version} cannot watch ${formatNames(declaring)} without a build section; add one, or use Compose 2.32 or later`;
+    throw new StackError('precondition.old-compose', message);
+  }
+
+  const { facts, request } = pending;
+  const selection = selectServices(facts, request);
+  const rebuilt = watched.filter(({ name }) => listActions(pending, name).includes('rebuild'));
+  const loaded = [...new Set([...watched, ...selection.dependenciesOf(watched)])];
+  const converged = rebuilt.length === 0 ? [] : loaded;
+  assertReproducible(converged, watched);
+
+  // The planner would keep a container with an unexplained setting, but Compose replaces it.
+  const mayBeReplaced = ({ hasUnexplainedSetting, image }: ServiceFacts): boolean =>
+    hasUnexplainedSetting || (image.isBuilt && isBefore(version, firstVersionKeepingDependencies));
+  const replaced = converged.filter(
+    (service) => exists(service) && (rebuilt.includes(service) || mayBeReplaced(service)),
+  );
+  const built = watched.filter(({ image }) => image.isBuilt);
+  const [rebuild, catchUp] = await Promise.all([
+    replaced.length === 0 ? null : prepare({ services: listNames(replaced), replaces: 'all' }),
+    built.length === 0 ? null : prepare({ services: listNames(built), replaces: 'changed', builds: true }),
+  ]);
+  const warnings = new Set([
+    ...(await assertGuardAccepts(pending, query, 'undo the edit, or apply it first with `paws-top up .`')),
+    ...(rebuild === null ? [] : await assertGuardAccepts(rebuild, query, 'keep that data in a volume first')),
+  ]);
+
+  const { input, profiles, services } = createCall({ facts, request, selection }, 'start', [], watched);
+  return {
+    call: { input: pending.inputs[input] as ComposeInput, profiles, services },
+    catchUp,
+    notices: [...warnings, ...listNotices({ declaring, watched, converged })],
+  };
+}
+
+function listActions({ services }: PreparedChange, name: string): readonly string[] {
+  const rules = services.find(({ declared }) => declared.name === name)?.resolved.develop?.watch ?? [];
+  return rules.map(({ action }) => action);
+}
+
+/** One Compose process has one set of files and values, and takes no `--scale`. @throws StackError `precondition` */
+function assertReproducible(converged: Services, watched: Services): void {
+  const others = converged.filter((service) => exists(service) && service.input !== watched[0]?.input);
+  if (others.length > 0) {
+    const message = `cannot watch: ${formatNames(others)} and ${watched[0]?.name} were started with different files or variables, and a rebuild would give all of them the same; run \`paws-top up . --reset-files --reset-variables\` first`;
+    throw new StackError('precondition.side-effect', message);
+  }
+
+  const scaled = converged.filter((service) => !watched.includes(service) && service.scale > service.declaredScale);
+  if (scaled.length > 0) {
+    const message = `cannot watch: a rebuild would remove the containers of ${formatNames(scaled)} that were added with --scale; set \`replicas\` in the Compose file first`;
+    throw new StackError('precondition.side-effect', message);
+  }
+}
+
+/** Returns the guard's warnings. @throws StackError `precondition` */
+async function assertGuardAccepts(
+  change: PreparedChange,
+  { openDependencies }: WatchQuery,
+  hint: string,
+): Promise<readonly string[]> {
+  assertUnblocked(change.plan);
+  const { dangers, warnings } = await guardChange(change, openDependencies);
+  if (dangers.length === 0) return warnings.map((warning) => `At a rebuild, ${warning}.`);
+
+  const parts = dangers.map(({ text }) => text);
+  if (!dangers.every(({ hasFix }) => hasFix)) parts.push(hint);
+  const message = `cannot watch, because a rebuild replaces containers without asking: ${parts.join('; ')}`;
+  throw new StackError(harmCodes['data-loss'], message);
+}
+
+function listNotices(groups: Readonly<Record<'declaring' | 'watched' | 'converged', Services>>): readonly string[] {
+  const { declaring, watched, converged } = groups;
+  const dependencies = converged.filter((service) => !watched.includes(service));
+  const notices: string[] = [];
+  function add(services: Services, describe: (names: string) => string): void {
+    if (services.length > 0) notices.push(describe(formatNames(services)));
+  }
+
+  add(
+    declaring.filter((service) => !watched.includes(service)),
+    (names) => `Does not watch ${names}: Compose before 2.32 needs a build section for that.`,
+  );
+  add(
+    watched.filter(({ image }) => !image.isBuilt),
+    (names) => `Earlier edits reach ${names} only with \`initial_sync\`, because there is no image to build.`,
+  );
+  add(
+    dependencies.filter(({ differences, hasUnexplainedSetting }) => differences.length > 0 || hasUnexplainedSetting),
+    (names) => `The first rebuild also replaces ${names}, to match the Compose files.`,
+  );
+  add(
+    converged.filter((service) => exists(service) && service.scale !== service.declaredScale),
+    (names) => `The first rebuild resets the scale of ${names} to that in the Compose files.`,
+  );
+  return notices;
+}
