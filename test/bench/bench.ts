@@ -17,6 +17,7 @@ const names = [
   'record',
   'history',
   'project',
+  'watch',
   'timeline',
   'metrics',
   'sessions',
