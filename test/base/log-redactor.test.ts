@@ -80,3 +80,8 @@ test('a password that is named after its user is a secret, and the name of a use
   const redact = createLogRedactor({ PGPASSWORD_SUPERUSER: 'hush', AUTH_USER: 'pooler' });
   expect(redact('pooler hush PASSWORD_APP_USER=quiet')).toBe('pooler *** PASSWORD_APP_USER=***');
 });
+
+test('a secret is masked in its URL encoding too', () => {
+  const redact = createLogRedactor({ API_TOKEN: 'k+9/Zq==' });
+  expect(redact('GET /hooks/k%2B9%2FZq%3D%3D 404')).toBe('GET /hooks/*** 404');
+});

@@ -212,3 +212,16 @@ test('a login that cannot see a failover manager blocks the drills of a cluster,
   const alone = snapshotOf(primary('a', lesser));
   expect((await planOn(alone, 'postgres-primary-kill', await durable(alone))).missingCodes).toEqual([]);
 });
+
+test('a replica that leaves with its leader is no successor, even if its own data stays', async () => {
+  const snapshot = healthySnapshot();
+  const storage = await stackStorageOf(snapshot, (service) => (service === 'patroni2' ? 'no mount' : 'a named volume'));
+  function remove(...services: string[]) {
+    const removed = snapshot.containers.filter(({ service }) => services.includes(service ?? ''));
+    const containers = removed.map(({ name }) => ({ container: name, disruption: 'remove' as const }));
+    const { dangers } = guardChanges([{ containers, switchesOverFirst: true }], stackStateOf(snapshot), storage);
+    return dangers.map(({ harm }) => harm);
+  }
+  expect(remove('patroni2', 'patroni3')).toEqual([]);
+  expect(remove('patroni1', 'patroni2', 'patroni3')).toEqual(['data-loss']);
+});

@@ -253,3 +253,22 @@ test.each([
   const { outageMs, availability } = tallyWrites({ attempts, read: ids(attempts), injectedAt: 980, from: 0, to: 4000 });
   expect([outageMs, availability.ownTrouble?.minOutageMs]).toEqual([3050, minMs]);
 });
+
+test.each([
+  [5_000, null],
+  [1_500, 2_050],
+])('beside an outage of 2 s, an untested gap of %i ms makes the downtime %s', (gapMs, outageMs) => {
+  const ownTrouble = { cause: 'credentials', text: 'the token has expired' } as const;
+  const succeeded = [...acks('a', 0, 1000), ...acks('b', 3000, 10_000), ...acks('b', 10_000 + gapMs, 25_000)];
+  const failed = acks('a', 1000, 3000, { outcome: 'failed' });
+  const untested = acks('b', 10_000, 10_000 + gapMs, { outcome: 'failed', ownTrouble });
+  const attempts = [...succeeded, ...failed, ...untested].sort((a, b) => a.sentAt - b.sentAt);
+  expect(tallyWrites({ attempts, read: ids(succeeded), injectedAt: 980, from: 0, to: 25_000 }).outageMs).toBe(outageMs);
+});
+
+test('a server that leaves all our connections waiting is down for that time', () => {
+  const first = attempt({ id: 'first', endedAt: 9000, heldBack: { start: 1000, end: 8990 } });
+  const attempts = [...acks('a', 0, 1000), first, ...acks('a', 9050, 15_000)];
+  const tallied = tallyWrites({ attempts, read: ids(attempts), injectedAt: 980, from: 0, to: 15_000 });
+  expect(tallied).toMatchObject({ outageMs: 9000 - 950, serviceOutages: [{ start: 950, end: 9000 }] });
+});

@@ -293,3 +293,11 @@ test.each<[string, Partial<DrillEvidence>, string, string]>([
   expect(judgeDrill(evidence({}, run)).verdict).toBe(direct);
   expect(judgeDrill(evidence({}, { ...run, wasChangedByRelay: true })).verdict).toBe(attached);
 });
+
+test('a lost connection excuses downtime above its limit, but no data loss', () => {
+  const lossy = { ...expects({ loss: 'as-configured' }), ...wrote({ lost: 3, durability: 'asynchronous' }) };
+  const limits = { patroni: { lost: 2, outageMs: 1_000 } };
+  const { verdict, measurements } = judgeDrill(evidence(lossy, { wasConnectionLost: true, limits }));
+  expect(verdict).toBe('failed');
+  expect(measurements).toMatchObject([{ failureCodes: ['drill.limit-data-loss'] }]);
+});

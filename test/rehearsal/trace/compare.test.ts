@@ -123,6 +123,27 @@ test("nor does it if the first clean request's reading has failed too", () => {
   expect(judgeRecording(recording)).toMatch(/^unknown/);
 });
 
+test('the rows of one table do not clear a function that also reaches an unreadable one', () => {
+  const send = (calls: number): Recording['cut'] => {
+    const texts: string[] = Array(calls).fill('SELECT place_order()');
+    const statements = transaction(0, ...texts).map((statement) => ({ ...statement, tables: ['0 orders', '0 stock'] }));
+    const place = { server: 0, system: 'postgres' };
+    const changes = [{ ...place, table: 'orders', key: crypto.randomUUID(), before: null, after: {} }];
+    return { statements, rows: { changes, unread: [{ ...place, table: 'stock', why: 'permission denied' }] } };
+  };
+  const profile = learnProfile([send(1), send(1), send(1)]);
+  const failed = send(1);
+  failed.rows?.changes.pop();
+  expect(compareRequest(profile, send(2), true).result).toBe('unknown');
+  expect(compareRequest(profile, failed, false).result).toBe('unknown');
+});
+
+test('a write to a table that cannot be read is missing, as its statements show', () => {
+  const recording = load('a transfer stops half-way');
+  recording.cut.rows?.unread.push({ server: 0, system: 'postgres', table: 'accounts', why: 'permission denied' });
+  expect(judgeRecording(recording)).toBe('partial; missing accounts');
+});
+
 function addToSold({ rows }: Recording['cut'], amount: number): void {
   const row = rows?.changes.findLast(({ table, after }) => table === 'stock' && after)?.after;
   Object.assign(row ?? {}, { sold: String(Number(row?.sold) + amount) });

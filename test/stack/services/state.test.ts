@@ -222,3 +222,8 @@ test('the log gives the length of a crash loop that the engine has forgotten', (
   const lines = [20_000, 40_000].flatMap((at) => crash.map((text) => ({ at, text })));
   expect(listExits(details, [], lines)).toMatchObject([{ code: null, ranMs: 20_000 }]);
 });
+
+test('a service whose work keeps failing is failing, although its port is open', () => {
+  expect(judge({ open: [3000] }).state).toBe('serving');
+  expect(judge({ open: [3000], hasFailingWork: true }).state).toBe('failing');
+});
