@@ -57,8 +57,8 @@ export function compareRun({ path, apps }: Rehearsal, run: TrialRun): WriteCompa
 function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComparison): boolean {
   if (!writes?.hasRead || path === null) return false;
   const { timing, writes: expected } = path.expectation;
-  const isCovered = ({ kind, target }: WriteDifference): boolean =>
-    kind !== 'changed' &&
+  const isCovered = ({ kind, target, reason }: WriteDifference): boolean =>
+    (kind !== 'changed' || reason === 'opaque') &&
     (kind !== 'unexpected' || timing.hasWorker) &&
     (kind === 'missing' || writes.countsCopies) &&
     (timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable));

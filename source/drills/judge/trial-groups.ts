@@ -25,6 +25,25 @@ export function listDecisive({ result, differences }: WriteComparison) {
 export const listLeftovers = (data: WriteComparison | undefined): readonly WriteDifference[] =>
   data?.differences.filter(({ kind, weight }) => kind === 'left' && weight !== 'harmless') ?? [];
 
+/** Lists the rows that differ from those of a clean request, without proof of any damage. */
+export const listOtherRows = (data: WriteComparison | undefined): readonly WriteDifference[] =>
+  data?.differences.filter(
+    ({ kind, weight, rows }) => rows !== undefined && weight === 'unknown' && ['changed', 'unexpected'].includes(kind),
+  ) ?? [];
+
+/** Tells how the rows differ, if that is all that makes the trial inconclusive. */
+export function classifyOtherRows({
+  outcome,
+  data,
+}: Pick<TrialResult, 'outcome' | 'data'>): 'extra' | 'changed' | null {
+  if (outcome !== 'unverified' || data?.result !== 'unknown') return null;
+  const others = listOtherRows(data);
+  if (others.length === 0 || others.length < listDecisive(data).length) return null;
+  return others.some(({ kind, rows }) => kind === 'unexpected' && rows?.column === null && /rows?$/.test(rows.clean))
+    ? 'extra'
+    : 'changed';
+}
+
 function listDamagedTables(data: WriteComparison | null | undefined): ReadonlySet<string> {
   const decisive = data ? listDecisive(data) : [];
   return new Set(decisive.map(({ system, target }) => (system === 'postgres' ? removeSchema(target) : target)));

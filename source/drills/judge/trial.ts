@@ -11,6 +11,7 @@ import {
 import type { DrillReason } from '../../model/drills/report.ts';
 import { trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
+import { classifyOtherRows } from './trial-groups.ts';
 
 export type ClassifiedTrial = Omit<TrialResult, 'verdict'>;
 
@@ -88,8 +89,12 @@ export function nameStatement({ statement }: TrialSubject): string {
   return `${/^with\b/i.test(text) ? 'WITH … on' : `${text} of`} ${statement.tables.join(', ')}`;
 }
 
+const otherRowTexts = { extra: 'An extra row is stored', changed: 'A row has other values than usual' };
+
 /** Returns a sentence such as "A write is stored twice if the answer to COMMIT of orders is lost". */
 export function describeTrial(trial: ClassifiedTrial): string {
   const place = clip(nameStatement(trial), 48) || systemTitle(trial.system);
-  return `${problems[trial.outcome]?.text ?? 'The application works correctly'} ${trialKinds[trial.kind].describe(place)}`;
+  const otherRows = classifyOtherRows(trial);
+  const problem = otherRows === null ? problems[trial.outcome]?.text : otherRowTexts[otherRows];
+  return `${problem ?? 'The application works correctly'} ${trialKinds[trial.kind].describe(place)}`;
 }

@@ -14,7 +14,7 @@ import { listTrialKinds, trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';
 import { classifyData, describeTrial, isFailure, nameStatement } from '../judge/trial.ts';
-import { groupTrials, listDecisive, listLeftovers } from '../judge/trial-groups.ts';
+import { classifyOtherRows, groupTrials, listDecisive, listLeftovers, listOtherRows } from '../judge/trial-groups.ts';
 
 /** A trial is undefined if it does not exist, or was not selected. */
 type TrialRow = { readonly name: string; readonly trials: readonly (TrialResult | undefined)[] };
@@ -51,6 +51,8 @@ export function formatOutcome(trial: TrialResult | undefined): string {
   if (outcome === 'unaffected' && contact === 'no-connection') return 'connects per request';
   if (outcome === 'error' && trial.data?.result === 'all') return 'error, but stored';
   if (outcome === 'error' && trial.data?.result === 'nothing') return 'error, not stored';
+  const otherRows = classifyOtherRows(trial);
+  if (otherRows !== null) return otherRows === 'extra' ? 'extra row' : 'row differs';
   const label = outcomeLabels[outcome];
   if (outcome !== 'recovered' || recoveryMs == null) return label;
   return recoveryMs < 50 ? `${label} at once` : `${label} in ${formatSeconds(recoveryMs)}`;
@@ -171,7 +173,7 @@ export function formatDifference({ target, rows, statement }: WriteDifference, i
 }
 
 function listDifferenceFacts({ data, kind }: TrialResult): Fact[] {
-  const serious = data === undefined ? [] : [...listDecisive(data), ...listLeftovers(data)];
+  const serious = data === undefined ? [] : [...listDecisive(data), ...listLeftovers(data), ...listOtherRows(data)];
   const labels = new Map(serious.map((item) => [formatDifference(item, kind === 'race'), differenceLabels[item.kind]]));
   const facts = [...labels].slice(0, maxDifferencesShown).map(([text, label]): Fact => [label, text]);
   if (labels.size > facts.length) facts.push(['and', `${labels.size - facts.length} more`]);

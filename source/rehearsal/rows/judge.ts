@@ -32,6 +32,7 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
+import { addsOtherKind, repeatsEffect } from './repetition.ts';
 import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
@@ -156,15 +157,21 @@ class Comparison {
     for (const deviation of listDeviations(this.#profile.tables.get(tableId), measures)) {
       // One clean run, as on the screen, shows no variation: it may have created a row that the next run updates.
       if (this.#profile.samples.length === 1 && findings.length === 0) continue;
-      const judgement =
-        deviation.max === 0
-          ? this.#judgeUnexpected(deviation, findings)
-          : this.#judgeDeviation(deviation, findings, measures);
+      const judgement = this.#judge(deviation, findings, measures);
       if (judgement === null) continue;
       const difference = { ...judgement, ...describeDeviation(deviation), statement };
       differences.push(excuse === null ? difference : { ...difference, weight: 'harmless', reason: excuse });
     }
     return condense(differences);
+  }
+
+  #judge(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
+    if (deviation.max === 0) return this.#judgeUnexpected(deviation, findings);
+    const table = this.#profile.tables.get(toTableId(deviation));
+    // A first copy may stay in another state, as an unpaid order does.
+    const addsAgain = findings.some((found) => found.write.action !== 'set' && repeatsEffect(found, this.#matching));
+    if (!addsAgain && addsOtherKind(deviation, table, measures)) return { kind: 'unexpected', weight: 'unknown' };
+    return this.#judgeDeviation(deviation, findings, measures);
   }
 
   /** No clean request makes this change. It may be a log of the error, a compensation, or another client's work. */
@@ -195,7 +202,7 @@ class Comparison {
       const isAbsent = amount === 0 && countsRows(deviation);
       return isAbsent || (cause === kind && min > 0) ? { kind, weight: 'damage' } : null;
     }
-    if (isAboutValues(deviation)) return this.#judgeValue(cause, findings);
+    if (isAboutValues(deviation)) return this.#judgeValue(deviation, cause, findings);
 
     if (isStep(deviation) && cause === undefined && amount > 0) {
       if (isUsualLink(deviation, this.#profile.tables.get(toTableId(deviation)), measures)) return null;
@@ -210,11 +217,24 @@ class Comparison {
     return { kind: isToggled ? cause : kind, weight: 'damage' };
   }
 
-  #judgeValue(cause: 'missing' | 'repeated' | undefined, findings: readonly StatementFinding[]): Judgement {
+  #judgeValue(
+    deviation: Deviation,
+    cause: 'missing' | 'repeated' | undefined,
+    findings: readonly StatementFinding[],
+  ): Judgement {
     if (cause === undefined) return { kind: 'changed', weight: 'unknown' };
     // A queue's scripts record each attempt in the job.
     const isByQueue = this.#hasWorker && findings.some(({ write }) => isCall(write));
-    return isByQueue ? { kind: cause, weight: 'unknown', reason: 'opaque' } : { kind: cause, weight: 'damage' };
+    if (isByQueue) return { kind: cause, weight: 'unknown', reason: 'opaque' };
+    if (cause === 'missing') return { kind: cause, weight: 'damage' };
+
+    // A script may add the job, and a plain command record its attempts.
+    const isAddedByScript = this.#listWriters(toTableId(deviation)).some(({ example }) => isCall(example));
+    const isRewritten = findings.every(({ write }) => write.action === 'set' && write.exactKey !== undefined);
+    if (this.#hasWorker && isAddedByScript && isRewritten)
+      return { kind: 'changed', weight: 'unknown', reason: 'opaque' };
+    const isAppliedAgain = findings.some((finding) => repeatsEffect(finding, this.#matching));
+    return isAppliedAgain ? { kind: cause, weight: 'damage' } : { kind: 'changed', weight: 'unknown' };
   }
 
   /** Whether the readings cover all that the write can reach. They may be of another database than the application's. */
@@ -255,11 +275,17 @@ class Comparison {
       .flatMap(([, found]) => found);
     const isExact = (tableId: string): boolean =>
       this.#change.findExcuse(tableId) !== null || this.#profile.tables.get(tableId)?.isExact !== false;
+    const explainsRepetition = (other: WriteDifference): boolean =>
+      kind === 'repeated' &&
+      other.weight === 'unknown' &&
+      ['changed', 'unexpected'].includes(other.kind) &&
+      (other.reason === 'opaque' || !repeatsEffect(finding, this.#matching));
 
     return {
       ...finding,
       isShownByRows: shown.some(
-        (other) => other.weight === 'damage' || (other.weight === weight && other.kind === kind),
+        (other) =>
+          other.weight === 'damage' || (other.weight === weight && other.kind === kind) || explainsRepetition(other),
       ),
       mayHideEffect: this.#mayHideEffect(write, runs),
       isRead: this.#isRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId)),

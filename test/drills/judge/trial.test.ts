@@ -3,7 +3,12 @@ import { parse } from 'yaml';
 import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
-import { listHeadlines, listTrialProblems, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
+import {
+  formatOutcome,
+  listHeadlines,
+  listTrialProblems,
+  listTrialTables,
+} from '../../../source/drills/report/rehearsal-view.ts';
 import type { Trial, WriteComparison } from '../../../source/model/drills/rehearsal.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 
@@ -190,4 +195,16 @@ test('a missing column is not one entry with a missing row', () => {
 test('the summary does not count the unfinished work of an application that has exited as dropped', () => {
   const trials: Trial[] = [losing(1, 'dropped', 'shipments'), { ...losing(2, 'dropped', 'jobs'), health: 'exited' }];
   expect(listHeadlines(judge({ trials }).rehearsal)[0]?.[1]).toContain('1 DROPPED, 1 effect unknown');
+});
+
+test.each([
+  ['unexpected', 'extra row'],
+  ['changed', 'row differs'],
+] as const)('a row that is only %s comes after proven damage, with the line that accepts it', (kind, label) => {
+  const other = losing(1, 'unknown', 'sessions');
+  Object.assign(other.data?.differences[0] ?? {}, { kind, weight: 'unknown' });
+  const { rehearsal } = judge({ trials: [other, losing(2, 'partial', 'pages')] });
+  expect(rehearsal.trials.map(formatOutcome)).toEqual([label, 'PARTLY STORED']);
+  const accepted = listTrialProblems(rehearsal).map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? ''));
+  expect(accepted.map(({ rehearse }) => rehearse.accept)).toEqual([['pages'], ['sessions']]);
 });

@@ -106,11 +106,18 @@ function isGiven(expression: Terms): boolean {
   });
 }
 
+const listAssignments = (terms: Terms): readonly Terms[] =>
+  splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
+
+/** An upsert may set a column to itself, because DO NOTHING returns no row (PostgreSQL manual, "INSERT"). */
+function keepsValue([column, , table, dot, source, ...rest]: Terms): boolean {
+  return isSyntax(dot, '.') && table?.text !== 'excluded' && source?.text === column?.text && rest.length === 0;
+}
+
 function readAssignments(
-  terms: Terms,
+  all: readonly Terms[],
   context: SqlContext,
 ): Pick<Change, 'action' | 'columns' | 'adjusted' | 'values'> {
-  const all = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
   const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
   const columns = all.flatMap(listAssignedColumns);
   const actions = new Set<ChangeAction>();
@@ -151,7 +158,7 @@ function readUpdate(terms: Terms, context: SqlContext): Change {
   const selecting = conditions.filter((condition) => !condition.some(({ text }) => lockColumn.test(text))).flat();
   const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
-    ...readAssignments(terms, context),
+    ...readAssignments(listAssignments(terms), context),
     selector: listValues([...joined, ...selecting], context),
   };
   return applyChoice(update, joined, selecting);
@@ -175,7 +182,8 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   if (listNames(key).some((name) => generators.test(name))) return insert;
 
   const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
-  const assignments = readAssignments(conflict, context);
+  const changing = listAssignments(conflict).filter((assignment) => !keepsValue(assignment));
+  const assignments = readAssignments(changing, context);
   const isPlain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && isGiven(rows));
   const values = [...insert.values, ...assignments.values];
   return { ...insert, ...assignments, action: isPlain ? assignments.action : 'opaque', values };

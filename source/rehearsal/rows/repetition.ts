@@ -1,0 +1,41 @@
+/** Tells the same effect twice from a second write that has another one. It is pure. */
+import type { StatementFinding } from '../trace/compare.ts';
+import { hasUsualValues, type Matching } from '../trace/match.ts';
+import { idValue, listSteps } from '../trace/values.ts';
+import type { Deviation } from './deviations.ts';
+import type { Measure, Measures } from './measure.ts';
+import { isConstant, type TableProfile } from './profile.ts';
+
+/** An application may use one statement for its work, and for a warning or for the state of a failed attempt. */
+export function repeatsEffect({ difference, write, expected }: StatementFinding, matching: Matching): boolean {
+  if (difference.kind !== 'repeated' || expected === undefined) return false;
+  const runs = matching.runs.get(expected) ?? [];
+  if (write.action === 'add') return runs.filter((run) => hasUsualValues(run, expected)).length > 1;
+  const [first] = runs;
+  if (write.action !== 'set' || first === undefined) return true;
+
+  // The first run must have had the usual effect, or the second cannot have had it again.
+  if (!hasUsualValues(first, expected)) return false;
+  const differInNumbers = runs.every(({ values }) => listSteps(first.values.join(), values.join()) !== null);
+  return difference.weight !== 'unknown' || differInNumbers;
+}
+
+/** A copy may have the next number, as a position in a list does. */
+const toKind = ({ value }: Pick<Measure, 'value'>): string | undefined => value?.replace(/-?\d[\d.]*/g, '0');
+
+/**
+ * Whether the surplus rows are of another kind: they lack a value that marks each row of a clean request. A value with
+ * the id marks no kind, because an application may alter it to make a copy unique.
+ */
+export function addsOtherKind(deviation: Deviation, table: TableProfile | undefined, actual: Measures): boolean {
+  if (deviation.quantity !== 'added' || deviation.amount <= deviation.max || !isConstant(deviation)) return false;
+  const initial = [...(table?.measures.values() ?? [])].filter(({ quantity }) => quantity === 'initial');
+  return [...Map.groupBy(initial, ({ cell }) => cell)].some(([cell, usual]) => {
+    const marksEachRow = usual.reduce((sum, { min }) => sum + min, 0) === deviation.max;
+    if (!marksEachRow || usual.some(({ value }) => value?.includes(idValue))) return false;
+    const kinds = new Set(usual.map(toKind));
+    const values = [...actual.values()].filter((measure) => measure.cell === cell && measure.quantity === 'initial');
+    const alike = values.filter((measure) => kinds.has(toKind(measure)));
+    return alike.reduce((sum, { amount }) => sum + amount, 0) <= deviation.max;
+  });
+}

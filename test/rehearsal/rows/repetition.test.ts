@@ -1,0 +1,79 @@
+/** "Applied twice" needs the same effect twice. */
+import { expect, test } from 'vitest';
+import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
+import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
+import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
+import type { Row } from '../../../source/systems/contract/relay/rows.ts';
+import { transaction } from '../../ui/trace/statements.ts';
+
+const place = { server: 0, system: 'postgres' };
+
+/** Each statement commits by itself, and the request adds these rows to the table `items`. */
+function observe(texts: readonly string[], added: readonly Row[]): ObservedRequest {
+  const statements = texts.flatMap((text) => transaction(0, text)).map((sent) => ({ ...sent, tables: ['0 items'] }));
+  const changes = added.map((after) => ({ ...place, table: 'items', key: crypto.randomUUID(), before: null, after }));
+  return { statements, rows: { changes, unread: [] } };
+}
+
+function judge(sendClean: () => ObservedRequest, cut: ObservedRequest, accepted: string[] = []): string {
+  const { result, differences } = compareRequest(learnProfile([1, 2, 3].map(sendClean), accepted), cut, true);
+  const serious = differences.filter(({ weight }) => weight !== 'harmless');
+  return [result, ...new Set(serious.map(({ kind }) => kind))].join(' ');
+}
+
+function insert(names: readonly string[], stored = names): ObservedRequest {
+  const session = crypto.randomUUID().slice(0, 13);
+  const texts = names.map((name) => `INSERT INTO items (session, name) VALUES ('${session}', '${name}')`);
+  return observe(
+    texts,
+    stored.map((name) => ({ session, name })),
+  );
+}
+
+test.each([
+  [['warning.0', 'notice.0'], 'unknown unexpected'],
+  [['notice.0', 'notice.0'], 'repeated repeated'],
+  [['notice.0', 'notice.1'], 'repeated repeated'],
+  [['warning.0', 'notice.0', 'notice.0'], 'repeated repeated'],
+])('the rows %j, where a clean request adds one notice, are judged as %s', (names, expected) => {
+  expect(judge(() => insert(['notice.0']), insert(names))).toBe(expected);
+});
+
+test('an extra row in an accepted table is a note', () => {
+  expect(judge(() => insert(['notice.0']), insert(['warning.0', 'notice.0']), ['items'])).toBe('all');
+});
+
+test('a first copy that stays in another state is a repetition', () => {
+  expect(judge(() => insert(['new'], ['paid']), insert(['new', 'new'], ['new', 'paid']))).toBe('repeated repeated');
+});
+
+function rewrite(...documents: readonly object[]): ObservedRequest {
+  const values = documents.map((document) => JSON.stringify(document));
+  const updates = values.flatMap((value) => ['SELECT doc FROM items', `UPDATE items SET doc = '${value}'`]);
+  return observe(['INSERT INTO items DEFAULT VALUES', ...updates], [{ doc: values.at(-1) ?? null }]);
+}
+
+test('a record of a failed attempt only differs, but a list that is extended twice is a repetition', () => {
+  const done = { errors: [], retries: 2, state: 'succeeded' };
+  const failed = { errors: ['connection lost'], retries: 1, state: 'retrying' };
+  expect(judge(() => rewrite(done), rewrite(failed, { ...failed, state: 'succeeded' }))).toBe('unknown changed');
+  const once = { items: ['pen'] };
+  expect(judge(() => rewrite(once), rewrite(once, { items: ['pen', 'pen'] }))).toBe('repeated repeated');
+});
+
+test.each([
+  ['items.ended_ms', 'all'],
+  ['items.ended_ms + 1', 'repeated repeated'],
+])('a second upsert that sets a time to %s is judged as %s', (expression, expected) => {
+  let endedMs = Date.now();
+  function upsert(runs: number): ObservedRequest {
+    endedMs += 150;
+    const text = `INSERT INTO items (step, ended_ms, kept_ms) VALUES (1, ${endedMs}, (EXTRACT(EPOCH FROM now()) * 1000)::bigint)
+      ON CONFLICT (step) DO UPDATE SET ended_ms = ${expression} RETURNING ended_ms`;
+    const request = observe(Array(runs).fill(text), [{ step: '1', ended_ms: String(endedMs) }]);
+    for (const change of request.rows?.changes ?? []) Object.assign(change, { readAt: endedMs + 20 });
+    return request;
+  }
+  const clean = [upsert(1), upsert(1), upsert(1)];
+  expect(judge(() => clean.shift() ?? upsert(1), upsert(2))).toBe(expected);
+});
