@@ -14,7 +14,7 @@ import { type TracedStatement, toStatementKey } from './trace/types.ts';
 
 const maxListedStatements = 3;
 
-export const findCutRequest = ({ requests }: TrialRun): TracedRequest | undefined =>
+export const findCutRequest = ({ requests }: Pick<TrialRun, 'requests'>): TracedRequest | undefined =>
   requests.find(({ cut }) => cut !== null);
 
 /** Whether the statement that was cut, or the work that it was to commit, was sent again and committed. */
@@ -40,7 +40,7 @@ export function isResent(
 }
 
 /** The request that was cut is judged alone, and the others by their sum. Returns null if no write is visible. */
-export function compareRun({ path, apps }: Rehearsal, run: TrialRun): WriteComparison | null {
+function compareRequests({ path, apps }: Rehearsal, run: TrialRun): WriteComparison | null {
   if (!path?.expectation.isVisible) return null;
   const raced = run.requests.find(({ twin }) => twin !== null);
   if (raced !== undefined) return path.expectation.compareRace(raced);
@@ -51,6 +51,27 @@ export function compareRun({ path, apps }: Rehearsal, run: TrialRun): WriteCompa
   if (cutRequest === undefined) return isReliable ? totals : null;
   const own = path.expectation.compare(cutRequest, cutRequest.isAcknowledged);
   return isReliable && isDamaged(totals) && !isDamaged(own) ? totals : own;
+}
+
+/** A restart by paws-top repairs nothing for a trial, but the damage that it brings to light counts. */
+export function compareRun(rehearsal: Rehearsal, run: TrialRun): WriteComparison | null {
+  const current = compareRequests(rehearsal, run);
+  if (run.owed === null) return current;
+  const beforeRestart = compareRequests(rehearsal, { ...run, requests: run.owed.requests });
+  return current?.result === 'repeated' ? current : beforeRestart;
+}
+
+/** What was missing before a restart stays missing, whatever later reads find. */
+function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
+  const { owed, wait, requests } = run;
+  if (owed === null || rehearsal.writes === null) return {};
+  const current = rehearsal.writes.tally(requests);
+  const lostIds = [...new Set([...owed.lostIds, ...current.lostIds])];
+  if (wait === 'interrupted') return { lostIds, isInterrupted: true };
+
+  const wasIncomplete = owed.lostIds.length > 0 || isDamaged(compareRun(rehearsal, run));
+  const isComplete = current.lostIds.length + current.unread === 0 && !isDamaged(compareRequests(rehearsal, run));
+  return wasIncomplete && isComplete ? { lostIds, needsRestart: true } : { lostIds };
 }
 
 /** A read of the id can answer for a function or a script that gets this id, and for those of its queue. */
@@ -73,6 +94,7 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial
     ...run.planned.subject,
     ...run.observation,
     ...readBack,
+    ...describeOwedWork(rehearsal, run),
   };
   const cutRequest = findCutRequest(run);
   if (cutRequest !== undefined && path !== null) trial.isResent = isResent(cutRequest, path.expectation);
@@ -122,8 +144,9 @@ function listUncutWrites(rehearsal: Rehearsal): string[] {
 
 /** Lists what clean requests stored with their id after the learning had stopped watching them. */
 function listLateWrites(rehearsal: Rehearsal): string[] {
-  const { writes, path, runs } = rehearsal;
-  const [firstTested] = runs[0]?.requests ?? [];
+  const { writes, path, runs, replacedRuns } = rehearsal;
+  const tested = new Set([...runs, ...replacedRuns].flatMap(({ requests }) => requests));
+  const firstTested = writes?.log.requests.find((request) => tested.has(request));
   if (writes === null || path === null || firstTested === undefined) return [];
   const cut = new Set(path.points.flatMap((point) => point.writes.map(toStatementKey)));
   const clean = writes.log.requests.slice(0, writes.log.requests.indexOf(firstTested));

@@ -12,6 +12,7 @@ const lossFix =
   'Acknowledge a write, or remove its job, only once it is stored. A new connection needs the whole transaction again.';
 const leftoverFix =
   "The job or lock is still stored. Release it after a lost connection, or shorten the queue's lock timeout, and set --settle above that.";
+const restartFix = 'Resume unfinished work while the application runs, and not only at its start.';
 const exitFix =
   'Handle the error of a lost connection, also in background work. If the exit is intended, let a supervisor restart the process.';
 const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
@@ -34,6 +35,8 @@ function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | 
 export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {
   // The user's checks do not run in a race.
   if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
+  if (trial.needsRestart) return [restartFix];
+  if (trial.isInterrupted) return [];
   const isUndone = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
   if (isUndone && listLeftovers(trial.data).length > 0) return [leftoverFix];
   const dataFix = dataFixes[trial.outcome];

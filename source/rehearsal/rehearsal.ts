@@ -38,6 +38,7 @@ function createRehearsal(options: RehearsalOptions, onProgress?: OnProgress): Re
     client,
     writes,
     runs: [],
+    replacedRuns: [],
     fruitlessWaits: new Set(),
     lostWrites: new Set(),
     endedWrites: [],

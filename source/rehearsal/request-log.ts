@@ -79,6 +79,18 @@ export class TracedRequest implements RequestTrace {
     return `${count} ${event}`;
   }
 
+  /** Returns what it has stored so far. Later statements and rows do not join the copy. */
+  copy(): TracedRequest {
+    const copy = new TracedRequest(this.id, this.cutAt);
+    for (const logged of this.logged) copy.logged.add(logged);
+    copy.rows.changes.push(...this.rows.changes);
+    copy.rows.unread.push(...this.rows.unread);
+    copy.batches.push(...this.batches);
+    copy.cut = this.cut;
+    copy.isAcknowledged = this.isAcknowledged;
+    return copy;
+  }
+
   get statements(): readonly TracedStatement[] {
     const own = [...this.logged].map(({ statement }) => statement);
     // A single row with two ids only refers to this request.

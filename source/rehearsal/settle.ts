@@ -4,6 +4,7 @@ import { waitUntil } from '../base/wait.ts';
 import { compareRun } from './evidence.ts';
 import { listMissing } from './expectation.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
+import { listIds } from './writes.ts';
 
 const intervalMs = 250;
 
@@ -13,43 +14,73 @@ export function findLateWaitMs({ launcher, path, writes, settleMs, limitMs }: Re
   return launcher === null ? 0 : limitMs;
 }
 
+const listLostIds = ({ writes }: Rehearsal, run: TrialRun): readonly string[] =>
+  writes?.tally(run.requests).lostIds ?? [];
+
+function isIncomplete(rehearsal: Rehearsal, run: TrialRun): boolean {
+  const data = compareRun(rehearsal, run);
+  return listLostIds(rehearsal, run).length > 0 || (data !== null && listMissing(data).length > 0);
+}
+
+/** No late write can change the verdict of a race, or of a trial that has failed for good. */
+export function isDecided(rehearsal: Rehearsal, run: TrialRun): boolean {
+  if (run.observation.health !== 'working' || run.planned.subject.kind === 'race') return true;
+  const duplicatedIds = rehearsal.writes?.tally(run.requests).duplicatedIds ?? [];
+  return duplicatedIds.length > 0 || compareRun(rehearsal, run)?.result === 'repeated';
+}
+
+const mayWriteLate = ({ path }: Rehearsal, { observation }: TrialRun): boolean =>
+  path?.expectation.timing.hasWorker === true || observation.mayRetryLater === true;
+
+/** Whether a late write may still change its verdict. */
+function isOpen(rehearsal: Rehearsal, run: TrialRun): boolean {
+  const { planned, endedAt, wait } = run;
+  const isInTime = wait === 'pending' && performance.now() < endedAt + findLateWaitMs(rehearsal);
+  if (!isInTime || isDecided(rehearsal, run)) return false;
+  return planned.point === undefined ? isIncomplete(rehearsal, run) : mayWriteLate(rehearsal, run);
+}
+
 /** Waits until nothing more is to be expected from these trials, or the application exits. */
 export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
   const { application, writes, path, signal, print } = rehearsal;
   if (writes === null || path === null) return;
-  const { hasWorker } = path.expectation.timing;
-  const waitMs = findLateWaitMs(rehearsal);
-  const listLostIds = (run: TrialRun) => writes.tally(run.requests).lostIds;
+  const pending = runs.filter((run) => run.wait === 'pending' && !isDecided(rehearsal, run));
+  const requests = pending.flatMap((run) => run.requests);
+  const unread = requests.filter((request) => writes.tally([request]).unread > 0);
+  await writes.readBack([...listIds(unread), ...writes.tally(requests).lostIds]);
 
-  function isIncomplete(run: TrialRun): boolean {
-    const data = compareRun(rehearsal, run);
-    return listLostIds(run).length > 0 || (data !== null && listMissing(data).length > 0);
+  const last = pending.findLast((run) => isOpen(rehearsal, run));
+  if (last !== undefined) {
+    const timeoutMs = last.endedAt + findLateWaitMs(rehearsal) - performance.now();
+    const { hasWorker } = path.expectation.timing;
+    const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
+    print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
+
+    const isSettled = async (): Promise<boolean> => {
+      await writes.log.rows.catchUp();
+      await writes.readBack(writes.tally(requests).lostIds);
+      return application.hasExited() || !pending.some((run) => isOpen(rehearsal, run));
+    };
+    await waitUntil(isSettled, { intervalMs, timeoutMs, signal });
+    signal.throwIfAborted();
   }
-  const hasFailed = (run: TrialRun): boolean =>
-    run.observation.health !== 'working' ||
-    writes.tally(run.requests).duplicatedIds.length > 0 ||
-    compareRun(rehearsal, run)?.result === 'repeated';
+  if (!application.hasExited()) for (const run of pending) run.wait = 'over';
+}
 
-  // Only a pass needs the whole wait.
-  const mayPass = !rehearsal.runs.some(hasFailed);
-  function isOpen(run: TrialRun): boolean {
-    const { observation, planned, endedAt } = run;
-    if (performance.now() >= endedAt + waitMs || hasFailed(run)) return false;
-    if (planned.point === undefined) return isIncomplete(run);
-    return (hasWorker || observation.mayRetryLater === true) && (mayPass || isIncomplete(run));
+/**
+ * Call it before a restart, which may complete the work of earlier trials, or discard their late retries. It asks the
+ * application nothing, since that may have stopped working.
+ */
+export async function recordOwedWork(rehearsal: Rehearsal): Promise<void> {
+  await rehearsal.writes?.log.rows.catchUp();
+  const repetitions = rehearsal.runs.map(({ repetition }) => repetition).filter((run) => run !== null);
+  for (const run of [...rehearsal.runs, ...repetitions]) {
+    if (run.owed !== null || isDecided(rehearsal, run)) continue;
+    const lostIds = listLostIds(rehearsal, run);
+    const owesWork = isIncomplete(rehearsal, run);
+    // Its time may have run out while the application hung, and only `settle` keeps its readings up to date.
+    const isUnclear = lostIds.length > 0 || (owesWork && mayWriteLate(rehearsal, run));
+    if (run.wait === 'pending') run.wait = isUnclear || isOpen(rehearsal, run) ? 'interrupted' : 'over';
+    if (owesWork) run.owed = { requests: run.requests.map((request) => request.copy()), lostIds };
   }
-
-  const last = runs.findLast(isOpen);
-  if (last === undefined) return;
-  const timeoutMs = last.endedAt + waitMs - performance.now();
-  const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
-  print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
-
-  const isSettled = async (): Promise<boolean> => {
-    await writes.log.rows.catchUp();
-    await writes.readBack(runs.flatMap(listLostIds));
-    return application.hasExited() || !runs.some(isOpen);
-  };
-  await waitUntil(isSettled, { intervalMs, timeoutMs, signal });
-  signal.throwIfAborted();
 }

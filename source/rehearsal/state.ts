@@ -53,6 +53,13 @@ export type PlannedTrial = {
   run(): Promise<TrialObservation>;
 };
 
+/** What a trial still owed when paws-top restarted the application. */
+export type OwedWork = {
+  /** Copies of its requests, which later statements do not join. */
+  readonly requests: readonly TracedRequest[];
+  readonly lostIds: readonly string[];
+};
+
 /** A trial that has run. Late statements can still change its result. */
 export type TrialRun = {
   readonly planned: PlannedTrial;
@@ -61,6 +68,9 @@ export type TrialRun = {
   readonly endedAt: number;
   observation: TrialObservation;
   check: TrialCheck | null;
+  /** `interrupted`: a restart came before the wait for its late writes was over. */
+  wait: 'pending' | 'over' | 'interrupted';
+  owed: OwedWork | null;
   /** The second run of this trial or of one with the same damage, which must show damage too. */
   repetition: TrialRun | null;
 };
@@ -70,6 +80,8 @@ export type Rehearsal = RehearsalOptions & {
   readonly client: AppClient;
   readonly writes: TestWrites | null;
   readonly runs: TrialRun[];
+  /** The first runs of the trials that ran again, because a restart had ended their wait. */
+  readonly replacedRuns: TrialRun[];
   /** The situations in which a wait for a late write has brought nothing. */
   readonly fruitlessWaits: Set<string>;
   /** The statements that were still missing after such a wait, which has failed the rehearsal. */

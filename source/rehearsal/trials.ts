@@ -12,7 +12,7 @@ import { lastingDamageError, sendCleanWrite } from './learn.ts';
 import { findCutContext } from './plan.ts';
 import { learnPairs } from './race-trial.ts';
 import type { TracedRequest } from './request-log.ts';
-import { findLateWaitMs, settle } from './settle.ts';
+import { findLateWaitMs, isDecided, recordOwedWork, settle } from './settle.ts';
 import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
 import { listIds } from './writes.ts';
 
@@ -30,9 +30,10 @@ export function findServerError({ relays }: Rehearsal): StackError | null {
   return error === undefined ? null : new StackError(error.code, `The relay lost its server: ${error.message}`);
 }
 
-async function restart({ application, print }: Rehearsal): Promise<void> {
-  print('    restarting the application');
-  await application.start();
+async function restart(rehearsal: Rehearsal): Promise<void> {
+  await recordOwedWork(rehearsal);
+  rehearsal.print('    restarting the application');
+  await rehearsal.application.start();
 }
 
 function observeTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
@@ -52,7 +53,16 @@ async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<Tr
   if (serverError !== null) throw serverError;
 
   const requests = writes?.log.requests.slice(earlierWrites) ?? [];
-  const run = { planned, observation, requests, endedAt: performance.now(), check: null, repetition: null };
+  const run: TrialRun = {
+    planned,
+    observation,
+    requests,
+    endedAt: performance.now(),
+    check: null,
+    wait: 'pending',
+    owed: null,
+    repetition: null,
+  };
   // The requests of a fault are judged by their sum, to which a late write counts only until the next trial.
   if (planned.point === undefined) await settle(rehearsal, [run]);
   return run;
@@ -72,7 +82,9 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const { result } = path.expectation.compareStatements(last, true);
   if (result === 'dropped' || result === 'repeated') {
     // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
-    run.observation = { ...observation, isRestarted: true };
+    await settle(rehearsal, [run]);
+    run.observation = { ...observation, ...application.withExit(observation), isRestarted: true };
+    if (!isDecided(rehearsal, run)) await verify(rehearsal, run, false);
     if (await learnAfterRestart(rehearsal)) return;
     run.observation = {
       ...observation,
@@ -123,8 +135,8 @@ async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): 
 }
 
 /** Whether the request met a trial's cut or fault, or checked the recovery from it. */
-function isDisturbed({ runs }: Rehearsal, request: TracedRequest): boolean {
-  const all = runs.flatMap((run) => [run.requests, run.repetition?.requests ?? []]);
+function isDisturbed({ runs, replacedRuns }: Rehearsal, request: TracedRequest): boolean {
+  const all = [...runs, ...replacedRuns].flatMap((run) => [run.requests, run.repetition?.requests ?? []]);
   return all.some((requests) => requests.indexOf(request) > requests.findIndex(({ precedesFault }) => precedesFault));
 }
 
@@ -149,8 +161,10 @@ export async function recordLateExit(rehearsal: Rehearsal): Promise<boolean> {
   return true;
 }
 
-const findLateSuspect = (runs: readonly TrialRun[]): TrialRun | undefined =>
-  runs.findLast(({ observation }) => observation.mayRetryLater) ?? runs.at(-1);
+function findLateSuspect(runs: readonly TrialRun[]): TrialRun | undefined {
+  const inOrder = runs.toSorted((a, b) => a.endedAt - b.endedAt);
+  return inOrder.findLast(({ observation }) => observation.mayRetryLater) ?? inOrder.at(-1);
+}
 
 /** A late write may have broken what held straight after its trial. */
 async function verifyAgain(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
@@ -242,9 +256,43 @@ function needsApplication(rehearsal: Rehearsal): boolean {
   return faults.some((run) => isDamaged(compareRun(rehearsal, run)));
 }
 
+async function concludeTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  const { writes, path } = rehearsal;
+  await recover(rehearsal, run);
+  // `settle` has read the requests of a fault that the application has survived.
+  const isRead = run.planned.point === undefined && run.wait === 'over';
+  if (!isRead) await writes?.readBack(listIds(run.requests));
+  await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
+  rehearsal.onTrialEnded();
+}
+
+/**
+ * Waits for the late writes of the trials from `first` on. A trial whose wait was ended by another's restart shows
+ * nothing of its own, so it runs once more. That is quicker than a whole wait after each trial.
+ */
+async function settleTrials(rehearsal: Rehearsal, first: number): Promise<void> {
+  const { runs, replacedRuns, print } = rehearsal;
+  function needsSecondRun(run: TrialRun): boolean {
+    const isOpen = run.wait === 'interrupted' && !isDecided(rehearsal, run) && run.check?.result !== 'failed';
+    return isOpen && !replacedRuns.some(({ planned }) => planned === run.planned);
+  }
+
+  do {
+    for (const interrupted of runs.slice(first).filter(needsSecondRun)) {
+      const { planned } = interrupted;
+      replacedRuns.push(interrupted);
+      print(`  repeating ${planned.subject.id}, because a restart ended its wait`);
+      const run = await observeTrial(rehearsal, planned);
+      runs[runs.indexOf(interrupted)] = run;
+      await concludeTrial(rehearsal, run);
+    }
+    await settle(rehearsal, runs.slice(first));
+    await recordLateExit(rehearsal);
+  } while (runs.slice(first).some(needsSecondRun));
+}
+
 /** Runs the cuts, or the faults. A fault may end in a restart, which must not cancel the late retry of a cut. */
 export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
-  const { writes, path } = rehearsal;
   const first = rehearsal.runs.length;
   const startedAt = performance.now();
   for (const [index, planned] of trials.entries()) {
@@ -252,15 +300,11 @@ export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTr
     const run = await observeTrial(rehearsal, planned);
     rehearsal.runs.push(run);
     if (run.observation.health !== 'working' && !needsApplication(rehearsal)) return rehearsal.onTrialEnded();
-    await recover(rehearsal, run);
-    await writes?.readBack(listIds(run.requests));
-    await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
-    rehearsal.onTrialEnded();
+    await concludeTrial(rehearsal, run);
   }
 
+  await settleTrials(rehearsal, first);
   const runs = rehearsal.runs.slice(first);
-  await settle(rehearsal, runs);
-  await recordLateExit(rehearsal);
   await verifyAgain(rehearsal, runs);
   await confirmDamage(rehearsal, runs);
   await confirmStall(rehearsal, runs);

@@ -20,6 +20,11 @@ export type Shop = {
   readonly updatesStock?: boolean;
   readonly usesTransaction?: boolean;
   readonly exitsAfterRetry?: boolean;
+  /** It exits if a statement that begins with this text fails. */
+  readonly exitsAt?: string | undefined;
+  readonly exitsAtTimeout?: boolean;
+  /** At its start, it does the work that it has acknowledged, and not finished. */
+  readonly resumesAtStart?: boolean;
   /** After this many failures, its worker stores nothing until a restart. */
   readonly stallsAfterFailures?: number;
   /** After a failure, it never updates the stock again, not even after a restart. */
@@ -41,6 +46,7 @@ function simulateShop(shop: Shop) {
   const server = simulateServer();
   const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
   const pool: Connection[] = [];
+  const unfinished = new Set<string>();
   let isStockLocked = false;
   let process = { hasExited: true, failures: 0 };
 
@@ -63,8 +69,15 @@ function simulateShop(shop: Shop) {
   async function tryToStore(id: string): Promise<boolean> {
     const connection = pool.pop() ?? server.connect();
     let answer: Answer = 'ok';
-    for (const query of listQueries(id)) if (answer === 'ok') answer = await server.send(connection, query);
+    for (const query of listQueries(id)) {
+      answer = await server.send(connection, query);
+      if (answer === 'ok') continue;
+      if (shop.exitsAt !== undefined && query.text.startsWith(shop.exitsAt)) process.hasExited = true;
+      break;
+    }
+    if (answer === 'ok') unfinished.delete(id);
     if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
+    if (answer === 'silence' && shop.exitsAtTimeout) process.hasExited = true;
 
     if (answer !== 'ok' && (shop.leavesStockLocked || shop.disablesStock)) isStockLocked = true;
     if (answer !== 'ok' && shop.storesLock)
@@ -78,6 +91,7 @@ function simulateShop(shop: Shop) {
   /** An exit or a restart discards the work that is waiting. */
   async function storeLater(id: string, delayMs: number, isRetry: boolean): Promise<void> {
     const owner = process;
+    unfinished.add(id);
     await pause(delayMs);
     if (owner.hasExited) return;
     if (!isRetry && owner.failures === shop.stallsAfterFailures) return;
@@ -111,6 +125,7 @@ function simulateShop(shop: Shop) {
       if (shop.disablesStock) isStockLocked = false;
       for (const connection of pool.splice(0)) server.close(connection);
       process = { hasExited: false, failures: 0 };
+      if (shop.resumesAtStart) for (const id of [...unfinished]) await tryToStore(id);
     },
     // It runs on, so that the tables also show what the rehearsal did not wait for.
     async stop() {},

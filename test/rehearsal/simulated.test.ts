@@ -96,7 +96,7 @@ test.each<[Shop, string, string]>([
   expect(outcomes).toEqual([`postgres:demotion ${demotion}`, `postgres:blackhole ${blackhole}`]);
 });
 
-test('a rehearsal fails if the tables are damaged, and passes if they are not', async () => {
+test('a rehearsal fails if the tables are damaged, and passes if they are not', { timeout: 120_000 }, async () => {
   const shops = fc.record({
     retryMs: fc.option(fc.integer({ min: 10, max: 9_000 }), { nil: undefined, freq: 3 }),
     workerMs: fc.option(fc.nat(2_000), { nil: undefined, freq: 2 }),
@@ -113,4 +113,61 @@ test('a rehearsal fails if the tables are damaged, and passes if they are not', 
     expect(verdict, why).toBe(isDamaged ? 'failed' : 'passed');
   });
   await fc.assert(property, { numRuns: 20 });
+});
+
+const shortWaits = { limitMs: 3_000, settleMs: 3_000 };
+
+describe.each([{ hasRead: true }, { hasRead: false }])(
+  'a restart by paws-top, with hasRead: $hasRead',
+  ({ hasRead }) => {
+    const missing = hasRead ? 'lost' : 'dropped';
+
+    test('does not repair the loss of an earlier trial', async () => {
+      const shop = { workerMs: 14, resumesAtStart: true, isIdempotent: true, exitsAtTimeout: true };
+      const { trials } = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, only: ['demotion', 'blackhole'] });
+      expect(trials[0]).toMatchObject({ kind: 'demotion', verdict: 'failed', outcome: missing, needsRestart: true });
+    });
+
+    test('does not turn the late retry of an earlier trial into a loss', async () => {
+      const shop = { retryMs: 2_000, usesTransaction: true, exitsAt: 'COMMIT' };
+      const { trials } = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, only: ['cut-before'] });
+      expect(trials.map(({ outcome }) => outcome)).toEqual(['stored', 'retried', 'exited']);
+    });
+  },
+);
+
+test('a duplicate that a restart brings to light fails its trial', async () => {
+  const shop = { workerMs: 14, resumesAtStart: true, exitsAtTimeout: true };
+  const { trials } = await rehearseSimulatedShop(shop, {
+    ...shortWaits,
+    only: ['answer-lost', 'blackhole'],
+    hasRead: true,
+  });
+  expect(trials.map(({ outcome }) => outcome)).toEqual(['duplicated', 'exited']);
+});
+
+test('each trial has the same verdict alone as in the whole run', { timeout: 120_000 }, async () => {
+  const shops = fc.record({
+    retryMs: fc.option(fc.integer({ min: 10, max: 2_000 }), { nil: undefined, freq: 2 }),
+    workerMs: fc.option(fc.nat(300), { nil: undefined, freq: 3 }),
+    exitsAt: fc.constantFrom(undefined, 'UPDATE', 'COMMIT'),
+    resumesAtStart: fc.boolean(),
+    isIdempotent: fc.boolean(),
+    updatesStock: fc.boolean(),
+    usesTransaction: fc.boolean(),
+    hasNoQueryTimeout: fc.boolean(),
+    exitsAtTimeout: fc.boolean(),
+  });
+  // A duplicate that a restart brings to light is real, and fails its trial although that passes alone.
+  const safeToResume = shops.filter(({ resumesAtStart, isIdempotent }) => isIdempotent || !resumesAtStart);
+  const property = fc.asyncProperty(safeToResume, fc.boolean(), fc.gen(), async (shop, hasRead, draw) => {
+    const reorder = <Cut>(cuts: Cut[]) => draw(() => fc.shuffledSubarray(cuts, { minLength: cuts.length }));
+    const whole = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, reorder });
+    expect(whole.trials.length).toBeGreaterThan(4);
+    for (const { id, verdict, outcome } of whole.trials) {
+      const alone = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, only: [id] });
+      expect(alone.trials, `${outcome} in the whole run`).toMatchObject([{ id, verdict }]);
+    }
+  });
+  await fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 12), endOnFailure: true });
 });

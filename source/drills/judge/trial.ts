@@ -37,9 +37,11 @@ const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure:
 export function classifyData(trial: Trial): TrialOutcome | null {
   const { duplicatedIds, lostIds, unread, data, check, isConfirmed, isCoveredByRead, health } = trial;
   if (duplicatedIds.length > 0) return 'duplicated';
-  if (lostIds.length > 0 && health === 'working') return 'lost';
   // An application that has stopped may still have the job, and do it later.
-  if (data?.result === 'dropped' && health !== 'working') return 'unverified';
+  const hasHadTime = health === 'working' && trial.isInterrupted !== true;
+  if (lostIds.length > 0 && hasHadTime) return 'lost';
+  if (data?.result === 'dropped' && !hasHadTime) return 'unverified';
+  if (data?.result === 'partial' && trial.isInterrupted) return 'unverified';
   if (isDamaged(data) && isConfirmed !== false) return data.result;
   if (check?.result === 'failed') return 'check-failed';
   if (isConfirmed === false) return 'unconfirmed';

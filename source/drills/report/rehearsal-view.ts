@@ -211,6 +211,8 @@ export function toTrialProblem(trial: TrialResult): TrialProblem {
     ['check', trial.check?.why ?? ''],
     ['error', why ?? ''],
     ['note', trial.needsEarlierTrials ? 'This trial passes alone, so the failure needs the earlier cuts too.' : ''],
+    ['note', trial.needsRestart ? 'The work was done only after paws-top had restarted the application.' : ''],
+    ['note', trial.isInterrupted ? 'The failure of another trial ended the wait for this work; run it alone.' : ''],
     ...fixes.map((text) => ['fix', text] as const),
   ];
   return { title: describeTrial(trial), facts: facts.filter(([, text]) => text !== ''), output, repeat };

@@ -91,6 +91,10 @@ type TrialData = {
   readonly check?: TrialCheck;
   /** The application stopped storing, but did not when the trial ran again after a restart. */
   readonly needsEarlierTrials?: boolean;
+  /** Its missing work was done only after paws-top had restarted the application. */
+  readonly needsRestart?: boolean;
+  /** It still owed work when another trial's failure ended the wait for that, in both of its runs. */
+  readonly isInterrupted?: boolean;
 };
 
 export type TrialReadBack = {
