@@ -14,6 +14,7 @@ import { openProjectEngine, type ProjectEngine } from '../platform/compose/proje
 import { listServiceContainers } from '../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
+import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { type ActivityChange, ActivityLog } from './activity.ts';
 import { catchUp } from './catch-up.ts';
 import type { WatchLine } from './output.ts';
@@ -103,7 +104,8 @@ export class WatchSession {
 
   async #run(): Promise<void> {
     const platform = await this.#options.connect();
-    const engine = openProjectEngine(platform, { env: this.#options.env, mayFetch: true });
+    const { env } = this.#options;
+    const engine = openProjectEngine(platform, { env, mayFetch: true, startsServer: startsStatefulServer });
     try {
       for (;;) {
         await this.#waitForTurn();
