@@ -33,10 +33,12 @@ export async function catchUp(change: PreparedChange, context: CatchUpContext): 
     const built = await prepareChange(engine, launch.project, { ...request, hasImages: true });
     signal.throwIfAborted();
 
+    const { changes } = built.plan;
+    // The replacement of a stopped service is not started, so there is no start to wait for.
     const isReplaced = (name: string): boolean =>
-      built.plan.changes.some(({ service, kind }) => service === name && kind === 'replace');
+      changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
     for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
-    if (built.plan.changes.length === 0) return;
+    if (changes.length === 0) return;
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
