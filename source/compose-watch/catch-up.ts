@@ -38,7 +38,8 @@ export async function catchUp(change: PreparedChange, context: CatchUpContext): 
     const isReplaced = (name: string): boolean =>
       changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
     for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
-    if (changes.length === 0) return;
+    // A job that runs every time has nothing to do if the build has changed nothing.
+    if (changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes')) return;
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
