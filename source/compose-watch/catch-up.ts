@@ -5,6 +5,7 @@ import type { ActionDependenciesOpener } from '../actions/project/leadership-mov
 import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
 import { OutputError } from '../actions/project/progress.ts';
 import { StackError } from '../base/errors.ts';
+import { harmCodes } from '../guard/guard.ts';
 import type { ActivityLog } from './activity.ts';
 
 type CatchUpContext = {
@@ -17,7 +18,8 @@ type CatchUpContext = {
 
 /**
  * The build takes no lock, so that it holds up no other change. A failure goes into the log, because the next save may
- * repair it. The replaced services are left as `replacing`. @throws StackError `precondition.busy`, or the signal's reason
+ * repair it. The replaced services are left as `replacing`.
+ * @throws StackError `precondition.busy`, the guard's refusal, or the signal's reason
  */
 export async function catchUp(change: PreparedChange, context: CatchUpContext): Promise<void> {
   const { activities, openDependencies, lock, signal } = context;
@@ -43,6 +45,8 @@ export async function catchUp(change: PreparedChange, context: CatchUpContext): 
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
+    // At the next save, Compose would make the replacement that the guard has just refused.
+    if (Object.values<string>(harmCodes).includes(error.code)) throw error;
     const { summary, output } = error instanceof OutputError ? error : { summary: error.message, output: [] };
     activities.fail(services, { activity: failedActivity, error: summary, output });
   }
