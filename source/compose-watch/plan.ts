@@ -15,6 +15,7 @@ import { StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
 import { harmCodes } from '../guard/guard.ts';
 import type { ComposeInput, ProjectEngine } from '../platform/compose/project/config.ts';
+import type { FileTimes } from '../platform/compose/project/file-times.ts';
 import { assertNoOtherWatch } from '../platform/compose/watch-lock.ts';
 import type { ComposeDependencies } from '../systems/contract/actions/types.ts';
 import type { WatchCall } from './process.ts';
@@ -23,6 +24,8 @@ export type WatchPlan = {
   readonly call: WatchCall;
   /** Builds the watched services, since Compose misses earlier edits (docker/compose#11079). Null if none has a build. */
   readonly catchUp: PreparedChange | null;
+  /** Identifies the files that the guard has judged. */
+  readonly fileTimes: FileTimes;
   /** Sentences on what the user would not expect. */
   readonly notices: readonly string[];
 };
@@ -98,6 +101,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   return {
     call: { input: pending.inputs[input] as ComposeInput, profiles, services },
     catchUp,
+    fileTimes: pending.launch.fileTimes,
     notices: [...warnings, ...listNotices({ declaring, watched, converged })],
   };
 }

@@ -11,6 +11,7 @@ import { findLockHolder } from '../base/process/lock.ts';
 import { pause, retryOnce, waitUntil, withTimeout } from '../base/wait.ts';
 import { lockFolderOf, lockStack } from '../journal/stack-lock.ts';
 import { openProjectEngine, type ProjectEngine } from '../platform/compose/project/config.ts';
+import { haveFilesChanged } from '../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -145,6 +146,8 @@ export class WatchSession {
     const watch = await this.#untilOtherChange((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
 
     try {
+      // Compose may have read an edit that the guard has not seen.
+      if (haveFilesChanged(plan.fileTimes)) return;
       // Compose has started first, so that it gets the saves that come too late for this build.
       watch.suspend();
       await this.#catchUp(engine, plan);
