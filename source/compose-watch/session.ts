@@ -58,6 +58,7 @@ export class WatchSession {
   #wake = new AbortController();
   #ownChangeCount = 0;
   #isLocking = false;
+  #hasUncheckedBuild = false;
   /** The project's containers when it last matched Compose's copy. */
   #knownIds: readonly string[] = [];
 
@@ -140,7 +141,8 @@ export class WatchSession {
     const onLine = (line: WatchLine): void => {
       this.activities.follow(line);
       if (line.kind === 'warning') this.#options.onNotice(`Compose warns: ${line.text}`);
-      if (line.kind === 'built') this.#wake.abort();
+      if (line.kind === 'building') this.#hasUncheckedBuild = true;
+      if (line.kind === 'building' || line.kind === 'built') this.#wake.abort();
     };
     this.activities.reset(plan.call.services);
     const watch = await this.#untilOtherChange((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
@@ -173,6 +175,7 @@ export class WatchSession {
       this.#setState('watching');
       this.#stop.signal.throwIfAborted();
       watch.assertRunning();
+      if (await this.#isBuildOutdated(engine)) return;
       if (this.activities.listServices('replacing').length > 0) await this.#followReplacement(engine, watch);
 
       if (await this.#hasOtherChange()) {
@@ -180,12 +183,25 @@ export class WatchSession {
         if (isWorking || this.activities.hasSyncedWithin(syncMs)) return;
         watch.suspend();
         await this.#waitForTurn();
-        if (listIds(await this.#listContainers(engine)).join() !== this.#knownIds.join()) return;
+        if (await this.#haveContainersChanged(engine)) return;
         watch.resume();
         continue;
       }
       await pause(tickMs, this.#wake.signal);
     }
+  }
+
+  async #haveContainersChanged(engine: ProjectEngine): Promise<boolean> {
+    return listIds(await this.#listContainers(engine)).join() !== this.#knownIds.join();
+  }
+
+  /** A plain `docker compose up` takes no lock, and a rebuild with the earlier files would undo it without the guard. */
+  async #isBuildOutdated(engine: ProjectEngine): Promise<boolean> {
+    if (!this.#hasUncheckedBuild) return false;
+    this.#hasUncheckedBuild = false;
+    const haveChanged = await this.#haveContainersChanged(engine);
+    // Once the build has ended, the new containers may be Compose's own.
+    return haveChanged && this.activities.listServices('replacing').length === 0;
   }
 
   /**

@@ -96,6 +96,14 @@ test('after a change that replaces a container, Compose reads the files anew, an
   await poll(readCalls).toEqual(['watch', 'build', 'watch', 'build']);
 });
 
+test('a build begins the watch anew if another program has replaced a container', async () => {
+  const { engine, print, readCalls } = await startSession();
+  engine.remove('first');
+  engine.put(createApi('second'));
+  print('Rebuilding service(s) ["api"] after changes were detected...');
+  await poll(readCalls).toEqual(['watch', 'build', 'watch', 'build']);
+});
+
 test('a build that a drill interrupts is repeated afterwards', async () => {
   const { session, lock, print, readCalls, readActivity } = await startSession();
   print('Rebuilding service(s) ["api"] after changes were detected...');
