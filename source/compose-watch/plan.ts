@@ -47,6 +47,9 @@ const firstVersionWithoutBuild = '2.32.0';
 /** Earlier versions may also replace an unchanged dependency that has a build section (docker/compose#13717). */
 const firstVersionKeepingDependencies = '5.2.0';
 
+/** Earlier versions may start a rebuilt service's finished jobs again, as 2.26 does (pkg/compose/watch.go). */
+const firstVersionSkippingJobs = '5.0.0';
+
 const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
 const listNames = (services: Services): readonly string[] => services.map(({ name }) => name);
 const formatNames = (services: Services): string => formatFullList(listNames(services));
@@ -80,6 +83,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   const loaded = [...new Set([...watched, ...selection.dependenciesOf(watched)])];
   const converged = rebuilt.length === 0 ? [] : loaded;
   assertReproducible(converged, watched);
+  if (isBefore(version, firstVersionSkippingJobs)) assertNoManualJob(converged, watched);
 
   // The planner would keep a container with an unexplained setting, but Compose replaces it.
   const mayBeReplaced = ({ hasUnexplainedSetting, image }: ServiceFacts): boolean =>
@@ -124,6 +128,14 @@ function assertReproducible(converged: Services, watched: Services): void {
     const message = `cannot watch: a rebuild would remove the containers of ${formatNames(scaled)} that were added with --scale; set \`replicas\` in the Compose file first`;
     throw new StackError('precondition.side-effect', message);
   }
+}
+
+/** Such a job may reset data. @throws StackError `precondition` */
+function assertNoManualJob(converged: Services, watched: Services): void {
+  const jobs = converged.filter((service) => service.jobAnswer === 'manual' && !watched.includes(service));
+  if (jobs.length === 0) return;
+  const message = `cannot watch: a rebuild may run ${formatNames(jobs)}, which should run only when you choose it; use Compose 5 or later, or change "jobs" in .paws-top.yaml`;
+  throw new StackError('precondition.side-effect', message);
 }
 
 /** Returns the guard's warnings. @throws StackError `precondition` */
