@@ -1,6 +1,6 @@
 /** Keeps what last happened to each watched service, from Compose's output and from the session's own steps. */
 import type { ServiceWatch, WatchActivity } from '../model/compose-watch.ts';
-import type { WatchLine } from './output.ts';
+import { parseRestartStep, type WatchLine } from './output.ts';
 
 export type FailedActivity = Extract<WatchActivity, `${string}-failed`>;
 
@@ -11,7 +11,9 @@ export type WatchFailure = {
   readonly output: readonly string[];
 };
 
-export type ActivityChange = Pick<ServiceWatch, 'service' | 'activity'> & { readonly failure?: WatchFailure };
+export type ActivityChange = Pick<ServiceWatch, 'service' | 'activity' | 'restart'> & {
+  readonly failure?: WatchFailure;
+};
 
 const maxOutputLines = 20;
 
@@ -95,11 +97,23 @@ export class ActivityLog {
         this.#failBatch(line.text);
         break;
       case 'output':
+        this.#followRestart(parseRestartStep(line.text));
         if (line.text.trim() !== '') this.#output = [...this.#output.slice(1 - maxOutputLines), line.text];
         break;
       case 'enabled':
       case 'warning':
         break;
+    }
+  }
+
+  #followRestart(step: string | null): void {
+    if (step === null) return;
+    for (const service of this.#announced) {
+      const entry = this.#services.get(service);
+      if (entry?.activity !== 'synced' || (step === 'Started' && entry.restart === undefined)) continue;
+      const restart = { endedAt: step === 'Started' ? this.#now() : null };
+      this.#services.set(service, { ...entry, restart });
+      this.#onChange({ service, activity: entry.activity, restart });
     }
   }
 

@@ -27,6 +27,10 @@ const buildFailure = /Build failed\. Error: (.*)/;
 const startFailure = /^(?:Failed to recreate services?|Application failed to start) after update\. Error: (.*)/;
 const batchFailure = /^Error handling changed files(?: for service [\w.-]+)?: (.*)/;
 
+/** Compose announces no restart, which only shows in its progress. A rebuild also prints `Started`. */
+export const parseRestartStep = (text: string): string | null =>
+  /^\s*Container \S+\s+(Restarting|Started)$/.exec(text)?.[1] ?? null;
+
 export function parseWatchLine(line: string): WatchLine {
   // Even with `--ansi never`, 2.26 clears the line before each message (cmd/formatter/logs.go).
   const text = stripVTControlCharacters(line).trimEnd();

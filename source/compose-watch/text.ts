@@ -19,8 +19,9 @@ const progressTexts: Partial<Record<WatchActivity, string>> = {
 };
 
 /** Returns null for a change that is not worth a line. */
-export function describeActivity({ service, activity, failure }: ActivityChange): string | null {
+export function describeActivity({ service, activity, failure, restart }: ActivityChange): string | null {
   if (failure !== undefined) return failureTexts[failure.activity](service);
+  if (restart !== undefined) return restart.endedAt === null ? `restarting ${service}` : null;
   const verb = progressTexts[activity];
   return verb === undefined ? null : `${verb} ${service}`;
 }

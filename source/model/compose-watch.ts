@@ -15,7 +15,13 @@ export type WatchActivity =
   | 'sync-failed'
   | 'start-failed';
 
-/** `since` is in epoch ms. */
-export type ServiceWatch = { readonly service: string; readonly activity: WatchActivity; readonly since: number };
+/** The times are in epoch ms. */
+export type ServiceWatch = {
+  readonly service: string;
+  readonly activity: WatchActivity;
+  readonly since: number;
+  /** Set if a restart follows the sync, as with `sync+restart`. */
+  readonly restart?: { readonly endedAt: number | null };
+};
 
 export type WatchStatus = { readonly services: readonly ServiceWatch[]; readonly reasons: readonly Finding[] };

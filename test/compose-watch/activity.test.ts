@@ -25,7 +25,7 @@ describe.each(['2.26', '5'])('Compose %s', (version) => {
 
   test.each([
     ['sync', ['api synced']],
-    ['restart', ['api synced']],
+    ['restart', ['api synced', 'api synced', 'api synced']],
     ['rebuild', ['api building', 'api replacing']],
     ['broken', ['api building', 'api build-failed']],
     ['failsync', ['api synced', 'api sync-failed']],

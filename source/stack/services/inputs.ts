@@ -51,6 +51,7 @@ export function listServiceInputs(snapshot: Snapshot): readonly PolledService[] 
       isAnswering: answers.get(container.name) === true,
       isProjectStopped,
       watch: snapshot.watch?.services.find(({ service }) => service === container.service),
+      at: snapshot.at,
       isMember,
     };
   });

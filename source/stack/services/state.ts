@@ -13,6 +13,10 @@ const stableMs = 10_000;
 /** Crashes that are further apart are no loop. */
 const maxLoopMs = 300_000;
 export const recentExitMs = 600_000;
+/** A service that a watch keeps down for longer is judged like any other. */
+const maxWatchWorkMs = 120_000;
+/** Compose may report a start before the monitor has seen it. */
+const monitorLagMs = 1_000;
 
 const toProblem = (state: ServiceState, text: string, more: Partial<ServiceRemark> = {}): ServiceJudgement => ({
   state,
@@ -23,8 +27,9 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   const { container } = input;
   const { state, exitCode, isJob, role } = container;
   if (container.isNotStarted) return { state: 'stopped', remarks: [] };
-  if (input.watch?.activity === 'replacing' && (state !== 'running' || container.health === 'starting'))
-    return toProblem('starting', 'is being replaced after an edit', { code: 'containers.rebuilding', level: 'ok' });
+  const watchWork = findWatchWork(input);
+  if (watchWork !== null)
+    return toProblem('starting', `is being ${watchWork} after an edit`, { code: 'containers.rebuilding', level: 'ok' });
   if (state === 'running') return judgeRunning(input);
   if (state === 'exited' && isJob)
     return exitCode === 0
@@ -36,6 +41,20 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   if (hasEndedWell && state === 'restarting' && endsByDesign(input)) return { state: 'running', remarks: [] };
 
   return { ...toProblem(classifyNotRunning(input), describeContainerProblem(container)), problem: state };
+}
+
+/** Returns what a watch does to a container that is not ready; null if that does not explain its state. */
+function findWatchWork({ container, watch, at }: ServiceInput): 'replaced' | 'restarted' | null {
+  if (watch === undefined || at === undefined || at - watch.since > maxWatchWorkMs) return null;
+  const isRunning = container.state === 'running';
+  if (isRunning && container.health !== 'starting') return null;
+  if (watch.activity === 'replacing') return 'replaced';
+  if (watch.restart === undefined) return null;
+
+  const { endedAt } = watch.restart;
+  const isRestarting = endedAt === null || at - endedAt < monitorLagMs;
+  const hasNotCrashed = isRunning && container.restarts === 0;
+  return isRestarting || hasNotCrashed ? 'restarted' : null;
 }
 
 function classifyNotRunning({ container, isProjectStopped }: ServiceInput): ServiceState {

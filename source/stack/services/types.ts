@@ -18,6 +18,8 @@ export type ServiceInput = {
   readonly isAnswering?: boolean;
   readonly isProjectStopped?: boolean;
   readonly watch?: ServiceWatch | undefined;
+  /** The time of the snapshot, in epoch ms. */
+  readonly at?: number;
 };
 
 /** A finding whose text and quote are worded to follow the service's name. */

@@ -110,7 +110,7 @@ function rankRow(row: Row, report: Report): number {
 function hasFailed(row: ContainerRow, { project }: Report): boolean {
   if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
   if (row.isNotStarted || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
-  if (row.watch?.activity === 'replacing') return false;
+  if (row.watch !== undefined && row.serviceState === 'starting') return false;
   if (project?.state === 'starting') return row.state !== 'created' && row.state !== 'missing';
   return project?.state !== 'stopped' && project?.state !== 'stopping';
 }
