@@ -5,6 +5,7 @@ import type { ActionDependenciesOpener } from '../actions/project/leadership-mov
 import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
 import { OutputError } from '../actions/project/progress.ts';
 import { StackError } from '../base/errors.ts';
+import { harmCodes } from '../guard/guard.ts';
 import type { ActivityLog } from './activity.ts';
 
 type CatchUpContext = {
@@ -17,7 +18,8 @@ type CatchUpContext = {
 
 /**
  * The build takes no lock, so that it holds up no other change. A failure goes into the log, because the next save may
- * repair it. The replaced services are left as `replacing`. @throws StackError `precondition.busy`, or the signal's reason
+ * repair it. The replaced services are left as `replacing`.
+ * @throws StackError `precondition.busy`, the guard's refusal, or the signal's reason
  */
 export async function catchUp(change: PreparedChange, context: CatchUpContext): Promise<void> {
   const { activities, openDependencies, lock, signal } = context;
@@ -33,13 +35,18 @@ export async function catchUp(change: PreparedChange, context: CatchUpContext): 
     const built = await prepareChange(engine, launch.project, { ...request, hasImages: true });
     signal.throwIfAborted();
 
+    const { changes } = built.plan;
+    // The replacement of a stopped service is not started, so there is no start to wait for.
     const isReplaced = (name: string): boolean =>
-      built.plan.changes.some(({ service, kind }) => service === name && kind === 'replace');
+      changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
     for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
-    if (built.plan.changes.length === 0) return;
+    // A job that runs every time has nothing to do if the build has changed nothing.
+    if (changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes')) return;
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
+    // At the next save, Compose would make the replacement that the guard has just refused.
+    if (Object.values<string>(harmCodes).includes(error.code)) throw error;
     const { summary, output } = error instanceof OutputError ? error : { summary: error.message, output: [] };
     activities.fail(services, { activity: failedActivity, error: summary, output });
   }

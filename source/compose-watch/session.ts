@@ -11,9 +11,11 @@ import { findLockHolder } from '../base/process/lock.ts';
 import { pause, retryOnce, waitUntil, withTimeout } from '../base/wait.ts';
 import { lockFolderOf, lockStack } from '../journal/stack-lock.ts';
 import { openProjectEngine, type ProjectEngine } from '../platform/compose/project/config.ts';
+import { haveFilesChanged } from '../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
+import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { type ActivityChange, ActivityLog } from './activity.ts';
 import { catchUp } from './catch-up.ts';
 import type { WatchLine } from './output.ts';
@@ -56,6 +58,7 @@ export class WatchSession {
   #wake = new AbortController();
   #ownChangeCount = 0;
   #isLocking = false;
+  #hasUncheckedBuild = false;
   /** The project's containers when it last matched Compose's copy. */
   #knownIds: readonly string[] = [];
 
@@ -103,7 +106,8 @@ export class WatchSession {
 
   async #run(): Promise<void> {
     const platform = await this.#options.connect();
-    const engine = openProjectEngine(platform, { env: this.#options.env, mayFetch: true });
+    const { env } = this.#options;
+    const engine = openProjectEngine(platform, { env, mayFetch: true, startsServer: startsStatefulServer });
     try {
       for (;;) {
         await this.#waitForTurn();
@@ -137,12 +141,15 @@ export class WatchSession {
     const onLine = (line: WatchLine): void => {
       this.activities.follow(line);
       if (line.kind === 'warning') this.#options.onNotice(`Compose warns: ${line.text}`);
-      if (line.kind === 'built') this.#wake.abort();
+      if (line.kind === 'building') this.#hasUncheckedBuild = true;
+      if (line.kind === 'building' || line.kind === 'built') this.#wake.abort();
     };
     this.activities.reset(plan.call.services);
     const watch = await this.#untilOtherChange((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
 
     try {
+      // Compose may have read an edit that the guard has not seen.
+      if (haveFilesChanged(plan.fileTimes)) return;
       // Compose has started first, so that it gets the saves that come too late for this build.
       watch.suspend();
       await this.#catchUp(engine, plan);
@@ -168,6 +175,7 @@ export class WatchSession {
       this.#setState('watching');
       this.#stop.signal.throwIfAborted();
       watch.assertRunning();
+      if (await this.#isBuildOutdated(engine)) return;
       if (this.activities.listServices('replacing').length > 0) await this.#followReplacement(engine, watch);
 
       if (await this.#hasOtherChange()) {
@@ -175,12 +183,25 @@ export class WatchSession {
         if (isWorking || this.activities.hasSyncedWithin(syncMs)) return;
         watch.suspend();
         await this.#waitForTurn();
-        if (listIds(await this.#listContainers(engine)).join() !== this.#knownIds.join()) return;
+        if (await this.#haveContainersChanged(engine)) return;
         watch.resume();
         continue;
       }
       await pause(tickMs, this.#wake.signal);
     }
+  }
+
+  async #haveContainersChanged(engine: ProjectEngine): Promise<boolean> {
+    return listIds(await this.#listContainers(engine)).join() !== this.#knownIds.join();
+  }
+
+  /** A plain `docker compose up` takes no lock, and a rebuild with the earlier files would undo it without the guard. */
+  async #isBuildOutdated(engine: ProjectEngine): Promise<boolean> {
+    if (!this.#hasUncheckedBuild) return false;
+    this.#hasUncheckedBuild = false;
+    const haveChanged = await this.#haveContainersChanged(engine);
+    // Once the build has ended, the new containers may be Compose's own.
+    return haveChanged && this.activities.listServices('replacing').length === 0;
   }
 
   /**
