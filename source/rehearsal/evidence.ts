@@ -79,6 +79,7 @@ function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComp
   if (!writes?.hasRead || path === null) return false;
   const { timing, writes: expected } = path.expectation;
   const isCovered = ({ kind, target, reason }: WriteDifference): boolean =>
+    reason !== 'possible-copy' &&
     (kind !== 'changed' || reason === 'opaque') &&
     (kind !== 'unexpected' || timing.hasWorker) &&
     (kind === 'missing' || writes.countsCopies) &&

@@ -2,6 +2,7 @@
 
 import { clip } from '../../base/format.ts';
 import {
+  hasPossibleCopy,
   isDamaged,
   type Trial,
   type TrialOutcome,
@@ -46,8 +47,9 @@ export function classifyData(trial: Trial): TrialOutcome | null {
   if (check?.result === 'failed') return 'check-failed';
   if (isConfirmed === false) return 'unconfirmed';
   if (unread > 0 || lostIds.length > 0 || check?.result === 'unknown') return 'unread';
+  if (trial.data?.result !== 'unknown') return null;
   const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
-  return trial.data?.result === 'unknown' && !isVouchedFor ? 'unverified' : null;
+  return isVouchedFor && !hasPossibleCopy(trial.data) ? null : 'unverified';
 }
 
 export const isFailure = (outcome: TrialOutcome | null): boolean =>

@@ -53,8 +53,8 @@ export type WriteDifference = {
   /** `changed`: it has other values. `left`: a job or lock was not removed. `unobserved`: its fate is unknown. */
   readonly kind: 'missing' | 'repeated' | 'changed' | 'left' | 'taken-back' | 'unexpected' | 'unobserved';
   readonly weight: 'damage' | 'unknown' | 'harmless';
-  /** Why it is harmless or unknown, unless its kind says so. */
-  readonly reason?: 'same-result' | 'bookkeeping' | 'cache' | 'transient' | 'accepted' | 'opaque';
+  /** Why it is harmless or unknown, unless its kind says so. No read or check can vouch for a `possible-copy`. */
+  readonly reason?: 'same-result' | 'bookkeeping' | 'cache' | 'transient' | 'accepted' | 'opaque' | 'possible-copy';
   readonly system: string;
   /** The table, function or key. */
   readonly target: string;
@@ -74,6 +74,10 @@ export type WriteComparison = {
 type DamagedData = WriteComparison & { readonly result: 'partial' | 'dropped' | 'repeated' | 'raced' };
 export const isDamaged = (data: WriteComparison | null | undefined): data is DamagedData =>
   ['partial', 'dropped', 'repeated', 'raced'].includes(data?.result ?? '');
+
+/** A read or a check may look at other tables, so its success does not rule out such a copy. */
+export const hasPossibleCopy = ({ differences }: WriteComparison): boolean =>
+  differences.some(({ weight, reason }) => weight === 'unknown' && reason === 'possible-copy');
 
 /** The result of `--app-verify`, or of a read of a counter. `skipped`: an earlier trial had already made it fail. */
 export type TrialCheck = { readonly result: 'passed' | 'failed' | 'unknown' | 'skipped'; readonly why?: string };

@@ -32,7 +32,7 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
-import { addsOtherKind, repeatsEffect } from './repetition.ts';
+import { addsAgain, addsOtherKind, repeatsEffect } from './repetition.ts';
 import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
@@ -169,8 +169,9 @@ class Comparison {
     if (deviation.max === 0) return this.#judgeUnexpected(deviation, findings);
     const table = this.#profile.tables.get(toTableId(deviation));
     // A first copy may stay in another state, as an unpaid order does.
-    const addsAgain = findings.some((found) => found.write.action !== 'set' && repeatsEffect(found, this.#matching));
-    if (!addsAgain && addsOtherKind(deviation, table, measures)) return { kind: 'unexpected', weight: 'unknown' };
+    const isAddedAgain = findings.some((finding) => addsAgain(finding, this.#matching));
+    if (!isAddedAgain && addsOtherKind(deviation, table, measures))
+      return { kind: 'unexpected', weight: 'unknown', reason: 'possible-copy' };
     return this.#judgeDeviation(deviation, findings, measures);
   }
 
@@ -234,7 +235,9 @@ class Comparison {
     if (this.#hasWorker && isAddedByScript && isRewritten)
       return { kind: 'changed', weight: 'unknown', reason: 'opaque' };
     const isAppliedAgain = findings.some((finding) => repeatsEffect(finding, this.#matching));
-    return isAppliedAgain ? { kind: cause, weight: 'damage' } : { kind: 'changed', weight: 'unknown' };
+    if (isAppliedAgain) return { kind: cause, weight: 'damage' };
+    const isSuspected = findings.some(({ difference }) => difference.weight === 'damage');
+    return { kind: 'changed', weight: 'unknown', ...(isSuspected && { reason: 'possible-copy' }) };
   }
 
   /** Whether the readings cover all that the write can reach. They may be of another database than the application's. */
@@ -279,6 +282,8 @@ class Comparison {
       kind === 'repeated' &&
       other.weight === 'unknown' &&
       ['changed', 'unexpected'].includes(other.kind) &&
+      // Only a difference that has weighed this repetition may replace its damage.
+      (weight !== 'damage' || other.reason !== undefined) &&
       (other.reason === 'opaque' || !repeatsEffect(finding, this.#matching));
 
     return {

@@ -20,6 +20,15 @@ export function repeatsEffect({ difference, write, expected }: StatementFinding,
   return difference.weight !== 'unknown' || differInNumbers;
 }
 
+/** Whether a repetition adds the usual row again. An upsert does so only under another key. */
+export function addsAgain(finding: StatementFinding, matching: Matching): boolean {
+  const { difference, write, expected } = finding;
+  if (write.action !== 'set') return repeatsEffect(finding, matching);
+  if (difference.kind !== 'repeated' || expected === undefined || write.verb === 'UPDATE') return false;
+  const usual = matching.runs.get(expected)?.filter((run) => hasUsualValues(run, expected)) ?? [];
+  return new Set(usual.map(({ exactKey, selector }) => [exactKey, ...selector].join())).size > 1;
+}
+
 /** A copy may have the next number, as a position in a list does. */
 const toKind = ({ value }: Pick<Measure, 'value'>): string | undefined => value?.replace(/-?\d[\d.]*/g, '0');
 

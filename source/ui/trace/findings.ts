@@ -32,6 +32,7 @@ const reasonTexts: Readonly<Record<NonNullable<WriteDifference['reason']>, strin
   transient: 'the request removes it again',
   accepted: 'accepted',
   opaque: 'the trace cannot show the whole effect; check the data',
+  'possible-copy': 'it may be the same write with other values; check the data',
 };
 
 function describeDifference(difference: WriteDifference): CutFinding {

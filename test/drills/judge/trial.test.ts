@@ -211,3 +211,18 @@ test.each([
   const accepted = listTrialProblems(rehearsal).map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? ''));
   expect(accepted.map(({ rehearse }) => rehearse.accept)).toEqual([['pages'], ['sessions']]);
 });
+
+test.each<Partial<Trial>>([{ isCoveredByRead: true }, { check: { result: 'passed' } }])(
+  'a possible copy stays inconclusive with %j',
+  (changes) => {
+    const copied = { ...losing(1, 'unknown', 'charges'), ...changes };
+    Object.assign(copied.data?.differences[0] ?? {}, {
+      kind: 'unexpected',
+      weight: 'unknown',
+      reason: 'possible-copy',
+    });
+    expect(judge({ trials: [copied] }).rehearsal.trials).toMatchObject([
+      { verdict: 'inconclusive', outcome: 'unverified' },
+    ]);
+  },
+);

@@ -47,6 +47,37 @@ test('a first copy that stays in another state is a repetition', () => {
   expect(judge(() => insert(['new'], ['paid']), insert(['new', 'new'], ['new', 'paid']))).toBe('repeated repeated');
 });
 
+test('a second charge that differs only in a flag is a possible copy', () => {
+  function charge(...flags: readonly string[]): ObservedRequest {
+    const texts = flags.map((flag) => `INSERT INTO items (amount, redelivered) VALUES (5, '${flag}')`);
+    return observe(
+      texts,
+      flags.map((redelivered) => ({ amount: '5', redelivered })),
+    );
+  }
+  const profile = learnProfile([charge('f'), charge('f'), charge('f')]);
+  expect(compareRequest(profile, charge('f', 't'), true)).toMatchObject({
+    result: 'unknown',
+    differences: [{ kind: 'unexpected', weight: 'unknown', reason: 'possible-copy' }],
+  });
+});
+
+test.each([
+  [['pending', 'pending'], 'repeated repeated'],
+  [['warning', 'pending'], 'unknown unexpected'],
+])('the upserts %j with fresh keys, of which the last is paid, are judged as %s', (states, expected) => {
+  function pay(sent: readonly string[]): ObservedRequest {
+    const rows = sent.map((state) => ({ key: crypto.randomUUID(), state }));
+    const upserts = rows.map(
+      ({ key, state }) =>
+        `INSERT INTO items (key, state) VALUES ('${key}', '${state}') ON CONFLICT (key) DO UPDATE SET state = excluded.state`,
+    );
+    const paid = { key: rows.at(-1)?.key ?? '', state: 'paid' };
+    return observe([...upserts, `UPDATE items SET state = 'paid' WHERE key = '${paid.key}'`], rows.with(-1, paid));
+  }
+  expect(judge(() => pay(['pending']), pay(states))).toBe(expected);
+});
+
 function rewrite(...documents: readonly object[]): ObservedRequest {
   const values = documents.map((document) => JSON.stringify(document));
   const updates = values.flatMap((value) => ['SELECT doc FROM items', `UPDATE items SET doc = '${value}'`]);
