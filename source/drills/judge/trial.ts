@@ -34,22 +34,27 @@ const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure:
   'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
 };
 
+function isUnverified({ data, check, isCoveredByRead }: Trial): boolean {
+  if (data?.result !== 'unknown') return false;
+  const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
+  return !isVouchedFor || hasPossibleCopy(data);
+}
+
 /** Returns what is wrong with the data, or unknown about it; null if it is intact. The read's finding comes first. */
 export function classifyData(trial: Trial): TrialOutcome | null {
-  const { duplicatedIds, lostIds, unread, data, check, isConfirmed, isCoveredByRead, health } = trial;
+  const { duplicatedIds, lostIds, unread, data, check, isConfirmed, health } = trial;
   if (duplicatedIds.length > 0) return 'duplicated';
   // An application that has stopped may still have the job, and do it later.
   const hasHadTime = health === 'working' && trial.isInterrupted !== true;
   if (lostIds.length > 0 && hasHadTime) return 'lost';
-  if (data?.result === 'dropped' && !hasHadTime) return 'unverified';
-  if (data?.result === 'partial' && trial.isInterrupted) return 'unverified';
+  if (data?.result === 'dropped' && health !== 'working') return 'unverified';
+  const isIncomplete = data?.result === 'dropped' || data?.result === 'partial';
+  if (isIncomplete && trial.isInterrupted) return check?.result === 'failed' ? 'check-failed' : 'unverified';
   if (isDamaged(data) && isConfirmed !== false) return data.result;
   if (check?.result === 'failed') return 'check-failed';
   if (isConfirmed === false) return 'unconfirmed';
   if (unread > 0 || lostIds.length > 0 || check?.result === 'unknown') return 'unread';
-  if (trial.data?.result !== 'unknown') return null;
-  const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
-  return isVouchedFor && !hasPossibleCopy(trial.data) ? null : 'unverified';
+  return isUnverified(trial) ? 'unverified' : null;
 }
 
 export const isFailure = (outcome: TrialOutcome | null): boolean =>

@@ -80,6 +80,8 @@ test.each<[string, Partial<Trial>]>([
   ['failed lost', { lostIds: ['a'] }],
   ['failed exited', { health: 'exited' }],
   ['failed check-failed', { check: { result: 'failed' } }],
+  ['failed check-failed', { isInterrupted: true, check: { result: 'failed' }, ...data('dropped') }],
+  ['failed check-failed', { isInterrupted: true, check: { result: 'failed' }, ...data('partial') }],
   ['inconclusive unconfirmed', { isConfirmed: false, ...data('repeated') }],
   ['inconclusive unread', { unread: 1 }],
   ['inconclusive unread', { isInterrupted: true, lostIds: ['a'] }],
