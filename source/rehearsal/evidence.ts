@@ -2,6 +2,7 @@
 
 import { clip } from '../base/format.ts';
 import type { RehearsedFault } from '../drills/judge/rehearsal.ts';
+import { judgeTrial } from '../drills/judge/trial.ts';
 import { isDamaged, type Trial, type WriteComparison, type WriteDifference } from '../model/drills/rehearsal.ts';
 import { systemTitle } from '../systems/systems.ts';
 import type { Expectation } from './expectation.ts';
@@ -113,6 +114,16 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial
   return trial;
 }
 
+/** The job of a run that was replaced may still be done twice. That run is then reported, unless the second one fails. */
+function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
+  const replaced = rehearsal.replacedRuns.find(({ planned }) => planned === run.planned);
+  if (replaced === undefined || replaced === run) return run;
+  const { duplicatedIds, data } = toTrial(rehearsal, replaced, false);
+  if (duplicatedIds.length === 0 && data?.result !== 'repeated') return run;
+  const hasFailed = judgeTrial(toTrial(rehearsal, run, false)).failures.length > 0;
+  return hasFailed ? run : { ...replaced, repetition: run };
+}
+
 /** Whether the verdict depends on this statement: an accepted table or a "last seen" does not count. */
 function isImportant({ path }: Rehearsal, { changes }: TracedStatement): boolean {
   return changes.some(({ target, verb }) => {
@@ -204,7 +215,8 @@ function listUnfedQueues({ path }: Rehearsal): string[] {
 }
 
 export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): RehearsedFault {
-  const { writes, path, runs } = rehearsal;
+  const { writes, path } = rehearsal;
+  const runs = rehearsal.runs.map((run) => selectReportedRun(rehearsal, run));
   const order = (run: TrialRun): number => run.planned.subject.statement?.number ?? Number.MAX_SAFE_INTEGER;
   const significant = runs.filter((run) => !isNegligible(rehearsal, run));
   const reported = significant.length > 0 ? significant : runs;

@@ -25,6 +25,10 @@ export type Shop = {
   readonly exitsAtTimeout?: boolean;
   /** At its start, it does the work that it has acknowledged, and not finished. */
   readonly resumesAtStart?: boolean;
+  /** Its queue keeps the jobs that are waiting when it exits. */
+  readonly keepsJobs?: boolean;
+  /** It repeats only the writes that fail before its first restart. */
+  readonly retriesUntilRestart?: boolean;
   /** After this many failures, its worker stores nothing until a restart. */
   readonly stallsAfterFailures?: number;
   /** After a failure, it never updates the stock again, not even after a restart. */
@@ -48,6 +52,7 @@ function simulateShop(shop: Shop) {
   const pool: Connection[] = [];
   const unfinished = new Set<string>();
   let isStockLocked = false;
+  let starts = 0;
   let process = { hasExited: true, failures: 0 };
 
   function findOrder(id: string) {
@@ -93,11 +98,12 @@ function simulateShop(shop: Shop) {
     const owner = process;
     unfinished.add(id);
     await pause(delayMs);
-    if (owner.hasExited) return;
+    if (owner.hasExited && !shop.keepsJobs) return;
     if (!isRetry && owner.failures === shop.stallsAfterFailures) return;
     const isStored = await tryToStore(id);
     if (!isStored) owner.failures++;
     if (isRetry && shop.exitsAfterRetry) owner.hasExited = true;
+    if (shop.retriesUntilRestart && starts > 1) return;
     if (!isStored && shop.retryMs !== undefined) await storeLater(id, shop.retryMs, true);
   }
 
@@ -121,6 +127,7 @@ function simulateShop(shop: Shop) {
 
   const launcher = {
     async start() {
+      starts++;
       process.hasExited = true;
       if (shop.disablesStock) isStockLocked = false;
       for (const connection of pool.splice(0)) server.close(connection);

@@ -128,6 +128,17 @@ describe.each([{ hasRead: true }, { hasRead: false }])(
       expect(trials[0]).toMatchObject({ kind: 'demotion', verdict: 'failed', outcome: missing, needsRestart: true });
     });
 
+    test('does not hide the late duplicate of a run that it has interrupted', async () => {
+      const shop = { workerMs: 14, retryMs: 20_000, usesTransaction: true, exitsAt: 'INSERT' };
+      const queue = { keepsJobs: true, retriesUntilRestart: true };
+      const { trials } = await rehearseSimulatedShop(
+        { ...shop, ...queue },
+        { hasRead, only: ['cut-before', 'answer-lost'], reorder: (cuts) => cuts.toReversed() },
+      );
+      const trial = trials.find(({ id }) => /^commit-.*:answer-lost$/.test(id));
+      expect(trial).toMatchObject({ outcome: hasRead ? 'duplicated' : 'unconfirmed', data: { result: 'repeated' } });
+    });
+
     test('does not turn the late retry of an earlier trial into a loss', async () => {
       const shop = { retryMs: 2_000, usesTransaction: true, exitsAt: 'COMMIT' };
       const { trials } = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, only: ['cut-before'] });
