@@ -165,3 +165,31 @@ test('an archive is verified, unless a terminal has changed it', async () => {
     await expect(restore(format, 'verify', { database: 'shop' })).rejects.toThrow(/without -t/);
   }
 });
+
+test('shared text in another encoding is compared', async () => {
+  await postgres.query("create database latin template template0 encoding LATIN1 locale 'POSIX'");
+  onTestFinished(async () => {
+    await postgres.query('comment on role app is null; alter role app reset all');
+    await postgres.query('drop database latin');
+  });
+  await postgres.query("comment on role app is 'café noir'; alter role app set app.city = 'Zürich'", 'latin');
+  await restore('shop.sql', 'verify');
+
+  const hidden = "DO $$ BEGIN EXECUTE 'COMMENT ON ROLE app IS NULL'; END $$;";
+  await expect(restore(appendToBackup(hidden), 'verify')).rejects.toMatchObject({
+    code: 'precondition.server-changed',
+  });
+});
+
+test('roles and settings that cannot be read stop only --verify', async () => {
+  await postgres.query('alter function pg_catalog.sha256 rename to hidden_sha256');
+  onTestFinished(async () => void (await postgres.query('alter function pg_catalog.hidden_sha256 rename to sha256')));
+  await expect(restore('shop.sql', 'verify')).rejects.toMatchObject({ code: 'rejected.sql-error' });
+  await expect(restore(appendToBackup('SELECT 1 / 0;'), 'swap')).rejects.toThrow(
+    /division by zero.*unknown whether roles/,
+  );
+
+  await postgres.query('delete from wares', 'shop');
+  await restore('shop.sql', 'swap');
+  expect(await postgres.query('select name from wares', 'shop')).toHaveLength(1);
+});

@@ -41,6 +41,9 @@ const progressIntervalMs = 250;
 
 type RestoreStage = 'loading' | 'swapping' | 'swapped';
 
+/** The error says why they could not be read. */
+type GlobalsReading = ServerGlobals | StackError;
+
 type RestoreOptions = {
   readonly system: SystemName;
   readonly journalUndo: ActionDependencies['journalUndo'];
@@ -71,14 +74,14 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   // If this process dies, the journal entry lets a watchdog or `paws-top heal` clean up. `release` removes the entry.
   const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs }).catch(throwAsUnchanged);
   let stage: RestoreStage = 'loading';
-  let globals: ServerGlobals | null = null;
+  let globals: GlobalsReading | null = null;
 
   try {
     // Without a run id, this removes what any earlier restore has left behind.
     const earlierStage = await removeRestoreLeftovers(server);
     const info = earlierStage === null ? restore.info : await readRestoreServerInfo(server, signal);
     const plan: RestorePlan = { runId, selection: selectFromDump(dump, restore.database, info), inPlace, server: info };
-    globals = await readServerGlobals(server, info.version, signal);
+    globals = await readGlobalsBeforeLoad(restore);
 
     await runPsql(server, restoreSetupSql(plan), { applicationName: runName, signal });
     if (!inPlace) await load(restore, plan);
@@ -114,14 +117,28 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   throw new StackError(difference.code, `${message}; the old databases are still in place`);
 }
 
+/** Only `--verify` depends on the comparison, so another restore goes on without it. */
+async function readGlobalsBeforeLoad({ server, info, mode, signal }: RestoreOptions): Promise<GlobalsReading> {
+  try {
+    return await readServerGlobals(server, info.version, signal);
+  } catch (error) {
+    if (!(error instanceof StackError) || mode === 'verify' || signal.aborted) throw error;
+    return error;
+  }
+}
+
+const toUnknownGlobalsError = ({ code, message }: StackError): StackError =>
+  new StackError(code, `it is unknown whether roles or settings have changed (${message})`);
+
 /** Returns null only if the roles, memberships and settings are known to be as they were. */
-async function compareGlobals({ server, info }: RestoreOptions, before: ServerGlobals): Promise<StackError | null> {
+async function compareGlobals({ server, info }: RestoreOptions, before: GlobalsReading): Promise<StackError | null> {
+  if (before instanceof StackError) return toUnknownGlobalsError(before);
   try {
     const changes = describeGlobalChanges(before, await readServerGlobals(server, info.version));
     return changes === null ? null : new StackError('precondition.server-changed', changes);
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
-    return new StackError(error.code, `it is unknown whether roles or settings have changed (${error.message})`);
+    return toUnknownGlobalsError(error);
   }
 }
 
@@ -166,7 +183,7 @@ function adviseAfterFailure(
 }
 
 /** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
-async function recover(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: ServerGlobals | null) {
+async function recover(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: GlobalsReading | null) {
   const { server, mode } = restore;
   const inPlace = mode === 'in-place';
   const states = {

@@ -36,8 +36,10 @@ export async function readServerGlobals(
   signal?: AbortSignal,
 ): Promise<ServerGlobals> {
   const queries = version < 150_000 ? globalQueries : [...globalQueries, parameterQuery];
+  // A shared catalog holds text in the encoding of the database that wrote it, which convert_to may reject
+  // (PostgreSQL manual, "Character Set Support").
   const query = `select json_agg(array[description, digest]) from (
-    select description, encode(sha256(convert_to(string_agg(value, ' ' order by value), getdatabaseencoding())), 'hex') as digest
+    select description, encode(sha256(textsend(string_agg(value, ' ' order by value))), 'hex') as digest
     from (${queries.join(' union all ')}) as item (description, value)
     where not exists (select from unnest(string_to_array(description, ' ')) as word where word ~ '${temporaryRestoreNamePattern()}')
     group by description) as digests`;
