@@ -32,7 +32,7 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
-import { addsAgain, addsOtherKind, repeatsEffect } from './repetition.ts';
+import { addsAgain, addsOtherKind, mayRecordAttempt, repeatsEffect } from './repetition.ts';
 import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
@@ -227,15 +227,14 @@ class Comparison {
     // A queue's scripts record each attempt in the job.
     const isByQueue = this.#hasWorker && findings.some(({ write }) => isCall(write));
     if (isByQueue) return { kind: cause, weight: 'unknown', reason: 'opaque' };
-    if (cause === 'missing') return { kind: cause, weight: 'damage' };
+    const isAppliedAgain = findings.some((finding) => repeatsEffect(finding, this.#matching));
+    if (cause === 'missing' || isAppliedAgain) return { kind: cause, weight: 'damage' };
 
     // A script may add the job, and a plain command record its attempts.
     const isAddedByScript = this.#listWriters(toTableId(deviation)).some(({ example }) => isCall(example));
-    const isRewritten = findings.every(({ write }) => write.action === 'set' && write.exactKey !== undefined);
+    const isRewritten = findings.every((finding) => mayRecordAttempt(finding, this.#matching));
     if (this.#hasWorker && isAddedByScript && isRewritten)
       return { kind: 'changed', weight: 'unknown', reason: 'opaque' };
-    const isAppliedAgain = findings.some((finding) => repeatsEffect(finding, this.#matching));
-    if (isAppliedAgain) return { kind: cause, weight: 'damage' };
     const isSuspected = findings.some(({ difference }) => difference.weight === 'damage');
     return { kind: 'changed', weight: 'unknown', ...(isSuspected && { reason: 'possible-copy' }) };
   }

@@ -1,7 +1,8 @@
 /** Tells the same effect twice from a second write that has another one. It is pure. */
 import type { StatementFinding } from '../trace/compare.ts';
 import { hasUsualValues, type Matching } from '../trace/match.ts';
-import { idValue, listSteps } from '../trace/values.ts';
+import { listAllValues } from '../trace/stored.ts';
+import { idValue, isShortened, listSteps } from '../trace/values.ts';
 import type { Deviation } from './deviations.ts';
 import type { Measure, Measures } from './measure.ts';
 import { isConstant, type TableProfile } from './profile.ts';
@@ -20,13 +21,20 @@ export function repeatsEffect({ difference, write, expected }: StatementFinding,
   return difference.weight !== 'unknown' || differInNumbers;
 }
 
-/** Whether a repetition adds the usual row again. An upsert does so only under another key. */
+/** Whether a repetition adds the usual row again. An upsert does so only under another key, which is among its values. */
 export function addsAgain(finding: StatementFinding, matching: Matching): boolean {
   const { difference, write, expected } = finding;
   if (write.action !== 'set') return repeatsEffect(finding, matching);
   if (difference.kind !== 'repeated' || expected === undefined || write.verb === 'UPDATE') return false;
   const usual = matching.runs.get(expected)?.filter((run) => hasUsualValues(run, expected)) ?? [];
-  return new Set(usual.map(({ exactKey, selector }) => [exactKey, ...selector].join())).size > 1;
+  return new Set(usual.map((run) => listAllValues(run).join())).size > 1;
+}
+
+/** A job's record with a stack trace is too long to compare, and only for that reason counts as damage. */
+export function mayRecordAttempt({ difference, write, expected }: StatementFinding, matching: Matching): boolean {
+  if (write.action !== 'set' || write.exactKey === undefined) return false;
+  const runs = (expected && matching.runs.get(expected)) ?? [];
+  return difference.weight !== 'damage' || runs.some(({ values }) => values.some(isShortened));
 }
 
 /** A copy may have the next number, as a position in a list does. */

@@ -3,7 +3,10 @@ import { expect, test } from 'vitest';
 import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
 import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
-import type { Row } from '../../../source/systems/contract/relay/rows.ts';
+import { normalizeValues } from '../../../source/rehearsal/trace/values.ts';
+import { keyValueColumn, type Row } from '../../../source/systems/contract/relay/rows.ts';
+import { describeCommand } from '../../../source/systems/redis/relay/effect.ts';
+import { formatBlob } from '../../../source/systems/redis/relay/wire.ts';
 import { transaction } from '../../ui/trace/statements.ts';
 
 const place = { server: 0, system: 'postgres' };
@@ -67,7 +70,7 @@ test.each([
   [['warning', 'pending'], 'unknown unexpected'],
 ])('the upserts %j with fresh keys, of which the last is paid, are judged as %s', (states, expected) => {
   function pay(sent: readonly string[]): ObservedRequest {
-    const rows = sent.map((state) => ({ key: crypto.randomUUID(), state }));
+    const rows: Row[] = sent.map((state) => ({ key: crypto.randomUUID(), state }));
     const upserts = rows.map(
       ({ key, state }) =>
         `INSERT INTO items (key, state) VALUES ('${key}', '${state}') ON CONFLICT (key) DO UPDATE SET state = excluded.state`,
@@ -107,4 +110,49 @@ test.each([
   }
   const clean = [upsert(1), upsert(1), upsert(1)];
   expect(judge(() => clean.shift() ?? upsert(1), upsert(2))).toBe(expected);
+});
+
+/** As in bee-queue, a script adds a key, and a worker reads and writes it once for each of `values`. */
+function work(values: readonly string[]): ObservedRequest {
+  const rewrites = values.flatMap((value) => [
+    ['GET', 'job'],
+    ['SET', 'job', value],
+  ]);
+  const statements = [['EVALSHA', 'abc', '1', 'job'], ['BRPOP', 'waiting', '0'], ...rewrites].flatMap((words) => {
+    const bytes = Buffer.from(`*${words.length}\r\n${words.map(formatBlob).join('')}`);
+    const { commands, ...effect } = describeCommand(words.join(' '), bytes, (name) => name !== 'GET');
+    return transaction(0, 'SELECT 1').map((sent) => ({
+      ...sent,
+      ...effect,
+      system: 'redis',
+      tables: words.includes('job') ? ['0 job'] : [],
+      deliversJob: words[0] === 'BRPOP',
+      changes: commands
+        .flat()
+        .map((change) => ({ ...change, values: normalizeValues(change.values), rows: 1, fate: sent.fate })),
+    }));
+  });
+  const after = { [keyValueColumn]: values.at(-1) ?? null };
+  const change = { server: 0, system: 'redis', table: 'job', key: crypto.randomUUID(), before: null, after };
+  return { statements, rows: { changes: [change], unread: [] } };
+}
+
+const formatJob = (status: string, stacktraces: readonly string[]): string => JSON.stringify({ status, stacktraces });
+const stack = `Error: connection lost${' at Client.query (client.js)'.repeat(10)}`;
+
+test.each([
+  ['a counter', '1', ['1', '2'], { kind: 'repeated', weight: 'damage' }],
+  ['a list', '["pen"]', ['["pen"]', '["pen","pen"]'], { kind: 'repeated', weight: 'damage' }],
+  ['a counter with another start', '1', ['2', '3'], { weight: 'unknown', reason: 'possible-copy' }],
+  [
+    'the record of a failed attempt',
+    formatJob('succeeded', []),
+    [formatJob('retrying', [stack]), formatJob('succeeded', [stack])],
+    { kind: 'changed', weight: 'unknown', reason: 'opaque' },
+  ],
+])('a worker writes %s twice to a key that a script has added', (_, usual, values, expected) => {
+  const profile = learnProfile([work([usual]), work([usual]), work([usual])]);
+  const { differences } = compareRequest(profile, work(values), true);
+  expect(differences.length).toBeGreaterThan(0);
+  for (const difference of differences) expect(difference).toMatchObject(expected);
 });
