@@ -80,6 +80,8 @@ test.each<[string, Partial<Trial>]>([
   ['failed lost', { lostIds: ['a'] }],
   ['failed exited', { health: 'exited' }],
   ['failed check-failed', { check: { result: 'failed' } }],
+  ['failed check-failed', { isInterrupted: true, check: { result: 'failed' }, ...data('dropped') }],
+  ['failed check-failed', { isInterrupted: true, check: { result: 'failed' }, ...data('partial') }],
   ['inconclusive unconfirmed', { isConfirmed: false, ...data('repeated') }],
   ['inconclusive unread', { unread: 1 }],
   ['inconclusive unread', { isInterrupted: true, lostIds: ['a'] }],
@@ -211,3 +213,18 @@ test.each([
   const accepted = listTrialProblems(rehearsal).map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? ''));
   expect(accepted.map(({ rehearse }) => rehearse.accept)).toEqual([['pages'], ['sessions']]);
 });
+
+test.each<Partial<Trial>>([{ isCoveredByRead: true }, { check: { result: 'passed' } }])(
+  'a possible copy stays inconclusive with %j',
+  (changes) => {
+    const copied = { ...losing(1, 'unknown', 'charges'), ...changes };
+    Object.assign(copied.data?.differences[0] ?? {}, {
+      kind: 'unexpected',
+      weight: 'unknown',
+      reason: 'possible-copy',
+    });
+    expect(judge({ trials: [copied] }).rehearsal.trials).toMatchObject([
+      { verdict: 'inconclusive', outcome: 'unverified' },
+    ]);
+  },
+);
