@@ -56,13 +56,13 @@ async function recoverFromSwap({ master, heir, command }: HandOver): Promise<str
   const heirName = heir.member.name;
   const status = await readReplicationStatus(heir).catch(fallbackOnStackError(null));
   const finish = `run ${command.join(' ').replace('replicaof', 'REPLICAOF')} on ${masterName}`;
-  const undo = `run REPLICAOF NO ONE on ${masterName}`;
+  const look = `the data is on ${masterName}, and paws-top status shows the roles`;
   if (status === null)
-    return `${masterName} is read-only, and the role of ${heirName} is unknown; if ROLE shows that ${heirName} is a master, ${finish}, and otherwise ${undo}`;
+    return `${masterName} is read-only, and the role of ${heirName} is unknown; ${look}; if ${heirName} is a master, ${finish}`;
   if (status.role === 'master') return `${heirName} is the master now; ${finish}`;
 
   const replies = await master.session.send(['replicaof', 'no', 'one']).catch(fallbackOnStackError(null));
-  if (replies === null) return `neither node accepts writes; ${undo}`;
+  if (replies === null) return `neither node accepts writes; ${look}`;
   return `${masterName} is the master again, but clients may still be sent to ${heirName}`;
 }
 
