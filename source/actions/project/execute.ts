@@ -15,6 +15,7 @@ import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import {
+  listClusterContainers,
   listQuorumSystems,
   listStartedMembers,
   moveLeadersAway,
@@ -177,7 +178,12 @@ export async function waitForChange(
   applied: AppliedChange,
   { progress, openDependencies }: Pick<Execution, 'progress' | 'openDependencies'>,
 ): Promise<void> {
-  const { engine, plan, started } = applied;
+  const { engine, plan } = applied;
+  const clustered = listClusterContainers(applied);
+  const started = applied.started.map((awaited) => ({
+    ...awaited,
+    isJudgedByCluster: clustered.includes(awaited.name),
+  }));
   const acceptance = createAcceptanceCheck(plan.project, openDependencies);
   const quorumSystems = listQuorumSystems(applied);
   if (listStartedMembers(applied).length === 0 && quorumSystems.length === 0)

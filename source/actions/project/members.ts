@@ -81,6 +81,13 @@ export function startsWholeCluster(change: PreparedChange): boolean {
   return systems.some((system) => systemByName(system)?.dependsOn?.some((other) => systems.includes(other)));
 }
 
+/** Lists the containers of the started members, if the change ends with a wait for the verdict. */
+export function listClusterContainers(change: PreparedChange): readonly string[] {
+  if (!startsWholeCluster(change)) return [];
+  const services = listStartedMembers(change).map(({ service }) => service);
+  return change.plan.changes.filter(({ service }) => services.includes(service)).map(({ container }) => container);
+}
+
 /** Lists the systems, such as an etcd without Patroni, whose quorum no wait for the verdict covers. */
 export function listQuorumSystems(change: PreparedChange): readonly SystemName[] {
   const { services, starts, held = [] } = change.request;

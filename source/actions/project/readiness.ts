@@ -22,6 +22,8 @@ export type AwaitedContainer = {
   readonly mustComplete: boolean;
   /** It was running before the change, which may be what cures it. */
   readonly mayRecover?: boolean;
+  /** The caller waits for its cluster's verdict. A member fails its health check while it rewinds or copies the leader. */
+  readonly isJudgedByCluster?: boolean;
 };
 
 /** Tells whether the project accepts `containers.not-serving`. It is asked only if that is about to end the wait. */
@@ -49,6 +51,9 @@ function toService(details: ContainerDetails, isJob = false): ObservedService {
 }
 
 const findProblem = ({ remarks }: ServiceJudgement) => remarks.find(({ level }) => level !== 'ok');
+
+const isLeftToCluster = ({ container }: JudgedService, awaited: AwaitedContainer | undefined): boolean =>
+  awaited?.isJudgedByCluster === true && container.state === 'running' && container.health === 'unhealthy';
 
 /** Whether more waiting cannot help a service that has been failing for this long. */
 function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
@@ -125,8 +130,10 @@ class ReadinessCheck {
     this.#startingIds = starting.map(({ container }) => container.id);
 
     const isAnyStarting = judged.some(({ state }) => state === 'starting');
-    const failed = judged.find((service, index) =>
-      this.#hasFailed(service, { mayRecover: awaited[index]?.mayRecover === true, isAnyStarting }),
+    const failed = judged.find(
+      (service, index) =>
+        !isLeftToCluster(service, awaited[index]) &&
+        this.#hasFailed(service, { mayRecover: awaited[index]?.mayRecover === true, isAnyStarting }),
     );
     if (failed === undefined) return judged;
     if (findProblem(failed)?.code === 'containers.not-serving') {
@@ -196,9 +203,10 @@ export async function waitForContainers(
 
   for (let pending = awaited; ; ) {
     const judged = await check.judge(pending, pending === awaited ? 'all' : 'due');
-    const unready = judged.filter((service) => !isReady(service, Date.now() + skewMs));
+    const own = judged.filter((service, index) => !isLeftToCluster(service, pending[index]));
+    const unready = own.filter((service) => !isReady(service, Date.now() + skewMs));
     if (unready.length === 0 && pending === awaited) {
-      for (const text of check.listNotes(judged)) note(text);
+      for (const text of check.listNotes(own)) note(text);
       return;
     }
     if (unready.length === 0) {

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { waitForContainers } from '../../../source/actions/project/readiness.ts';
+import { fullStack } from '../../platform/containers.ts';
+
+const quiet = { detail() {}, note() {} };
+
+function waitForMember(changes, isJudgedByCluster: boolean): Promise<void> {
+  const captured = fullStack().find(({ container }) => container.service === 'patroni2');
+  const details = { ...captured, container: { ...captured.container, ...changes } };
+  const platform = { skew: async () => ({ ms: 0 }), inspect: async () => details };
+  const { id, name } = details.container;
+  return waitForContainers(platform, [{ id, name, mustComplete: false, isJudgedByCluster }], quiet);
+}
+
+test("a failing health check ends a start, unless the wait for its cluster's verdict follows", async () => {
+  const rewinding = { health: 'unhealthy' };
+  await expect(waitForMember(rewinding, false)).rejects.toMatchObject({ code: 'rejected.service-failed' });
+  await expect(waitForMember(rewinding, true)).resolves.toBeUndefined();
+});
+
+test('a member of a cluster that has exited ends the start', async () => {
+  const exited = { state: 'exited', exitCode: 1, health: 'unhealthy' };
+  await expect(waitForMember(exited, true)).rejects.toMatchObject({ code: 'rejected.service-failed' });
+});
