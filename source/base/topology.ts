@@ -148,6 +148,8 @@ export type Container = ServiceFacts & {
   readonly network?: string;
   /** Absent if it is on its networks as declared, and in older recordings. */
   readonly networkLoss?: NetworkLoss;
+  /** It is stopped, and a plain start would leave it without any network. */
+  readonly startsCutOff?: true;
   /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
   /** The services that its Compose file requires to be running. */

@@ -1,4 +1,4 @@
-/** Finds the running containers that are no longer on their network as they were declared. Pure. */
+/** Finds the containers that are no longer on their network as they were declared. Pure. */
 
 import { sanitizeLine } from '../../base/format.ts';
 import { quoteForShell } from '../../base/shell.ts';
@@ -53,9 +53,11 @@ export function withNetworkLosses(
     const loss = findNetworkLoss(owner, { declared, isAsDeclared: matchesFiles(owner), others, peers, upCommand });
     if (loss !== null) losses.set(details.container.name, loss);
   }
-  if (losses.size === 0) return stack;
+  const stranded = inStack.filter(startsCutOff).map(({ container }) => container.name);
+  if (losses.size === 0 && stranded.length === 0) return stack;
 
   const markContainer = (container: Container): Container => {
+    if (stranded.includes(container.name)) return { ...container, startsCutOff: true };
     const networkLoss = losses.get(container.name);
     return networkLoss === undefined ? container : { ...container, networkLoss };
   };
@@ -93,12 +95,18 @@ function listDeclaredNetworks(
   return (service?.networks ?? []).map((network) => ({ ...network, name: networkNameOf(network, project) }));
 }
 
+/** Only an engine reports a network mode. An orchestrator manages its containers' networks itself. */
+function findOwnNetworkMode({ container: { network }, origin }: ContainerDetails): string | null {
+  return network === undefined || noOwnNetworkMode.test(network) || origin.isReplaceable ? null : network;
+}
+
+const startsCutOff = (details: ContainerDetails): boolean =>
+  details.pid === null && details.networks.length === 0 && findOwnNetworkMode(details) !== null;
+
 /** Returns what a running or paused container has lost; null if nothing shows a loss. */
 export function findNetworkLoss(details: ContainerDetails, stack = unknownSurroundings): NetworkLoss | null {
-  const mode = details.container.network;
-  // Only an engine reports a network mode. An orchestrator manages its containers' networks itself.
-  if (mode === undefined || noOwnNetworkMode.test(mode) || details.origin.isReplaceable) return null;
-  if (details.pid === null) return null;
+  const mode = findOwnNetworkMode(details);
+  if (mode === null || details.pid === null) return null;
 
   const expected = listExpectedNetworks(mode, stack.declared);
   const missing = expected.filter(({ name }) => !isAttached(details, name));

@@ -95,11 +95,12 @@ function quotesOwnError({ evidence = [] }: Finding, subjects: readonly ActionTar
   });
 }
 
-/** Counts the containers that do not run or are cut off. */
-function countAbsent({ report }: StackView): number {
+/** Counts the containers that do not run or are cut off. One that is both counts twice. */
+function countAbsent({ report, snapshot }: StackView): number {
   const stopped = report.containers.filter(({ state, isJob }) => state !== 'running' && !isJob);
   const cutOff = report.verdict.reasons.filter(({ code }) => conditionOf(code) === 'network-lost');
-  return stopped.length + cutOff.length;
+  const stranded = snapshot.containers.filter(({ startsCutOff }) => startsCutOff);
+  return stopped.length + cutOff.length + stranded.length;
 }
 
 /** A finding that names no member is about its whole system. */

@@ -131,3 +131,12 @@ test('actions and measurements get no route to a member without its network', ()
   expect(listEndpoints(discover([inspect('db', declared)]))).toEqual([endpoint]);
   expect(listEndpoints(discover([inspect('db', {})]))).toEqual([null]);
 });
+
+test.each([
+  ['no network', {}, 'shop_back', true],
+  ['its networks', { shop_back: '', metrics: '' }, 'shop_back', undefined],
+  ['network_mode none', {}, 'none', undefined],
+])('whether a stopped container with %s would start cut off', (_, networks, mode, expected) => {
+  const { topology } = discover([inspect('db', networks, { pid: 0, mode }), standby]);
+  expect(topology.containers[0]?.startsCutOff).toBe(expected);
+});

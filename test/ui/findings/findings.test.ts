@@ -15,11 +15,16 @@ test("f offers the action that fixes the cause, and Enter only opens that action
   await expect.poll(() => actions.calls).toEqual(['preview container.start etcd3']);
 });
 
-test('f offers one plan if several members are down', async () => {
+const markCutOff = (container) => (container.service === 'etcd3' ? { ...container, startsCutOff: true } : container);
+
+test.for([
+  ['several members are down', withChanges(view.snapshot, stopped('redis2'))],
+  ['a stopped member has no network', { ...view.snapshot, containers: view.snapshot.containers.map(markCutOff) }],
+] as const)('f offers one plan if %s', async ([, snapshot]) => {
   const start = action({ id: 'container.start', label: 'Start', description: '' });
   const startAll = action({ id: 'stack.up', label: 'Start all', description: '', scope: 'stack' });
   const actions = { ...fakeActions(), list: () => [start, startAll] };
-  const screen = await openScreen({ view: viewOf(withChanges(view.snapshot, stopped('redis2'))), actions });
+  const screen = await openScreen({ view: viewOf(snapshot), actions });
   screen.type('f');
   await screen.until(/action +Enter: /);
   screen.type('\r');
