@@ -9,7 +9,6 @@ import type { ContainerDetails } from '../container.ts';
 import { findProcessListeningOn } from '../listeners/port-holder.ts';
 import { cidrsOverlap, type EngineNetwork, readLocalRoutes } from '../networks.ts';
 import type { Platform } from '../platform.ts';
-import { adviseOtherPort } from './clash-advice.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, type PublishedPort, servicesInProfile } from './compose-file.ts';
 
@@ -86,6 +85,8 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
 
     const { text, holder } = describePortInUse(containers, wanted);
     const freePort = await suggestFreePort(hostPort, hostIp);
+    // It loads the YAML parser, which a screen without Compose does not need.
+    const { adviseOtherPort } = await import('./clash-advice.ts');
     const fix =
       (project.isShipped || project.addresses !== undefined) && variable !== null
         ? `set ${variable}=${freePort} in the environment${project.isShipped ? ' or in ./.env' : ''}`
