@@ -2,7 +2,6 @@
 
 import { StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
-import type { StackState } from '../model/view.ts';
 import { formatComposeCommand } from '../platform/compose/project/config.ts';
 import { createActionPreview, refusedPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../systems/contract/actions/types.ts';
@@ -12,6 +11,8 @@ import type { WatchSession } from './session.ts';
 
 export type WatchSwitch = {
   isOn(): boolean;
+  /** By the screen's state. An action's own state does not have the files of a project without containers. */
+  isDeclared(): boolean;
   /** Resolves once the watch has caught up, or has found nothing to watch. @throws StackError */
   start(project: string, log: (text: string) => void, signal: AbortSignal): Promise<WatchSession>;
   stop(signal: AbortSignal): Promise<void>;
@@ -21,8 +22,6 @@ export type WatchSwitch = {
 const onStack = { scope: 'stack', system: null, acceptsMultiple: false, prompt: null, needs: 'lifecycle' } as const;
 const nothingToWatch = 'no service that declares develop.watch has a container; start the project first';
 const startAndWatchChoice = { id: 'watch', label: 'start, and watch the files' };
-
-const listWatchable = ({ snapshot }: StackState): readonly string[] => snapshot.project?.watchableServices ?? [];
 
 export function extendActions(actions: readonly Action[], watch: WatchSwitch): readonly Action[] {
   const yielding = actions.map(
@@ -65,7 +64,7 @@ function offerWatching(start: Action, watch: WatchSwitch): Action {
     async preview(context) {
       const preview = await start.preview(context);
       const position = preview.choices.findIndex(({ id }) => id === 'go');
-      const isOffered = !watch.isOn() && position !== -1 && listWatchable(context.stackState).length > 0;
+      const isOffered = !watch.isOn() && position !== -1 && watch.isDeclared();
       if (!isOffered || preview.refused !== null) return preview;
       return { ...preview, choices: preview.choices.toSpliced(position + 1, 0, startAndWatchChoice) };
     },

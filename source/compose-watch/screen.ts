@@ -35,6 +35,10 @@ export class ScreenWatch implements WatchSwitch {
     return this.#session !== null;
   }
 
+  isDeclared(): boolean {
+    return this.#options.monitor.store.get()?.snapshot.project?.watchableServices !== undefined;
+  }
+
   /** Adds the actions that switch watching, and makes the others wait until it has paused. */
   extend(actions: readonly Action[]): readonly Action[] {
     return extendActions(actions, this);

@@ -21,6 +21,7 @@ function viewWith(activity: WatchActivity, reasons: readonly Finding[] = []) {
 
 const createSwitch = (isOn: boolean): WatchSwitch => ({
   isOn: () => isOn,
+  isDeclared: () => true,
   start: () => expect.unreachable(),
   stop: () => expect.unreachable(),
   yieldTo: (change) => change(),
