@@ -171,7 +171,13 @@ async function prepareToMakeWay(
     .flatMap(({ shellValues, unclearVariables }) =>
       Object.entries(shellValues).filter(([name]) => !unclearVariables.includes(name)),
     );
-  return { ...dependencies.engine, env: { ...dependencies.engine.env, ...Object.fromEntries(values) } };
+  const { engine } = dependencies;
+  const kept = Object.fromEntries(values);
+  return {
+    ...engine,
+    env: { ...engine.env, ...kept },
+    run: (argv, runOptions) => engine.run(argv, { ...runOptions, env: { ...kept, ...runOptions?.env } }),
+  };
 }
 
 /** Its own failure is only logged, so that the error of the start is not lost. */
