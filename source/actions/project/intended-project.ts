@@ -98,7 +98,8 @@ async function selectFolderProject(
   if (otherFolder !== null) {
     const hint = `to change that one, add --project ${name}`;
     if (volumes !== undefined) throw refuse(hint);
-    throw refuse(hint, await adviseSecondCopy(composeFiles, env));
+    const choice = await readComposeChoice(folder, env, readComposeFlags(env)).catch(fallbackOnStackError(null));
+    throw refuse(hint, await adviseSecondCopy(choice?.files ?? null, env));
   }
 
   // In this folder, Compose would never reach a project that was merely found nearby.
