@@ -24,7 +24,7 @@ async function startShop(): Promise<OwnProject> {
   const project = projectOf({ 'compose.yaml': { services }, Dockerfile: dockerfile, version: 'v1' });
   await project.compose('up -d');
   await project.waitForExit('migrate');
-  project.write('version', 'v2');
+  project.write('version', 'v2\n');
   return project;
 }
 

@@ -1,7 +1,6 @@
 /** Finds the finished jobs whose image has been built or pulled since they ran. */
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { filterReplaced } from '../../../platform/compose/replaced-images.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { createEngineCliRunners } from '../../../platform/engine-cli.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -74,6 +73,7 @@ export class JobImageWatch {
 
     const key = `${container.id} ${image.id}`;
     if (!this.#isReplaced.has(key)) {
+      const { filterReplaced } = await import('../../../platform/compose/replaced-images.ts');
       const { cli } = createEngineCliRunners(platform, { env: process.env });
       const replaced = await filterReplaced(cli, [job], new Map([[container.image, image.id]]));
       this.#isReplaced.set(key, replaced.length > 0);
