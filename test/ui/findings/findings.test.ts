@@ -15,7 +15,8 @@ test("f offers the action that fixes the cause, and Enter only opens that action
   await expect.poll(() => actions.calls).toEqual(['preview container.start etcd3']);
 });
 
-const markCutOff = (container) => (container.service === 'etcd3' ? { ...container, startsCutOff: true } : container);
+const markCutOff = (container: (typeof view.snapshot.containers)[number]) =>
+  container.service === 'etcd3' ? { ...container, startsCutOff: true as const } : container;
 
 test.for([
   ['several members are down', withChanges(view.snapshot, stopped('redis2'))],
