@@ -22,7 +22,7 @@ test('a second worktree runs beside the first once it has followed the advice', 
   await first.compose('up -d');
 
   const refusal = await expectChange(second, 'up .', {}, 1);
-  for (const shared of [`${name}-net in ${second.folder}/compose.override.yaml`, `${name}-fixed`, `:${firstPort}`])
+  for (const shared of [`${name}-net in ${second.folder}/compose.override.yaml`, `${name}-fixed`, `port ${firstPort}`])
     expect(refusal).toContain(shared);
 
   const renamed = `COMPOSE_PROJECT_NAME=${second.name}\n`;
