@@ -24,7 +24,7 @@ function findQuorumProblem(system: SystemName, { report }: StackState): string |
   return problemsOf(report.verdict).find(({ code }) => codes.includes(code))?.text ?? null;
 }
 
-/** Only warns if no member answers. @throws StackError `timeout` if members answer, and have no quorum */
+/** Only warns if no member can be read. @throws StackError `timeout` if members answer, and have no quorum */
 export async function waitForQuorum(
   system: SystemName,
   { dependencies, signal, log }: Pick<ActionRunContext, 'dependencies' | 'signal' | 'log'>,
@@ -41,6 +41,10 @@ export async function waitForQuorum(
     if (!(error instanceof StackError) || error.kind !== 'timeout' || problem === null) throw error;
     throw new StackError(error.code, `${error.message}: ${problem}; \`paws-top status\` shows the cause`);
   });
-  if (isOutOfReach(system, state))
-    log(`warning: cannot tell whether ${system} has a quorum: no member answers; \`paws-top status\` shows the cause`);
+  // A rejected login is an answer, but no evidence of a quorum.
+  const members = state.snapshot[system] ?? [];
+  if (members.length === 0 || members.some(({ reading }) => reading.status === 'ok')) return;
+  log(
+    `warning: cannot tell whether ${system} has a quorum: no member can be read; \`paws-top status\` shows the cause`,
+  );
 }

@@ -28,6 +28,7 @@ const silent = createState(['timeout', 'timeout', 'timeout'], true);
 test.each([
   ['time out', silent],
   ['refuse our connections', createState(['refused', 'refused', 'refused'], false)],
+  ['reject our login', createState(['unauthorized', 'unauthorized', 'unauthorized'], true)],
 ])('members that all %s cause only a warning', async (_, state) => {
   expect(await wait(state)).toEqual([expect.stringMatching(/^warning:/)]);
 });
