@@ -88,8 +88,8 @@ export type ContainerConfiguration = {
     readonly argv: readonly string[];
     readonly result: string;
     readonly output: string;
-    /** The shortest time between two runs, if the platform reports it. */
-    readonly minIntervalMs?: number;
+    /** What its latest runs since the container's start have printed, oldest first, if the platform keeps that. */
+    readonly outputsSinceStart?: readonly string[];
   } | null;
 };
 

@@ -2,19 +2,13 @@ import type { ContainerConfiguration } from '../container.ts';
 
 /** The fields of an inspect response that only the details show (docs.docker.com/reference/api/engine, ContainerInspect). */
 export type ConfigurationResponse = Partial<{
-  Config: { Labels?: Readonly<Record<string, string>> | null; Healthcheck?: HealthSettings | null };
-  State: { Health?: Health | null; Healthcheck?: Health | null };
+  Config: { Labels?: Readonly<Record<string, string>> | null; Healthcheck?: { Test?: readonly string[] } | null };
+  State: { StartedAt?: string; Health?: Health | null; Healthcheck?: Health | null };
   HostConfig: { Tmpfs?: Readonly<Record<string, string>> | null };
   Mounts: readonly Partial<{ Destination: string; Type: string; Name: string; Source: string; RW: boolean }>[] | null;
 }>;
-/** Times are in ns. 0 stands for the default. */
-type HealthSettings = Partial<{
-  Test: readonly string[];
-  Interval: number;
-  StartPeriod: number;
-  StartInterval: number;
-}>;
-type Health = { readonly Log?: readonly { readonly ExitCode?: number; readonly Output?: string }[] | null };
+/** The engine keeps the last five runs, also across restarts (moby, daemon/health.go). */
+type Health = { readonly Log?: readonly Partial<{ Start: string; ExitCode: number; Output: string }>[] | null };
 
 export function toContainerConfiguration(raw: ConfigurationResponse): ContainerConfiguration {
   const mounts = new Map(Object.keys(raw.HostConfig?.Tmpfs ?? {}).map((path) => [path, 'tmpfs']));
@@ -34,18 +28,14 @@ function toHealthCheck({ Config, State }: ConfigurationResponse): ContainerConfi
   const [form = 'NONE', ...words] = Config?.Healthcheck?.Test ?? [];
   if (form === 'NONE') return null;
 
-  const last = (State?.Health ?? State?.Healthcheck)?.Log?.at(-1);
+  const runs = (State?.Health ?? State?.Healthcheck)?.Log ?? [];
+  const last = runs.at(-1);
+  const startedAt = Date.parse(State?.StartedAt ?? '');
+  const runsSinceStart = runs.filter(({ Start = '' }) => Date.parse(Start) >= startedAt);
   return {
     argv: form === 'CMD-SHELL' ? ['sh', '-c', ...words] : words,
     result: last === undefined ? 'not run yet' : `exit code ${last.ExitCode}`,
     output: last?.Output ?? '',
-    minIntervalMs: findMinIntervalMs(Config?.Healthcheck ?? {}),
+    outputsSinceStart: runsSinceStart.map(({ Output = '' }) => Output),
   };
-}
-
-/** The defaults are 30 s, and 5 s during a start period (docs.docker.com/reference/dockerfile, HEALTHCHECK). */
-function findMinIntervalMs({ Interval, StartPeriod, StartInterval }: HealthSettings): number {
-  const intervalMs = Interval ? Interval / 1e6 : 30_000;
-  const startIntervalMs = StartInterval ? StartInterval / 1e6 : 5_000;
-  return StartPeriod ? Math.min(intervalMs, startIntervalMs) : intervalMs;
 }

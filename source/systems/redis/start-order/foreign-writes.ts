@@ -1,4 +1,5 @@
 /** Finds out whether clients have changed a node's data since its start. Functions throw StackError. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { RedisNodeHandle } from '../actions/nodes.ts';
@@ -18,6 +19,8 @@ type Info = ReadonlyMap<string, string>;
 const statisticsLine = /^cmdstat_([^:]+):calls=(\d+)(?:.*failed_calls=(\d+))?/gm;
 /** FLUSHALL may reset the count of changes (src/db.c, flushAllDataAndResetRDB), and a function is no key. */
 const untracedCommand = /^(flushall|function)/;
+/** The engine reports a run only when it has ended. A longer wait would give the Sentinels time to demote the node. */
+const healthReportDelayMs = 1_000;
 
 /** Lists the write commands of other clients, unless they are seen to have changed no data. The node must be fenced. */
 export async function listForeignWrites(
@@ -31,9 +34,9 @@ export async function listForeignWrites(
 
   const [reply] = await node.session.send(['info']);
   const info = parseInfoReply(String(reply));
-  const check = calls.has('incr') ? await readHealthCheck(platform, node, info) : null;
   const increments = calls.get('incr') ?? 0;
-  const checkRuns = increments <= (check?.maxRuns ?? 0) ? increments : 0;
+  const check = increments > 0 ? await readHealthCheck(platform, node) : null;
+  const checkRuns = increments <= (check?.increments ?? 0) ? increments : 0;
   const names = [...calls.keys()].filter((name) => name !== 'incr' || checkRuns === 0);
   if (names.length === 0) return [];
 
@@ -72,16 +75,28 @@ async function countForeignCalls({ session }: RedisNodeHandle, own: CommandCount
 const mayWrite = (description: unknown): boolean =>
   !Array.isArray(description) || arrayOrEmpty(description[2]).includes('write');
 
-/** For a health check such as `redis-cli incr ping`: returns its key, and how often it can have run since the start. */
-async function readHealthCheck(platform: Platform, { member, session }: RedisNodeHandle, info: Info) {
-  const check = (await platform.configuration?.(member.container))?.healthCheck;
+/** For a health check such as `redis-cli incr ping`: returns its key, and the increments that this is proven to have had. */
+async function readHealthCheck(platform: Platform, { member, session }: RedisNodeHandle) {
+  const read = async () => (await platform.configuration?.(member.container))?.healthCheck;
+  let check = await read();
   const [, key] = /-cli\b.*\sincr\s+["']?([\w:.-]+)/i.exec(check?.argv.join(' ') ?? '') ?? [];
-  if (key === undefined || check?.minIntervalMs === undefined) return null;
+  if (key === undefined) return null;
 
+  if (check?.outputsSinceStart?.length === 0) {
+    await sleep(healthReportDelayMs);
+    check = await read();
+  }
+  // The key may be older than this start, so only its growth since the first reported value counts.
+  const firstValue = check?.outputsSinceStart?.map(parseCounter).find((value) => value !== null);
+  if (firstValue === undefined) return { key, increments: 0 };
   const [value] = await session.send(['get', key]);
-  // The uptime is the difference of two times in whole seconds.
-  const maxUptimeMs = (Number(info.get('uptime_in_seconds')) + 1) * 1_000;
-  return { key, maxRuns: Math.min(Number(value), Math.floor(maxUptimeMs / check.minIntervalMs) + 1) };
+  return { key, increments: Number(value) - firstValue + 1 };
+}
+
+/** Without a terminal, redis-cli prints the bare number, unless it is given `--no-raw`. */
+function parseCounter(output: string): number | null {
+  const [, digits] = /^(?:\(integer\) )?(\d+)$/m.exec(output) ?? [];
+  return digits === undefined ? null : Number(digits);
 }
 
 /** A heartbeat changes one field. A test write sets a key, and deletes it. */

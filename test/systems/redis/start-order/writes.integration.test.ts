@@ -47,14 +47,18 @@ async function startNode(name: string, lines: readonly string[] = []) {
 type Node = Awaited<ReturnType<typeof startNode>>;
 
 describe('a node that has returned as a master', () => {
-  type Options = Partial<StoredState & { isChosen: boolean; isAccepted: boolean; check: string; interval: number }>;
+  type Run = { Start: string; Output: string };
+  const StartedAt = '2026-05-01T10:00:00.123456789Z';
+  const printed = (Output: string): Run => ({ Start: '2026-05-01T10:00:01.5Z', Output });
+  type Options = Partial<StoredState & { isChosen: boolean; isAccepted: boolean; check: string; runs: Run[] }>;
 
   function release(node: Node, options: Options = {}) {
-    const { isChosen = false, isAccepted = false, isEmpty = false, logBytes = null, check, interval = 1e6 } = options;
+    const { isChosen = false, isAccepted = false, isEmpty = false, logBytes = null, check, runs = [] } = options;
     const stop = vi.fn();
     const log = vi.fn();
-    const Healthcheck = check === undefined ? null : { Test: ['CMD-SHELL', check], Interval: interval };
-    const configuration = async () => toContainerConfiguration({ Config: { Healthcheck } });
+    const Healthcheck = check === undefined ? null : { Test: ['CMD-SHELL', check] };
+    const State = { StartedAt, Health: { Log: runs } };
+    const configuration = async () => toContainerConfiguration({ Config: { Healthcheck }, State });
     const platform = { control: { stop }, configuration };
     const context = { dependencies: { platform }, log, isAccepted: () => isAccepted };
     const baseline = { isEmpty, logBytes, ownCommands: new Map() };
@@ -153,13 +157,47 @@ describe('a node that has returned as a master', () => {
     const node = await startNode('r1');
     await node.call('incr', 'ping');
     await pollQueues(node);
-    await expect(release(node, { check }).result).resolves.toBeUndefined();
+    await expect(release(node, { check, runs: [printed('1\n')] }).result).resolves.toBeUndefined();
+  });
+
+  describe("with an old key of its health check's", () => {
+    async function startWithOldKey(): Promise<Node> {
+      const node = await startNode('r1');
+      await node.call('set', 'ping', 500);
+      await node.call('config', 'resetstat');
+      return node;
+    }
+
+    test('may copy the leader, even if the last run is not reported yet', async () => {
+      const node = await startWithOldKey();
+      await node.call('incr', 'ping');
+      await node.call('incr', 'ping');
+      const runs = [printed('LOADING Redis is loading the dataset in memory\n'), printed('501\n')];
+      await expect(release(node, { check, runs }).result).resolves.toBeUndefined();
+    });
+
+    test.each([
+      ['has not run', []],
+      ['has run only before the start', [{ Start: '2026-05-01T09:59:59Z', Output: '400\n' }]],
+      ['was rejected', [printed('NOAUTH Authentication required.\n')]],
+    ])("is stopped after a client's INCR, if the check %s", async (_, runs) => {
+      const node = await startWithOldKey();
+      await node.call('incr', 'visits');
+      await expect(release(node, { check, runs }).result).rejects.toThrow('(INCR)');
+    });
+
+    test("is stopped after a client's INCR beside the check's", async () => {
+      const node = await startWithOldKey();
+      await node.call('incr', 'ping');
+      await node.call('incr', 'visits');
+      await expect(release(node, { check, runs: [printed('501\n')] }).result).rejects.toThrow('(INCR)');
+    });
   });
 
   test.each([
     ['its health check runs none', 'ping', { check: 'redis-cli ping' }],
-    ['of another key', 'visits', { check, isEmpty: true }],
-    ['more often than its health check can have run', 'ping', { check, interval: 3_600e9 }],
+    ['of another key', 'visits', { check, isEmpty: true, runs: [printed('1\n')] }],
+    ['its health check hides its output', 'ping', { check: `${check} >/dev/null`, runs: [printed('')] }],
   ])('is stopped after an INCR: %s', async (_, key, options) => {
     const node = await startNode('r1');
     await node.call('incr', 'ping');
