@@ -37,8 +37,9 @@ export function releaseCompileCacheSoon(): void {
 export function keepHeapSmall(): void {
   keepsHeapSmall = true;
   stopYoungGenerationGrowth();
+  setFlagsFromString('--heap-growing-percent=20');
   // Frequent collections would also discard the bytecode of functions that run only every few seconds.
-  for (const flag of ['--heap-growing-percent=20', '--no-flush-bytecode']) setFlagsFromString(flag);
+  if (!hasExceededBudget) setFlagsFromString('--no-flush-bytecode');
 }
 
 /**
@@ -72,8 +73,17 @@ export function enforceHeapBudget(isStackHealthy: () => boolean, budgetBytes = h
     module.flushCompileCache?.();
     if (hasExceededBudget || isStackHealthy() || getHeapStatistics().total_physical_size <= budgetBytes) return;
     hasExceededBudget = true;
+    discardIdleCode();
     applyHeapBudget();
   }, budgetCheckIntervalMs).unref();
+}
+
+/**
+ * Drops the code of functions that have not run for 30 s, V8's default, such as those of the start-up and of past
+ * actions. It is never turned off again: a collection that is under way relies on it (V8, src/heap/mark-compact.cc).
+ */
+function discardIdleCode(): void {
+  setFlagsFromString('--flush-code-based-on-time --flush-bytecode --flush-baseline-code');
 }
 
 /** Work that is limited by CPU, and a drill's measurements, come before the budget. */

@@ -34,12 +34,16 @@ function parseSeeds(text: string): number[] {
   });
 }
 
+function parseMode(text: string): Mode {
+  const mode = modes.find((candidate) => candidate === text);
+  if (mode === undefined) throw new Error(`PAWS_TEST_MODE: "${text}" is not ${modes.join(' or ')}`);
+  return mode;
+}
+
 /** Returns the sequences that the variables select. Without a mode, each seed gives one sequence of each default mode. */
 export function selectSequences(defaultSeeds: string, defaultModes: readonly Mode[]): Sequence[] {
   const { PAWS_TEST_DAYS = defaultSeeds, PAWS_TEST_MODE, PAWS_TEST_ENGINE_RESTARTS } = process.env;
-  const selected = PAWS_TEST_MODE === undefined ? defaultModes : modes.filter((mode) => mode === PAWS_TEST_MODE);
-  if (selected.length === 0) throw new Error(`PAWS_TEST_MODE must be ${modes.join(' or ')}`);
-
+  const selected = PAWS_TEST_MODE?.split(',').map(parseMode) ?? defaultModes;
   const restartsEngine = PAWS_TEST_ENGINE_RESTARTS === '1';
   const seeds = parseSeeds(PAWS_TEST_DAYS);
   return selected.flatMap((mode) => seeds.map((seed) => generateSequence(seed, { mode, restartsEngine })));

@@ -58,3 +58,31 @@ test('a heap that a failure takes over its budget gets no more machine code, exc
     withLogs: true,
   });
 });
+
+const idleCodeScript = `
+import { getHeapCodeStatistics } from 'node:v8';
+import * as lowMemory from '${new URL('../../source/base/low-memory.ts', import.meta.url)}';
+globalThis.setInterval = (check) => ({ unref: check });
+lowMemory.keepHeapSmall();
+const functions = Array.from({ length: 3_000 }, (_, at) => new Function('return function (value) { return [value * ' + at + ']; }')());
+for (let turn = 0; turn < 100; turn++) for (const run of functions) run(turn);
+const readSize = () => getHeapCodeStatistics().bytecode_and_metadata_size;
+gc();
+const before = readSize();
+lowMemory.enforceHeapBudget(() => false, Number(process.argv[1]));
+lowMemory.preferShortPauses()();
+for (let turn = 0; turn < 3; turn++) gc();
+console.log(JSON.stringify({ share: readSize() / before, result: functions[2](3) }));`;
+
+test('a heap over its budget loses the code of idle functions, also after a drill', async () => {
+  // With this flag, every function counts as idle at once.
+  const flags = ['--expose-gc', '--stress-flush-code', '--input-type=module', '-e', idleCodeScript];
+  const measure = async (budget: string) => {
+    const { stdout } = await runCli([...flags, budget], { command: process.execPath });
+    return JSON.parse(stdout);
+  };
+  const [over, within] = await Promise.all([measure('0'), measure('Infinity')]);
+  expect(over.result).toEqual([6]);
+  expect(over.share).toBeLessThan(0.5);
+  expect(within.share).toBeGreaterThan(0.9);
+});
