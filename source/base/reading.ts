@@ -1,4 +1,4 @@
-import type { Problem } from './errors.ts';
+import type { Problem, ProblemKind } from './errors.ts';
 
 /**
  * ok: responded recently. stale: a response is overdue, so the last good one is shown with its age.
@@ -20,6 +20,12 @@ export type Reading<T> = {
 };
 
 export const emptyReading: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
+
+const silentKinds: readonly ProblemKind[] = ['timeout', 'refused', 'closed', 'not-running'];
+
+/** A rejected login is an answer, and so is the lack of a route, because waiting would change neither. */
+export const isAnswer = (reading: Reading<unknown>): boolean =>
+  reading.status === 'ok' || !silentKinds.includes(reading.problem?.kind ?? 'timeout');
 
 /** The probe results kept for a member between polls. The status is derived from them and the current time. */
 export type LastProbeResult<T> = Omit<Reading<T>, 'status'>;

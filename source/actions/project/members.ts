@@ -2,6 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
+import { isAnswer } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { dataRulesBySystem } from '../../guard/rules.ts';
 import type { StackState } from '../../model/view.ts';
@@ -13,7 +14,6 @@ import { listMovableSystems } from '../operable-systems.ts';
 import { waitForOkVerdict } from '../stack-healthy.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
-import { isAnswer } from './quorum.ts';
 
 type MemberService = { readonly service: string; readonly system: SystemName; readonly isRunning: boolean };
 

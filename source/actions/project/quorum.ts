@@ -1,17 +1,12 @@
 /** Waits until a cluster of equal members can accept writes. A member's answer does not show that. */
 import { StackError } from '../../base/errors.ts';
-import type { Reading } from '../../base/reading.ts';
+import { isAnswer } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { problemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
 import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
 
 const quorumTimeoutMs = 60_000;
-
-/** A rejected login is an answer too. */
-export const isAnswer = (reading: Reading<unknown>): boolean =>
-  reading.status === 'ok' ||
-  !['timeout', 'refused', 'closed', 'not-running'].includes(reading.problem?.kind ?? 'timeout');
 
 /** Whether paws-top reaches no member. That says nothing about the quorum: the members may listen where it cannot go. */
 function isOutOfReach(system: SystemName, { snapshot }: StackState): boolean {

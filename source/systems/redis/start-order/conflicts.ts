@@ -2,10 +2,11 @@
  * Remembers the nodes that were stopped for writes that their leader lacks, until the user has chosen. Their logs say so
  * too, but are removed with their containers. Their files would then pass for the newest data.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
+import { StackError } from '../../../base/errors.ts';
 import type { ContainerKey } from '../../../platform/observations.ts';
 import { stackStateDir, writePrivateFile } from '../../../platform/state-dir.ts';
 
@@ -16,8 +17,21 @@ function findPath({ project, name }: ContainerKey): string {
   return join(stackDir, 'conflicts', `${encodeURIComponent(name)}.json`);
 }
 
-/** A record that is damaged or of another version counts too, because to ignore it could lose data. */
-export const hasSavedConflict = (container: ContainerKey): boolean => existsSync(findPath(container));
+/**
+ * A record that is damaged or of another version counts too, because to ignore it could lose data.
+ * @throws StackError `precondition` if conflicts have been recorded, but cannot be read
+ */
+export function hasSavedConflict(container: ContainerKey): boolean {
+  const path = findPath(container);
+  const folder = dirname(path);
+  if (!existsSync(folder)) return false;
+  try {
+    return statSync(path, { throwIfNoEntry: false }) !== undefined;
+  } catch (cause) {
+    const message = `cannot read ${folder}, which says whether ${container.name} has writes that its master lacks; give your user access to it`;
+    throw new StackError('precondition.state-dir-unwritable', message, { cause });
+  }
+}
 
 /** @throws StackError */
 export const saveConflict = (container: ContainerKey, leader: string): Promise<void> =>

@@ -4,7 +4,7 @@ import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { Reading } from '../../../base/reading.ts';
+import { isAnswer, type Reading } from '../../../base/reading.ts';
 import { createObstacleReporter } from '../../../base/wait.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../contract/actions/start-order.ts';
@@ -47,15 +47,12 @@ export type StartedGroup = {
 type Opinion = { readonly master: SentinelMaster; readonly named: Node | null };
 
 const intervalMs = 200;
-const silentKinds: readonly string[] = ['timeout', 'refused', 'closed', 'not-running'];
 
 const statusOf = (node: Node | null | undefined) => (node?.reading.status === 'ok' ? node.reading.value : null);
 
 const isMasterNode = (node: Node): boolean => statusOf(node)?.role === 'master';
 
-/** A rejected login is an answer, and so is the lack of a route, because waiting would change neither. */
-const hasAnswered = (member: Polled | undefined): boolean =>
-  member?.reading.status === 'ok' || !silentKinds.includes(member?.reading.problem?.kind ?? 'timeout');
+const hasAnswered = (member: Polled | undefined): boolean => member !== undefined && isAnswer(member.reading);
 
 function toAddress({ address }: SentinelMaster): RedisAddress {
   const [ip = '', port = ''] = address.split(/:(?=\d+$)/);

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
@@ -46,6 +46,15 @@ test('a recorded conflict stops a start without containers', async () => {
   const { candidates } = await orderRedisStart([createMember('r1'), createMember('r2')], null);
   expect(candidates).toEqual(['r1', 'r2']);
   expect(hasSavedConflict(key)).toBe(true);
+});
+
+test('a record that cannot be looked up is not taken for absent', async () => {
+  const [path = ''] = globSync(`${process.env.XDG_STATE_HOME}/**/conflicts/r1.json`);
+  rmSync(path);
+  // Unlike a missing permission, a loop of links also stops root.
+  symlinkSync(path, path);
+  const order = orderRedisStart([createMember('r1'), createMember('r2')], null);
+  await expect(order).rejects.toMatchObject({ code: 'precondition.state-dir-unwritable' });
 });
 
 const copied: Partial<StoredMember> = {
