@@ -29,7 +29,7 @@ const destructive = new RegExp([...commands, ...instructions].map(({ source }) =
 /** What these files match is no advice: paws-top runs it itself, or describes what happens. */
 const notAdvice: Readonly<Record<string, readonly string[]>> = {
   'actions/project/calls.ts': ['--renew-anon-volumes'],
-  'actions/project/profile/remove-services.ts': ['docker rm'],
+  'actions/project/remove-services.ts': ['docker rm'],
   'commands/command-table.ts': ['down --volumes'],
   'commands/stack/arguments.ts': ['--renew-anon-volumes'],
   'platform/docker/swarm/remove.ts': ['remove the volumes'],

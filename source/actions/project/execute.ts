@@ -11,6 +11,7 @@ import { rememberJobAnswers } from '../jobs/answers.ts';
 import { waitUnlessLasting } from '../stack-healthy.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
+import { makesNoFurtherWay } from './departures.ts';
 import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
@@ -48,6 +49,8 @@ export type Execution = {
     readonly isChosen: boolean;
     around(index: number, apply: () => Promise<void>): Promise<unknown>;
   };
+  /** Removes the departures that are in the way. `executeSwitch` supplies it. */
+  makeWay?(change: PreparedChange): Promise<void>;
   /** Replaces `waitForChange`, for a caller that promises more or waits later. */
   wait?(applied: AppliedChange): Promise<void>;
 };
@@ -68,6 +71,7 @@ export async function executeChanges(
     for (const [index, planned] of confirmed.entries()) {
       const change = hasWork ? await recheck(planned, execution) : planned;
       if (mover !== undefined) await moveLeadersAway(change, mover, progress);
+      await execution.makeWay?.(change);
 
       const apply = async (): Promise<void> => {
         // A switchover takes seconds, and Compose reads the files anew.
@@ -101,6 +105,7 @@ async function recheck(confirmed: PreparedChange, execution: Execution): Promise
   const current = await updatePlan(confirmed, isEdited);
   const isAsConfirmed =
     isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
+    makesNoFurtherWay(current.plan, plan) &&
     hasSameDefinitions(current, confirmed);
   if (isAsConfirmed && (await passesGuard(current, confirmed, execution))) return current;
   if (execution.confirmAgain === undefined) throw createOutdatedError();

@@ -15,13 +15,14 @@ import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { isImageCall } from './calls.ts';
+import { selectDeparting } from './departures.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { describeReplacement } from './next-container.ts';
 import { checkPlannedStart } from './planned-start.ts';
 import type { PreparedChange } from './prepare.ts';
-import type { ProfilePlan } from './profile/plan.ts';
-import { findDeparting } from './profile/remove-services.ts';
+import type { PreparedProfileChange, ProfilePlan } from './profile/plan.ts';
 import type { ProgressReporter } from './progress.ts';
+import type { Departure } from './types.ts';
 
 export type Removal = {
   readonly platform: Platform;
@@ -32,6 +33,12 @@ export type Removal = {
   /** Picks the containers to remove from those of the project. */
   select(containers: readonly ContainerDetails[]): readonly ContainerDetails[];
 };
+
+export const toRemoval = (platform: Platform, project: string, departures: readonly Departure[]): Removal => ({
+  platform,
+  project,
+  select: (containers) => selectDeparting(departures, containers),
+});
 
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
@@ -140,15 +147,13 @@ const pollStack = ({ refresh, stackState }: ActionDependencies): Promise<StackSt
  * lists the reasons why the plan cannot run.
  */
 export async function guardProfilePlan(
-  plan: ProfilePlan,
+  { plan, departures }: PreparedProfileChange,
   dependencies: ActionDependencies,
   isDataLossAllowed: boolean,
 ): Promise<ProfilePlan> {
   const { platform, project } = dependencies;
-  const select = (containers: readonly ContainerDetails[]) => findDeparting(plan, containers);
-  const { dangers, warnings } = await askGuard(toQuestion({ platform, project, select }), () =>
-    pollStack(dependencies),
-  );
+  const question = toQuestion(toRemoval(platform, project, departures));
+  const { dangers, warnings } = await askGuard(question, () => pollStack(dependencies));
 
   const accepted = isDataLossAllowed ? dangers : [];
   const refused = isDataLossAllowed ? [] : dangers;

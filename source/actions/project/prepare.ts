@@ -25,6 +25,7 @@ import { listConfiguredProfiles } from '../../platform/compose/project/profiles.
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readJobAnswers } from '../jobs/answers.ts';
+import { planDepartures } from './departures.ts';
 import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
@@ -125,6 +126,7 @@ export async function prepareChange(
   const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
   const names = await findTakenNames(plan, services, all);
   const start = { ...plan, services, containers: all, networks: recovery.networks };
+  const leaving = planDepartures(launch, request, start);
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
     ...findTakenSubnets(start),
@@ -133,12 +135,20 @@ export async function prepareChange(
     ...sharing.blockers,
     ...findTakenAddresses(start),
     ...(await findTakenPorts(engine, plan, services, all)),
+    ...leaving.blockers,
   ];
   const commands = plan.calls.flatMap((step) => formatStep(step, inputs));
   return {
     plan: {
       ...plan,
-      effects: [...names.warnings, ...sharing.doubts, ...plan.effects, ...describeOmitted(engine.platform)],
+      ...leaving,
+      effects: [
+        ...names.warnings,
+        ...sharing.doubts,
+        ...plan.effects,
+        ...leaving.effects,
+        ...describeOmitted(engine.platform),
+      ],
       blockers,
       commands,
       sharesNetwork: names.warnings.length > 0,

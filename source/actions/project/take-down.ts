@@ -44,7 +44,7 @@ import {
   savePasswords,
 } from './included/take-down.ts';
 import type { LeadershipMover } from './leadership-mover.ts';
-import { removalArgs } from './profile/remove-services.ts';
+import { removalArgs } from './remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
 import { omitExternalVolumes, selectOwnVolumes } from './take-down-volumes.ts';
 

@@ -5,7 +5,7 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import type { JobAnswer, JobAnswers } from '../../base/jobs.ts';
-import type { ContainerState } from '../../base/topology.ts';
+import type { ContainerRole, ContainerState } from '../../base/topology.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
@@ -38,6 +38,11 @@ export type ProjectRequest = {
   readonly jobs?: JobAnswers;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
+  /**
+   * Which of the services that those leave out are removed: all, or those of the profiles that are switched off. With
+   * `includesServers` the others go too, except the jobs. By default, none is.
+   */
+  readonly removes?: 'all' | { readonly profiles: readonly string[]; readonly includesServers: boolean };
   readonly values?: ValueChoice;
   readonly origins?: ValueOrigins;
   readonly files?: FileChoice;
@@ -148,6 +153,19 @@ export type PlannedChange = {
   readonly differences: readonly Difference[];
 };
 
+/** A container that is removed because no active profile has its service. */
+export type Departure = {
+  readonly name: string;
+  readonly service: string;
+  readonly role: ContainerRole;
+  readonly state: ContainerState;
+  /** It has a port or a name that a starting service needs, so it goes first. The others go once the new ones work. */
+  readonly makesWay: boolean;
+};
+
+/** `staying` names the services that do not depart, whether or not they have a container. */
+export type DeparturePlan = { readonly staying: readonly string[]; readonly departures: readonly Departure[] };
+
 export type ComposeCall = {
   readonly step: 'pull' | 'build' | 'create' | 'resume' | 'start' | 'restart';
   readonly input: number;
@@ -187,11 +205,12 @@ export type ProjectPlan = {
   readonly blockers: readonly Blocker[];
 };
 
-/** A plan with its calls as a user would type them. */
-export type PrintablePlan = ProjectPlan & {
-  readonly commands: readonly string[];
-  /** Another project has namesakes of its services on one of its networks. */
-  readonly sharesNetwork?: boolean;
-  /** It warns that two servers may use the same data. */
-  readonly mayShareData?: boolean;
-};
+/** A plan with its departures, and its calls as a user would type them. */
+export type PrintablePlan = ProjectPlan &
+  DeparturePlan & {
+    readonly commands: readonly string[];
+    /** Another project has namesakes of its services on one of its networks. */
+    readonly sharesNetwork?: boolean;
+    /** It warns that two servers may use the same data. */
+    readonly mayShareData?: boolean;
+  };

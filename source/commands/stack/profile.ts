@@ -1,5 +1,5 @@
 import { guardProfilePlan } from '../../actions/project/guard.ts';
-import type { ProfilePlan } from '../../actions/project/profile/plan.ts';
+import type { PreparedProfileChange, ProfilePlan } from '../../actions/project/profile/plan.ts';
 import { waitForUnblockedProfilePlan } from '../../actions/project/profile/ready.ts';
 import { runProfileChange } from '../../actions/project/profile/run.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
@@ -41,10 +41,11 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
       runUntilAborted(signal, async () => {
         const waitOptions = { timeoutMs: readyTimeoutMs, signal, print };
         const unguarded = await waitForUnblockedProfilePlan(dependencies, profile, waitOptions);
-        return guardProfilePlan(unguarded, dependencies, flags.allowDataLoss);
+        return { ...unguarded, plan: await guardProfilePlan(unguarded, dependencies, flags.allowDataLoss) };
       });
 
-    const { dialog: _, isExpected = false, ...plan } = await makePlan();
+    const change = await makePlan();
+    const { dialog: _, isExpected = false, ...plan } = change.plan;
     // `missing` lists the blockers. Outside a dry run, they are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
     if (flags.dryRun) {
@@ -52,7 +53,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
       return plan.missing.length === 0 ? 0 : 1;
     }
 
-    return await applyProfileChange({ ...context, dependencies, plan, isExpected, makePlan, signal });
+    return await applyProfileChange({ ...context, ...change, dependencies, plan, isExpected, makePlan, signal });
   } catch (error) {
     if (!signal.aborted) throw error;
     context.stderr.write('interrupted; nothing was changed\n');
@@ -62,13 +63,13 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
   }
 }
 
-type ProfileChangeContext = CommandDependencies & {
-  readonly dependencies: ActionDependencies;
-  readonly plan: ProfilePlan;
-  readonly isExpected: boolean;
-  readonly makePlan: () => Promise<ProfilePlan>;
-  readonly signal: AbortSignal;
-};
+type ProfileChangeContext = CommandDependencies &
+  PreparedProfileChange & {
+    readonly dependencies: ActionDependencies;
+    readonly isExpected: boolean;
+    readonly makePlan: () => Promise<PreparedProfileChange>;
+    readonly signal: AbortSignal;
+  };
 type StepTiming = Pick<ProfileChangeStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
 
 async function applyProfileChange(context: ProfileChangeContext): Promise<number> {
@@ -103,7 +104,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
         signal.aborted ? shellExitCodes.interrupted : 1,
       );
     // The stack may have changed while the prompt was open.
-    const latest = await context.makePlan();
+    const { plan: latest } = await context.makePlan();
     if (latest.missing.length > 0) return failBlocked(latest);
     const outdated = 'the plan is out of date and was not applied; run the command again to get a new plan';
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);

@@ -88,15 +88,11 @@ async function askAboutValues(change: PreparedChange, { stderr, signal }: Contex
 }
 
 /** Prints the plan, has it checked and confirmed, and returns what was confirmed. @throws StackError */
-async function review(
-  context: Context,
-  proposed: PreparedChange,
-  removed: readonly string[] = [],
-): Promise<PreparedChange> {
+async function review(context: Context, proposed: PreparedChange): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
   const change = canAsk ? await askAboutValues(await askAboutJobs(proposed, context.signal), context) : proposed;
   const { plan, facts } = change;
-  const effects = await describeStart(change, removed);
+  const effects = await describeStart(change);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
@@ -110,11 +106,12 @@ async function review(
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
   const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
   const isSurprising = hasDoubtfulFiles || (canAsk && plan.sharesNetwork === true);
-  if (isHarmlessStart(change) && removed.length === 0 && !isSurprising)
+  if (isHarmlessStart(change) && plan.departures.length === 0 && !isSurprising)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
   // Without a terminal, a replacement needs --yes, as it always has.
-  const isExpected = canAsk && !isSurprising && removed.length + remarks.length === 0 && (await isOnlyRebuild(change));
+  const isExpected =
+    canAsk && !isSurprising && plan.departures.length + remarks.length === 0 && (await isOnlyRebuild(change));
   if (!isExpected) await requireConsent('Apply this plan?', context.signal);
   return change;
 }
@@ -145,15 +142,14 @@ async function reviewAgain(context: Context, change: PreparedChange): Promise<Pr
 export async function startProfile(context: Context, profile: string): Promise<boolean> {
   const start = { ...context, profile, ...choosePreparation(context.project, await readRequestFlags(context)) };
   if (context.dryRun) {
-    const { change, leaving } = await planProfileStart(start);
-    await review(context, change, leaving);
+    await review(context, await planProfileStart(start));
     return true;
   }
 
   const started = await bringUp({
     ...start,
     lock: () => lock(context),
-    review: mayAsk(context) ? (change, leaving) => review(context, change, leaving) : undefined,
+    review: mayAsk(context) ? (change) => review(context, change) : undefined,
     confirmAgain: mayAsk(context) ? (change) => reviewAgain(context, change) : undefined,
   });
   if (started === null || !context.observe) return started !== null;

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+import { sortInRemovalOrder } from '../../../source/actions/project/departures.ts';
 import { moveLeadership } from '../../../source/actions/project/profile/move-leadership.ts';
-import {
-  removeServiceContainers,
-  sortInRemovalOrder,
-} from '../../../source/actions/project/profile/remove-services.ts';
+import { removeServiceContainers } from '../../../source/actions/project/remove-services.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
+import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { errorWith } from '../../platform/error-with.ts';
 import { fakeActionDependencies } from '../fake-dependencies.ts';
@@ -112,7 +113,7 @@ test('the removal order is clients, Sentinels, Redis, async replica, sync standb
     { name: 's', service: 'sentinel1', role: 'sentinel', isSynchronous: false },
     { name: 'b', service: 'backend', role: 'backend', isSynchronous: false },
   ] as const;
-  expect(sortInRemovalOrder(leavers).map(({ service }) => service)).toEqual([
+  expect(sortInRemovalOrder(leavers, ({ isSynchronous }) => isSynchronous).map(({ service }) => service)).toEqual([
     'backend',
     'sentinel1',
     'redis2',
@@ -130,7 +131,9 @@ test('containers are stopped and removed one by one; a missing one is ignored an
     return { exitCode: stderr === '' ? 0 : 1, stdout: '', stderr };
   };
   const containers = ['one', 'gone', 'stuck', 'last'].map((name) => ({ name, service: name }));
-  await expect(removeServiceContainers({ cli, containers })).rejects.toThrow(
+  const engine = { ...fakeActionDependencies(healthySnapshot()).dependencies.engine, cli };
+  const project = includedProjectWith(parseComposeFile('services: {one: {}}', {}) as ComposeFile);
+  await expect(removeServiceContainers({ engine, project, containers })).rejects.toThrow(
     errorWith('rejected.command-failed', /stuck.*device busy/),
   );
   expect(ran).toEqual(['stop one', 'rm one', 'stop gone', 'rm gone', 'stop stuck']);

@@ -7,7 +7,10 @@ import { servicesInProfile } from '../../../source/platform/compose/compose-file
 import { formatComposeCommand } from '../../../source/platform/compose/project/config.ts';
 import { projectWith, serviceWith } from '../project/facts.ts';
 
-export type StackFacts = Omit<ProfilePlanInput, 'activeProfiles' | 'selection' | 'start'>;
+export type StackFacts = Omit<ProfilePlanInput, 'activeProfiles' | 'selection' | 'start' | 'staying' | 'departures'> & {
+  /** The service that is in the way of the start. */
+  readonly holder?: string;
+};
 
 /** Plans a switch to one profile, for a stack whose services have their images and no dependencies. */
 export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
@@ -22,6 +25,10 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
   const changes = names.map(
     (service) => ({ container: service, service, kind: 'create', outcome: 'runs', differences: [] }) as const,
   );
+  const leaving = project.file.services.filter((service) => !wanted.includes(service)).map(({ name }) => name);
+  const departures = containers
+    .filter(({ service }) => leaving.includes(service))
+    .map((container) => ({ ...container, makesWay: container.service === stack.holder }));
   const active = inferActiveProfile(
     project.file,
     containers.map(({ service }) => service),
@@ -30,10 +37,14 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
     {
       ...stack,
       activeProfiles: active === null ? [] : [active],
-      selection: { profiles: [profile], profilesOff: [], wanted, staying: wanted, effects: [], blockers: [] },
+      selection: { profiles: [profile], profilesOff: [], effects: [] },
+      staying: wanted,
+      departures,
       start: {
         project: project.name,
         changes,
+        staying: wanted.map(({ name }) => name),
+        departures,
         reconnections: [],
         possibleChanges: [],
         offeredJobs: [],

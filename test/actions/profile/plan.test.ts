@@ -46,10 +46,9 @@ const clients = ['remove backend', 'remove sentinel3', 'remove sentinel2', 'remo
 test('a departing service that is in the way goes before the start, and a member only after the switchovers', () => {
   const facts = factsOf(h.withChanges(full(leadersOnThirdNode), h.stopped('etcd1')));
   function listOrder(service: string): readonly string[] {
-    const holders = [{ service, code: 'precondition.port-in-use', clash: '' }] as const;
     const marks = ['start etcd1', 'redis-switchover redis1 redis3', `remove ${service}`];
     const containers = facts.containers.map((row) => (row.service === 'backend' ? { ...row, role: null } : row));
-    return stepsOf({ ...facts, containers, holders }, 'minimal').filter((step) => marks.includes(step));
+    return stepsOf({ ...facts, containers, holder: service }, 'minimal').filter((step) => marks.includes(step));
   }
   expect(listOrder('backend')).toEqual(['remove backend', 'start etcd1', 'redis-switchover redis1 redis3']);
   expect(listOrder('redis3')).toEqual(['redis-switchover redis1 redis3', 'remove redis3', 'start etcd1']);

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { listDepartures } from '../../../source/actions/project/departures.ts';
 import { tabulateContainers } from '../../../source/actions/project/take-down-text.ts';
-import { findContainersOutsideProfile } from '../../../source/actions/project/up/remove.ts';
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/actions/project/up/wait.ts';
 import { StackError } from '../../../source/base/errors.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
@@ -512,9 +512,7 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
     ...labelled({ 'paws-top.system': name.replace('9', '') }),
   }));
   if (stack === null) throw new Error('invalid compose file in the test');
-  const order = findContainersOutsideProfile({ name: 'theirs', file: stack }, [], containers).map(
-    ({ service }) => service,
-  );
+  const order = listDepartures({ name: 'theirs', file: stack }, [], containers).map(({ service }) => service);
   expect(order).toEqual(['app9', 'sentinel9', 'redis9', 'patroni9', 'etcd9']);
 });
 

@@ -1,8 +1,8 @@
 import { retryOnce } from '../../../base/wait.ts';
 import { createComposeRunner } from '../../../platform/compose/compose.ts';
-import { removeServiceContainers } from '../profile/remove-services.ts';
+import { removeServiceContainers } from '../remove-services.ts';
 import { checkStart } from '../up/check.ts';
-import type { Preparation, UpContext } from '../up/context.ts';
+import { type Preparation, toProjectEngine, type UpContext } from '../up/context.ts';
 import { filterProjectContainers } from '../up/wait.ts';
 import { assertNameIsFree } from './checks.ts';
 
@@ -19,7 +19,8 @@ export const prepareIncludedStack: Preparation = async (context, services) => {
 };
 
 /** A service of an earlier release may hold an address that the file now gives to another. */
-async function removeOrphans({ project, setup, progress, signal }: UpContext): Promise<void> {
+async function removeOrphans(context: UpContext): Promise<void> {
+  const { project, setup, progress, signal } = context;
   const all = filterProjectContainers(await retryOnce(() => setup.platform.list(project.name)), project.name);
   const included = all
     .filter(({ origin }) => origin.isShipped)
@@ -27,5 +28,5 @@ async function removeOrphans({ project, setup, progress, signal }: UpContext): P
   const containers = included.filter(({ service }) => !project.file.services.some(({ name }) => name === service));
   const onRemove = (service: string): void =>
     progress.note(`removing ${service}, which is no longer part of the stack`);
-  await removeServiceContainers({ cli: setup.cli, containers, onRemove, signal });
+  await removeServiceContainers({ engine: toProjectEngine(context), project, containers, onRemove, signal });
 }

@@ -7,10 +7,9 @@ import { readLaunch } from '../../../platform/compose/project/launch.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { Action, ActionDependencies, ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { guardAction } from '../../guarded.ts';
+import { selectDeparting } from '../departures.ts';
 import { createPlanStore } from '../run-action.ts';
-import { type ProfilePlan, planProfileChange } from './plan.ts';
-import { readProfilePlanInput } from './plan-input.ts';
-import { findDeparting } from './remove-services.ts';
+import { type ProfilePlan, prepareProfileChange } from './plan.ts';
 import { runProfileChange } from './run.ts';
 import type { ProfileRequest } from './selection.ts';
 
@@ -71,11 +70,11 @@ function createProfileAction(
   const estimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
   const plans = createPlanStore(async ({ dependencies }, _: null) => {
     const request = await findRequest(dependencies);
-    const plan = planProfileChange(await readProfilePlanInput(dependencies, request), request);
+    const change = await prepareProfileChange(dependencies, request);
     if (typeof request === 'string')
-      return { plan, label: 'change the profile', result: `switched to profile ${name}` };
+      return { ...change, label: 'change the profile', result: `switched to profile ${name}` };
     const position = request.add.length > 0 ? 'on' : 'off';
-    return { plan, label: `switch ${name} ${position}`, result: `switched ${name} ${position}` };
+    return { ...change, label: `switch ${name} ${position}`, result: `switched ${name} ${position}` };
   });
 
   return {
@@ -87,8 +86,8 @@ function createProfileAction(
     acceptsMultiple: false,
     prompt: null,
     async changes(context) {
-      const { plan } = await plans.get(context, null);
-      return [describeRemoval(findDeparting(plan, await context.dependencies.containers()))];
+      const { departures } = await plans.get(context, null);
+      return [describeRemoval(selectDeparting(departures, await context.dependencies.containers()))];
     },
     async preview(context) {
       const { plan, label } = await plans.renew(context, null);
@@ -97,12 +96,13 @@ function createProfileAction(
     },
     async run(running) {
       const { dependencies, log, signal, showOutput = () => {} } = running;
-      const { plan, result } = await plans.get(running, null);
+      const { result, ...change } = await plans.get(running, null);
+      const { plan } = change;
       // `missing` lists the reasons why the plan cannot run.
       if (plan.missing[0] !== undefined) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing[0]);
       await runProfileChange({
+        ...change,
         dependencies,
-        plan,
         log,
         signal,
         onDetail: showOutput,

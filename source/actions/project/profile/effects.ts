@@ -6,13 +6,13 @@ import type { MemberCountChange, PlannedSwitchover } from '../../../systems/cont
 import type { ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import { sortDependentsFirst } from '../../operable-systems.ts';
+import type { Departure } from '../types.ts';
 import type { ProfilePlanInput } from './plan-input.ts';
-import type { DepartingContainer } from './remove-services.ts';
 
 type Change = {
   readonly input: ProfilePlanInput;
   readonly starting: readonly string[];
-  readonly departing: readonly DepartingContainer[];
+  readonly departing: readonly Departure[];
   readonly moves: readonly PlannedSwitchover[];
 };
 
@@ -47,8 +47,8 @@ export function describeProfileEffects(change: Change): Required<Pick<ActionPrev
 
 /** Names the departing services that nothing stands in for: applications, and the last members of a database. */
 function applicationOutages({ input, departing }: Change): readonly string[] {
-  const remainingRoles = input.selection.staying.map((service) => recogniseComposeService(service));
-  const isLastCopy = ({ role }: DepartingContainer): boolean =>
+  const remainingRoles = input.staying.map((service) => recogniseComposeService(service));
+  const isLastCopy = ({ role }: Departure): boolean =>
     input.systems.some(({ system, holdsData }) => system === role && holdsData) && !remainingRoles.includes(role);
   const gone = departing.filter(
     (container) => container.role === null || container.role === 'backend' || isLastCopy(container),
@@ -63,7 +63,7 @@ function countMembers(system: SystemName, { input, departing, starting }: Change
   return {
     removesMembers: departing.some(({ role }) => role === system),
     addsMembers: input.project.file.services.some((service) => starting.includes(service.name) && isMember(service)),
-    remaining: input.selection.staying.filter(isMember).length,
+    remaining: input.staying.filter(isMember).length,
   };
 }
 
@@ -88,7 +88,7 @@ function memoryWarnings({ input, starting, departing }: Change): readonly string
 /** Describes the effects that cannot be predicted because services were not recognised. Pure. */
 export function describeUnknownEffects(
   { systems, stackState, containers }: ProfilePlanInput,
-  departing: readonly DepartingContainer[],
+  departing: readonly Departure[],
 ): readonly string[] {
   const unrecognised = departing.filter(({ role }) => role === null).map(({ service }) => service);
   const dataStores = systems.filter(({ holdsData }) => holdsData);

@@ -1,7 +1,7 @@
 import { ignoreError } from '../../../base/debug.ts';
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { UnknownRecord } from '../../../base/fields.ts';
-import type { ContainerRole, ContainerState, SystemName } from '../../../base/topology.ts';
+import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -9,30 +9,24 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
-import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ListedContainer } from '../../../platform/container.ts';
 import { isInspected } from '../../../platform/platform.ts';
-import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
+import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { isHarmlessStart } from '../consent.ts';
+import { planDepartures } from '../departures.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
-import type { Blocker, PrintablePlan } from '../types.ts';
+import type { Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
-import { findHolders, type Holder, toBlocker } from './holders.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
-import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
+import { checkDependents, type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
 
 export const createProfileBlocker = (code: ErrorCode, message: string): Blocker => ({ code, message });
 
-export type ExistingContainer = {
-  readonly name: string;
-  readonly service: string;
-  readonly role: ContainerRole;
-  readonly state: ContainerState;
-};
+export type ExistingContainer = Omit<Departure, 'makesWay'>;
 
 /** The parts of each system's live configuration that a plan depends on. */
 export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownRecord>>>;
@@ -41,7 +35,9 @@ export type ProfilePlanInput = {
   readonly systems: readonly SystemWithOperations[];
   readonly project: ComposeProject;
   readonly activeProfiles: readonly string[];
-  readonly selection: ProfileSelection;
+  readonly selection: Pick<ProfileSelection, 'profiles' | 'profilesOff' | 'effects'>;
+  readonly staying: readonly ComposeService[];
+  readonly departures: readonly Departure[];
   /** The plan that starts the wanted services; null if they all run. */
   readonly start: PrintablePlan | null;
   /** null if the monitor has not polled this project yet. */
@@ -55,8 +51,6 @@ export type ProfilePlanInput = {
   readonly blockers: readonly Blocker[];
   /** Describes each port that is taken and will be replaced. */
   readonly portChanges?: readonly string[];
-  /** The departing services that are in the way of the start. */
-  readonly holders?: readonly Holder[];
   /** The start loses nothing, and holds no surprise. */
   readonly isPlainStart?: boolean;
 };
@@ -65,7 +59,7 @@ export type ProfilePlanInput = {
 export async function readProfilePlanInput(
   dependencies: ActionDependencies,
   request: ProfileRequest,
-): Promise<ProfilePlanInput> {
+): Promise<{ readonly input: ProfilePlanInput; readonly start: PreparedChange | null }> {
   const { engine, platform } = dependencies;
   const compose = await dependencies.compose();
   const { containers } = compose;
@@ -80,7 +74,6 @@ export async function readProfilePlanInput(
   ]);
   const listed = [...containers, ...(platform.omitted ?? [])];
   const existing = listServiceContainers(listed, project.name).map(toExistingContainer);
-  const leaving = project.file.services.filter(({ name }) => !selection.staying.some((other) => other.name === name));
   const services = servicesToStart(selection.wanted, existing);
   const choices = await choosePortsOfNewServices(dependencies, project, services);
   // A port that will be replaced blocks nothing.
@@ -88,8 +81,20 @@ export async function readProfilePlanInput(
     ...service,
     ports: service.ports.filter((port) => !choices.some(({ variable }) => variable === port.variable)),
   }));
-  const names = services.map(({ name }) => name);
-  const start = names.length === 0 ? null : await prepareProfileStart(dependencies, compose, selection.profiles, names);
+  const projectRequest: ProjectRequest = {
+    services: services.map(({ name }) => name),
+    profiles: selection.profiles,
+    removes: selection.removes,
+    files: compose.files,
+    starts: 'all',
+    // Running containers stay as they are, even if their files have changed.
+    replaces: 'none',
+  };
+  // A removal alone must work even if Compose could not create the other services.
+  const start = services.length === 0 ? null : await prepareChange(engine, compose.project, projectRequest, containers);
+  const planned = start?.plan ?? planDepartures(launch, projectRequest);
+  const dependents = checkDependents(launch, selection, planned);
+  const leaving = project.file.services.map(({ name }) => name).filter((name) => !planned.staying.includes(name));
   // The plan of the start checks the ports of any other project.
   const adjustable = project.addresses === undefined ? [] : starting;
   const portConflicts = await findPortConflicts({
@@ -99,14 +104,14 @@ export async function readProfilePlanInput(
     hasLocalPorts: publishesOnThisMachine(platform),
   });
   const state = dependencies.stackState();
-  const holders = start === null || traitsOf(project).hasOneProfile ? [] : findHolders(start);
-  const isLeaving = ({ service }: Holder): boolean => leaving.some(({ name }) => name === service);
 
-  return {
+  const input: ProfilePlanInput = {
     systems,
     project,
     activeProfiles: launch.profiles,
-    selection,
+    selection: { ...selection, effects: [...dependents.effects, ...selection.effects] },
+    staying: project.file.services.filter(({ name }) => planned.staying.includes(name)),
+    departures: planned.departures,
     start: start?.plan ?? null,
     stackState: state?.snapshot.stack === project.name ? state : null,
     containers: existing,
@@ -114,20 +119,16 @@ export async function readProfilePlanInput(
     savedMemoryUsage,
     availableBytes: dependencies.platform.local ? process.availableMemory() : null,
     portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
-    holders: holders.filter(isLeaving),
     isPlainStart: start !== null && isHarmlessStart(start) && !isSurprising(start),
     blockers: [
       ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
-      ...selection.blockers,
-      ...findUninspectedBlockers(
-        platform,
-        leaving.map(({ name }) => name),
-      ),
+      ...dependents.blockers,
+      ...findUninspectedBlockers(platform, leaving),
       ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),
       ...portConflicts,
-      ...holders.filter((holder) => !isLeaving(holder)).map(toBlocker),
     ],
   };
+  return { input, start };
 }
 
 const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
@@ -168,14 +169,4 @@ export function isChangeStillSettling(input: Pick<ProfilePlanInput, 'systems' | 
   const { systems, stackState, settings } = input;
   if (stackState === null) return false;
   return systems.some(({ system, scaleDown }) => scaleDown?.isChangePending?.(stackState, settings[system] ?? {}));
-}
-
-/** Plans the start of a profile's services. Running containers stay as they are, even if their files have changed. */
-export function prepareProfileStart(
-  { engine }: Pick<ActionDependencies, 'engine'>,
-  { project, containers, files }: ComposeDependencies,
-  profiles: readonly string[],
-  services: readonly string[],
-): Promise<PreparedChange> {
-  return prepareChange(engine, project, { services, profiles, files, starts: 'all', replaces: 'none' }, containers);
 }

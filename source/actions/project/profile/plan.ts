@@ -7,32 +7,62 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../../systems/contract/actions/targets.ts';
-import type { ActionPreview } from '../../../systems/contract/actions/types.ts';
+import type { ActionDependencies, ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
-import type { Blocker, PlannedChange, PrintablePlan } from '../types.ts';
+import { sortInRemovalOrder } from '../departures.ts';
+import type { PreparedChange } from '../prepare.ts';
+import { formatRemoveCommands } from '../remove-services.ts';
+import type { Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
-import { createProfileBlocker, type ProfilePlanInput } from './plan-input.ts';
+import {
+  createProfileBlocker,
+  isChangeStillSettling,
+  type ProfilePlanInput,
+  readProfilePlanInput,
+} from './plan-input.ts';
 import { planLeadershipMoves } from './plan-switchovers.ts';
-import { type DepartingContainer, formatRemoveCommands, sortInRemovalOrder } from './remove-services.ts';
 import type { ProfileRequest } from './selection.ts';
 
+/** A plan with what it takes to run it. Unlike the plan, it holds secrets. */
+export type PreparedProfileChange = {
+  readonly plan: ProfilePlan;
+  /** null if all wanted services run. */
+  readonly start: PreparedChange | null;
+  /** In the order of the plan's steps. */
+  readonly departures: readonly Departure[];
+  /** The verdict is known, and no earlier change is still taking effect. */
+  readonly isSettled: boolean;
+};
+
+/** Changes nothing. The request's profiles must be defined. @throws StackError */
+export async function prepareProfileChange(
+  dependencies: ActionDependencies,
+  request: ProfileRequest,
+): Promise<PreparedProfileChange> {
+  const { input, start } = await readProfilePlanInput(dependencies, request);
+  const isSettled = input.stackState?.report.verdict.level !== 'unknown' && !isChangeStillSettling(input);
+  const plan = planProfileChange(input, request);
+  const removed = plan.steps.filter(({ kind }) => kind === 'remove').flatMap(({ names }) => names);
+  const departures = input.departures.toSorted((a, b) => removed.indexOf(a.service) - removed.indexOf(b.service));
+  return { plan, start, departures, isSettled };
+}
+
 /**
- * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
- * then remove the other services. One that is in the way of the start goes first. After an interruption,
- * a new plan therefore contains the remaining steps. Pure.
+ * Puts the planner's starts and departures into steps, and adds what a cluster needs: leadership moves to the members
+ * that stay. After an interruption, a new plan contains the remaining steps. Pure.
  */
 export function planProfileChange(input: ProfilePlanInput, request: ProfileRequest): ProfilePlan {
-  const { systems, project, stackState, containers, settings, selection, start, holders = [] } = input;
+  const { systems, project, stackState, containers, settings, selection, start } = input;
   const wanted = typeof request === 'string' ? request : selection.profiles.join(',');
-  const staying = new Set(selection.staying.map(({ name }) => name));
+  const staying = new Set(input.staying.map(({ name }) => name));
   const starting = [...new Set(start?.changes.map(({ service }) => service))];
-  const changesMembers = involvesMembers(input, staying, starting);
+  const changesMembers = involvesMembers(input, starting);
   const { moves, blockers: moveBlockers } =
     stackState === null || !changesMembers
       ? { moves: [], blockers: [] }
       : planLeadershipMoves(systems, stackState, staying, settings);
-  const departing = containersToRemove(input, staying, moves);
-  const early = departing.filter(({ service }) => holders.some((holder) => holder.service === service));
+  const departing = orderDepartures(input, moves);
+  const early = departing.filter(({ makesWay }) => makesWay);
   const moveSteps = moves.flatMap(({ system, steps }) => steps(settings[system] ?? {}));
   const movesFirst = early.some(({ role }) => role !== null);
   const steps: readonly ProfileChangeStep[] = [
@@ -67,7 +97,6 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     effects: [
       ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
       ...effects,
-      ...holders.map(({ service, clash }) => `Removes ${service} before the start, because ${clash}.`),
       ...selection.effects,
       ...(input.portChanges ?? []),
     ],
@@ -80,12 +109,8 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
 }
 
 /** Whether the change concerns a database or a proxy. Otherwise their health neither blocks it nor is waited for. */
-function involvesMembers(
-  { project, containers }: ProfilePlanInput,
-  staying: ReadonlySet<string>,
-  starting: readonly string[],
-): boolean {
-  const isRemoved = (name: string): boolean => !staying.has(name) && containers.some(({ service }) => service === name);
+function involvesMembers({ project, containers, departures }: ProfilePlanInput, starting: readonly string[]): boolean {
+  const isRemoved = (name: string): boolean => departures.some(({ service }) => service === name);
   const changed = project.file.services.filter(({ name }) => starting.includes(name) || isRemoved(name));
   const isMember = (service: ComposeService): boolean =>
     recogniseComposeService(service) !== null ||
@@ -93,14 +118,12 @@ function involvesMembers(
   return traitsOf(project).hasOneProfile || changed.some(isMember);
 }
 
-/** Lists the containers to remove. The former leader precedes the synchronous replicas, so commits stall only once. */
-function containersToRemove(
-  { systems, project, stackState, containers }: ProfilePlanInput,
-  staying: ReadonlySet<string>,
+/** The former leader precedes the synchronous replicas, so commits stall only once. */
+function orderDepartures(
+  { systems, stackState, departures }: ProfilePlanInput,
   moves: readonly PlannedSwitchover[],
-): readonly DepartingContainer[] {
-  const declared = new Set(project.file.services.map(({ name }) => name));
-  const isSynchronous = (container: string): boolean => {
+): readonly Departure[] {
+  return sortInRemovalOrder(departures, ({ name: container }) => {
     if (stackState === null) return false;
 
     const member = memberOfTarget({ container }, stackState);
@@ -110,12 +133,7 @@ function containersToRemove(
     const move = moves.find(({ system }) => system === member.system);
     // The roles after a switchover are not known yet, so every member but the former leader counts as synchronous.
     return move === undefined ? isSyncStandby(member.name, stackState.report) : member.name !== move.from;
-  };
-  return sortInRemovalOrder(
-    containers
-      .filter(({ service }) => declared.has(service) && !staying.has(service))
-      .map(({ name, service, role }) => ({ name, service, role, isSynchronous: isSynchronous(name) })),
-  );
+  });
 }
 
 function startStep(start: PrintablePlan | null, starting: readonly string[]): readonly ProfileChangeStep[] {
@@ -130,7 +148,7 @@ function startStep(start: PrintablePlan | null, starting: readonly string[]): re
   ];
 }
 
-const removeStep = ({ project }: ProfilePlanInput, container: DepartingContainer): ProfileChangeStep => ({
+const removeStep = ({ project }: ProfilePlanInput, container: Departure): ProfileChangeStep => ({
   kind: 'remove',
   names: [container.service],
   text: `stop and remove ${container.service}; its named volumes are kept`,
@@ -141,7 +159,7 @@ const removeStep = ({ project }: ProfilePlanInput, container: DepartingContainer
 function forgetSteps(
   { systems, stackState }: ProfilePlanInput,
   staying: ReadonlySet<string>,
-  departing: readonly DepartingContainer[],
+  departing: readonly Departure[],
 ): readonly ProfileChangeStep[] {
   const removedRoles = new Set(departing.map(({ role }) => role));
   return systems.flatMap(({ system, scaleDown }) => {
@@ -166,7 +184,7 @@ const awaitStep = (wanted: string): ProfileChangeStep => ({
 function estimateMemory(
   { project, stackState, savedMemoryUsage, availableBytes }: ProfilePlanInput,
   starting: readonly string[],
-  departing: readonly DepartingContainer[],
+  departing: readonly Departure[],
 ): ProfilePlan['memory'] {
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
   const rows = stackState?.report.containers ?? [];
@@ -211,13 +229,10 @@ function pausedBlockers({ containers }: ProfilePlanInput): readonly Blocker[] {
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
 function unresponsiveBlockers(
-  { systems, project, stackState, containers }: ProfilePlanInput,
+  { systems, stackState, departures }: ProfilePlanInput,
   staying: ReadonlySet<string>,
 ): readonly Blocker[] {
-  const removesService = containers.some(
-    ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
-  );
-  if (!removesService || stackState === null) return [];
+  if (departures.length === 0 || stackState === null) return [];
 
   const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as MemberRowBase[]);
   const blockers: Blocker[] = [];

@@ -1,7 +1,6 @@
 import { ignoreError } from '../../../base/debug.ts';
 import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
-import { type ProfilePlan, planProfileChange } from './plan.ts';
-import { isChangeStillSettling, readProfilePlanInput } from './plan-input.ts';
+import { type PreparedProfileChange, prepareProfileChange } from './plan.ts';
 import type { ProfileRequest } from './selection.ts';
 
 /** Returns the profile plan as soon as nothing blocks it, or the latest plan once `timeoutMs` has elapsed. */
@@ -9,18 +8,17 @@ export async function waitForUnblockedProfilePlan(
   dependencies: ActionDependencies,
   profile: ProfileRequest,
   options: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly print: (reason: string) => void },
-): Promise<ProfilePlan> {
+): Promise<PreparedProfileChange> {
   const { timeoutMs, signal, print } = options;
   let hasPrintedReason = false;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const input = await readProfilePlanInput(dependencies, profile);
-    const plan = planProfileChange(input, profile);
-    const hasVerdict = input.stackState?.report.verdict.level !== 'unknown';
-    const isReady = plan.missing.length === 0 && hasVerdict && !isChangeStillSettling(input);
+    const change = await prepareProfileChange(dependencies, profile);
+    const { plan } = change;
+    const isReady = plan.missing.length === 0 && change.isSettled;
     // Waiting helps only with members, and with another process that is changing the stack.
     const isFinal = !plan.changesMembers && !plan.missingCodes.includes('precondition.busy');
-    if (isReady || isFinal || performance.now() > deadline || signal.aborted) return plan;
+    if (isReady || isFinal || performance.now() > deadline || signal.aborted) return change;
 
     const [blocker] = plan.missing;
     if (!hasPrintedReason && blocker !== undefined) {

@@ -1,9 +1,9 @@
-/** Which profiles are active after a change, and which services does that start or remove? Pure. */
+/** Turns the profiles that the user names into a request to the planner. Pure. */
 import { formatList } from '../../../base/format.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
-import type { LaunchedService, ProjectLaunch } from '../../../platform/compose/project/launch.ts';
+import type { ProjectLaunch } from '../../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
-import type { Blocker } from '../types.ts';
+import type { Blocker, DeparturePlan, ProjectRequest } from '../types.ts';
 
 /** A name means that profile alone, beside those that COMPOSE_PROFILES enables. */
 export type ProfileRequest = string | { readonly add: readonly string[]; readonly remove: readonly string[] };
@@ -12,18 +12,16 @@ export type ProfileSelection = {
   readonly profiles: readonly string[];
   /** The profiles of COMPOSE_PROFILES that are off. */
   readonly profilesOff: readonly string[];
-  /** The services that must run, and all those that keep their containers. */
+  readonly removes: NonNullable<ProjectRequest['removes']>;
+  /** The services that must run. */
   readonly wanted: readonly ComposeService[];
-  readonly staying: readonly ComposeService[];
   readonly effects: readonly string[];
-  readonly blockers: readonly Blocker[];
 };
 
 export function selectProfiles(
   { project, profiles: active, services }: ProjectLaunch,
   request: ProfileRequest,
 ): ProfileSelection {
-  const { file } = project;
   const configured = listConfiguredProfiles(project);
   const isSwitch = typeof request === 'string';
   const added = isSwitch ? [request] : request.add;
@@ -31,44 +29,37 @@ export function selectProfiles(
     isSwitch ? configured.includes(profile) : !request.remove.includes(profile),
   );
   const profiles = [...new Set([...kept, ...added])];
-  const enabled = servicesInAnyProfile(file, profiles);
 
-  const isIn = (service: ComposeService, names: readonly string[]): boolean =>
-    service.profiles.some((name) => names.includes(name));
-  const switchedOff = isSwitch ? active : request.remove;
-  // A job of a profile that was not active stays as the user left it.
-  const isRemoved = ({ declared, isJob, containers }: LaunchedService): boolean =>
-    containers.length > 0 &&
-    declared.profiles.length > 0 &&
-    !isIn(declared, profiles) &&
-    (isIn(declared, switchedOff) || (isSwitch && !isJob));
-  const removed = services.filter(isRemoved).map(({ declared }) => declared.name);
-  const existing = services.filter(({ containers }) => containers.length > 0).map(({ declared }) => declared.name);
-  const staying = file.services.filter(
-    (service) => (enabled.includes(service) || existing.includes(service.name)) && !removed.includes(service.name),
+  const isDown = services.every(({ containers }) => containers.length === 0);
+  const startsAll = isSwitch || (isDown && added.length > 0);
+  const wanted = servicesInAnyProfile(project.file, profiles).filter(
+    (service) => startsAll || service.profiles.some((name) => added.includes(name)),
   );
-
-  const startsAll = isSwitch || (existing.length === 0 && added.length > 0);
-  const wanted = enabled.filter((service) => startsAll || isIn(service, added));
-  const users = staying.filter((service) => wanted.includes(service) || existing.includes(service.name));
-  const { effects, blockers } = checkDependents(users, removed);
+  const effects: string[] = [];
   const keptOthers = kept.filter((profile) => isSwitch && profile !== request);
   if (keptOthers.length > 0)
     effects.push(`COMPOSE_PROFILES keeps ${formatList(keptOthers)} on; to switch one off, use profile --remove`);
   return {
     profiles,
     profilesOff: configured.filter((profile) => !profiles.includes(profile)),
+    // A job of a profile that was not active stays as the user left it.
+    removes: { profiles: isSwitch ? active : request.remove, includesServers: isSwitch },
     wanted,
-    staying,
     effects,
-    blockers,
   };
 }
 
-function checkDependents(
-  users: readonly ComposeService[],
-  removed: readonly string[],
+/** Says what the departures mean for the services that stay. */
+export function checkDependents(
+  { project, services }: ProjectLaunch,
+  { wanted }: ProfileSelection,
+  { staying, departures }: DeparturePlan,
 ): { effects: string[]; blockers: Blocker[] } {
+  const removed = departures.map(({ service }) => service);
+  const existing = services.filter(({ containers }) => containers.length > 0).map(({ declared }) => declared.name);
+  const users = project.file.services.filter(
+    (service) => staying.includes(service.name) && (wanted.includes(service) || existing.includes(service.name)),
+  );
   const effects: string[] = [];
   const blockers: Blocker[] = [];
   for (const { name, dependsOn } of users) {

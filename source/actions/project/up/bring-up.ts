@@ -9,19 +9,17 @@ import { retryOnce } from '../../../base/wait.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
-import type { ContainerDetails } from '../../../platform/container.ts';
 import { assertUnblocked } from '../apply.ts';
+import { listDepartures } from '../departures.ts';
 import { type Execution, executeChanges } from '../execute.ts';
-import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions } from '../guard.ts';
+import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions, toRemoval } from '../guard.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
 import { describeInterruptions } from '../members.ts';
-import type { PreparedChange } from '../prepare.ts';
-import { prepareChange } from '../prepare.ts';
-import type { ProjectRequest } from '../types.ts';
-import type { Preparation, UpContext } from './context.ts';
-import { toProjectEngine } from './context.ts';
+import { type PreparedChange, prepareChange } from '../prepare.ts';
+import type { PrintablePlan, ProjectRequest } from '../types.ts';
+import { type Preparation, toProjectEngine, type UpContext } from './context.ts';
 import { createExtraServiceFinder } from './extra-services.ts';
-import { findContainersOutsideProfile, removeContainersOutsideProfile } from './remove.ts';
+import { removeContainersOutsideProfile } from './remove.ts';
 import { waitForStack } from './stack-wait.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
@@ -33,8 +31,8 @@ export type BringUpContext = UpContext &
     readonly mover: LeadershipMover;
     readonly request: Partial<ProjectRequest>;
     readonly prepare: Preparation;
-    /** Has a plan confirmed, with the containers that are removed after it. By default, it is only announced. */
-    readonly review?: ((change: PreparedChange, leaving: readonly string[]) => Promise<PreparedChange>) | undefined;
+    /** Has a plan confirmed. By default, it is only announced. */
+    readonly review?: ((change: PreparedChange) => Promise<PreparedChange>) | undefined;
   };
 
 type ProfileStart = Pick<BringUpContext, 'setup' | 'env' | 'project' | 'profile' | 'request'>;
@@ -43,7 +41,14 @@ type ProfileStart = Pick<BringUpContext, 'setup' | 'env' | 'project' | 'profile'
 function requestProfile({ project, profile, request }: ProfileStart) {
   const profiles = [...new Set([profile, ...listConfiguredProfiles(project)])];
   const services = servicesInAnyProfile(project.file, profiles).map(({ name }) => name);
-  return { ...request, services, profiles, starts: 'all', replaces: 'changed' } as const satisfies ProjectRequest;
+  return {
+    ...request,
+    services,
+    profiles,
+    starts: 'all',
+    replaces: 'changed',
+    removes: 'all',
+  } as const satisfies ProjectRequest;
 }
 
 const listServices = (context: ProfileStart): readonly ComposeService[] =>
@@ -55,7 +60,7 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
   const { project, cleanUp } = await given.prepare(given, listServices(given));
   const context = { ...given, project };
   const services = listServices(context);
-  await startProfile(context, services).catch((error: unknown) => {
+  const { staying } = await startProfile(context, services).catch((error: unknown) => {
     // An engine that has just started, or the Compose of an interrupted run, may still be starting containers.
     const isRace =
       error instanceof StackError && ['precondition.plan-changed', 'rejected.plan-deviation'].includes(error.code);
@@ -66,17 +71,11 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
 
   const waitOptions = { ...context, platform: setup.platform, cli: setup.cli, services };
   // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.
-  const leaving = findContainersOutsideProfile(
-    project,
-    services,
-    await retryOnce(() => setup.platform.list(project.name)),
-  );
+  const leaving = listDepartures(project, staying, await retryOnce(() => setup.platform.list(project.name)));
   if (leaving.length > 0) {
     // Skip `ready` here. It checks all containers, so an unhealthy one outside the profile could prevent its own removal.
     if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return null;
-    const select = (all: readonly ContainerDetails[]) =>
-      all.filter(({ container }) => leaving.some(({ name }) => name === container.name));
-    await assertRemovalIsSafe({ platform: setup.platform, project: project.name, select }, context);
+    await assertRemovalIsSafe(toRemoval(setup.platform, project.name, leaving), context);
     const release = await context.lock();
     await removeContainersOutsideProfile({ ...context, leaving }).finally(release);
   }
@@ -92,7 +91,7 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
  * The profile's members may be unable to elect a leader without members of an earlier profile, which are then started
  * temporarily. `before` finds those from the data in the volumes, and `after` by asking the started members.
  */
-async function startProfile(context: BringUpContext, services: readonly ComposeService[]): Promise<void> {
+async function startProfile(context: BringUpContext, services: readonly ComposeService[]): Promise<PrintablePlan> {
   const extraServiceFinder = await createExtraServiceFinder(context, services);
   const temporaryServices = (await extraServiceFinder?.before()) ?? [];
   // A paused container outside the profile may be a leader, which must hand over before it is removed.
@@ -103,28 +102,29 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   const paused = context.project.file.services.filter(({ name }) =>
     existing.some(({ container }) => container.service === name && container.state === 'paused'),
   );
-  await startServices(context, [...[...services, ...paused].map(({ name }) => name), ...temporaryServices]);
+  const plan = await startServices(context, [
+    ...[...services, ...paused].map(({ name }) => name),
+    ...temporaryServices,
+  ]);
 
   const laterServices = (await extraServiceFinder?.after()) ?? [];
   if (laterServices.length > 0) await startServices(context, laterServices);
+  return plan;
 }
 
-/** Plans the start of the profile's services, or of the given ones. `leaving` names the containers outside the profile. */
-export async function planProfileStart(
+/** Plans the start of the profile's services, or of the given ones. */
+export function planProfileStart(
   context: ProfileStart,
   services: readonly string[] = requestProfile(context).services,
-): Promise<{ readonly change: PreparedChange; readonly leaving: readonly string[] }> {
-  const { project, setup } = context;
-  const containers = await retryOnce(() => setup.platform.list(project.name));
-  const leaving = findContainersOutsideProfile(project, listServices(context), containers).map(({ name }) => name);
-  const request = { ...requestProfile(context), services };
-  return { change: await prepareChange(toProjectEngine(context), project, request, containers), leaving };
+): Promise<PreparedChange> {
+  return prepareChange(toProjectEngine(context), context.project, { ...requestProfile(context), services });
 }
 
-async function startServices(context: BringUpContext, services: readonly string[]): Promise<void> {
+/** Returns the plan that was confirmed. */
+async function startServices(context: BringUpContext, services: readonly string[]): Promise<PrintablePlan> {
   const { project, progress, signal, review } = context;
-  const { change: planned, leaving } = await planProfileStart(context, services);
-  const change = (await review?.(planned, leaving)) ?? planned;
+  const planned = await planProfileStart(context, services);
+  const change = (await review?.(planned)) ?? planned;
 
   progress.step('start');
   // The list of containers that follows says all there is to say about a plain start of a cluster.
@@ -146,6 +146,7 @@ async function startServices(context: BringUpContext, services: readonly string[
     wait: async () => {},
   });
   progress.done(await countContainers(context, services));
+  return change.plan;
 }
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */

@@ -33,9 +33,10 @@ export function choosePreparation(
   return { prepare: prepareUserProject, request };
 }
 
-/** Returns the sentences that tell the user what a start changes. `removed` names the containers outside the profile. */
-export async function describeStart(change: PreparedChange, removed: readonly string[]): Promise<readonly string[]> {
+/** Returns the sentences that tell the user what a start changes. */
+export async function describeStart(change: PreparedChange): Promise<readonly string[]> {
   const { plan } = change;
+  const removed = plan.departures.map(({ name }) => name);
   const effects = [...plan.effects, ...(await describeInterruptions(change))];
   if (removed.length > 0)
     effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);

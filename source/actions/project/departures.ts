@@ -1,0 +1,154 @@
+/** Which containers does a change of profiles remove, and which of them must go before the start? Pure. */
+import { sanitizeLine } from '../../base/format.ts';
+import { compareByName } from '../../base/topology.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
+import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
+import { listServiceContainers } from '../../platform/compose/project/find.ts';
+import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
+import { traitsOf } from '../../platform/compose/project/traits.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
+import { isAlive } from './select.ts';
+import { type Binding, listNeededBindings } from './taken-ports.ts';
+import type { Blocker, Departure, DeparturePlan, PlannedChange, ProjectPlan, ProjectRequest } from './types.ts';
+
+type Start = { readonly changes: readonly PlannedChange[]; readonly services: readonly ResolvedLaunchService[] };
+
+export function planDepartures(
+  launch: ProjectLaunch,
+  request: ProjectRequest,
+  start: Start = { changes: [], services: [] },
+): DeparturePlan & Pick<ProjectPlan, 'effects' | 'blockers'> {
+  const { project, services, orphans } = launch;
+  const staying = selectStaying(launch, request);
+  const hasRivals = request.removes !== undefined && request.removes !== 'all' && !traitsOf(project).hasOneProfile;
+  const holders = hasRivals ? findHolders(launch, start) : [];
+  const existing = [...services.flatMap(({ containers }) => containers), ...orphans];
+  const departures = listDepartures(project, staying, existing).map((departure) => ({
+    ...departure,
+    makesWay: holders.some(({ service }) => service === departure.service),
+  }));
+
+  const leaving = holders.filter((holder) => departures.some(({ service }) => service === holder.service));
+  return {
+    staying,
+    departures,
+    effects: leaving.map(({ service, clash }) =>
+      sanitizeLine(`Removes ${service} before the start, because ${clash}.`),
+    ),
+    blockers: holders.filter((holder) => !leaving.includes(holder)).map(toBlocker),
+  };
+}
+
+function selectStaying(
+  launch: ProjectLaunch,
+  { removes, profiles = launch.profiles }: ProjectRequest,
+): readonly string[] {
+  const { file } = launch.project;
+  const all = file.services.map(({ name }) => name);
+  const enabled = servicesInAnyProfile(file, profiles).map(({ name }) => name);
+  if (removes === undefined) return all;
+  if (removes === 'all') return enabled;
+
+  return all.filter((name) => {
+    const service = launch.services.find(({ declared }) => declared.name === name);
+    if (service === undefined || service.containers.length === 0) return enabled.includes(name);
+    const own = service.declared.profiles;
+    if (own.length === 0 || own.some((profile) => profiles.includes(profile))) return true;
+    const isSwitchedOff = own.some((profile) => removes.profiles.includes(profile));
+    return !isSwitchedOff && (service.isJob || !removes.includesServers);
+  });
+}
+
+/** Lists the containers of the services that the files declare and that do not stay, in the order of their removal. */
+export function listDepartures(
+  { name: project, file }: Pick<ComposeProject, 'name' | 'file'>,
+  staying: readonly string[],
+  containers: readonly ContainerDetails[],
+): readonly Departure[] {
+  const leaving = file.services.map(({ name }) => name).filter((name) => !staying.includes(name));
+  const all = listServiceContainers(containers, project).map((details) => ({
+    name: details.container.name,
+    service: details.container.service ?? '',
+    role: recogniseContainerRole(details),
+    state: details.container.state,
+    makesWay: false,
+  }));
+  return sortInRemovalOrder(all.filter(({ service }) => leaving.includes(service)));
+}
+
+/** Whether each service that a new plan removes before the start was to go then in the confirmed plan too. */
+export function makesNoFurtherWay(current: DeparturePlan, confirmed: Pick<DeparturePlan, 'departures'>): boolean {
+  const known = confirmed.departures.filter(({ makesWay }) => makesWay).map(({ service }) => service);
+  return current.departures.every(({ service, makesWay }) => !makesWay || known.includes(service));
+}
+
+/** Returns the containers that the services of these departures have now. */
+export const selectDeparting = (
+  departures: readonly Pick<Departure, 'service'>[],
+  containers: readonly ContainerDetails[],
+): readonly ContainerDetails[] =>
+  containers.filter(
+    ({ container, origin }) => !origin.isOneOff && departures.some(({ service }) => service === container.service),
+  );
+
+/** A synchronous replica goes after the other members of its system, so that commits do not stall twice. */
+export function sortInRemovalOrder<Item extends Pick<Departure, 'name' | 'role'>>(
+  containers: readonly Item[],
+  isSynchronous: (container: Item) => boolean = () => false,
+): readonly Item[] {
+  return containers.toSorted(
+    (a, b) =>
+      order.indexOf(a.role) - order.indexOf(b.role) ||
+      Number(isSynchronous(a)) - Number(isSynchronous(b)) ||
+      compareByName(b, a),
+  );
+}
+
+/** Removal order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd last. */
+const order: readonly Departure['role'][] = [null, 'backend', ...systemNames.toReversed()];
+
+/** One of the project's own services, which has a port or a container name that a starting service needs. */
+type Holder = {
+  readonly service: string;
+  readonly code: 'precondition.port-in-use' | 'precondition.name-in-use';
+  /** A clause such as "two needs port 80, which one has". */
+  readonly clash: string;
+};
+
+const isAnyAddress = (ip: string | null): boolean => ['', '0.0.0.0', '::'].includes(ip ?? '');
+
+function isPublishing({ container, ports }: ContainerDetails, needed: Binding): boolean {
+  const overlaps = (ip: string | null): boolean => ip === needed.hostIp || [ip, needed.hostIp].some(isAnyAddress);
+  return isAlive(container) && ports.some(({ hostIp, hostPort }) => hostPort === needed.hostPort && overlaps(hostIp));
+}
+
+function findHolders(launch: ProjectLaunch, { changes, services }: Start): readonly Holder[] {
+  const changed = changes.map(({ service }) => service);
+  const starting = services.filter(({ declared }) => changed.includes(declared.name));
+  const others = launch.services.filter(({ declared }) => !changed.includes(declared.name));
+
+  const holders: Holder[] = [];
+  for (const service of starting) {
+    const bindings = listNeededBindings(service, changes);
+    const name = service.containers.length === 0 ? service.resolved.container_name : undefined;
+    for (const { declared, containers } of others) {
+      function add(code: Holder['code'], what: string): void {
+        const clash = `${service.declared.name} needs ${what}, which ${declared.name} has`;
+        holders.push({ service: declared.name, code, clash });
+      }
+      const binding = bindings.find((needed) => containers.some((details) => isPublishing(details, needed)));
+      if (binding !== undefined) add('precondition.port-in-use', `port ${binding.hostPort}`);
+      else if (containers.some(({ container }) => container.name === name))
+        add('precondition.name-in-use', `the container name ${name}`);
+    }
+  }
+  return holders;
+}
+
+const toBlocker = ({ service, code, clash }: Holder): Blocker => ({
+  code,
+  message: sanitizeLine(`${clash}; switch the profile of ${service} off too, or change one of the two services`),
+});
