@@ -69,14 +69,16 @@ export function listDepartures(
   containers: readonly ContainerDetails[],
 ): readonly Departure[] {
   const leaving = file.services.map(({ name }) => name).filter((name) => !staying.includes(name));
-  const all = listServiceContainers(containers, project).map((details) => ({
-    name: details.container.name,
-    service: details.container.service ?? '',
-    role: recogniseContainerRole(details),
-    state: details.container.state,
-    makesWay: false,
-  }));
-  return sortInRemovalOrder(all.filter(({ service }) => leaving.includes(service)));
+  const departures = listServiceContainers(containers, project)
+    .filter(({ container }) => leaving.includes(container.service ?? ''))
+    .map((details) => ({
+      name: details.container.name,
+      service: details.container.service ?? '',
+      role: recogniseContainerRole(details),
+      state: details.container.state,
+      makesWay: false,
+    }));
+  return sortInRemovalOrder(departures);
 }
 
 /** Whether each service that a new plan removes before the start was to go then in the confirmed plan too. */

@@ -35,7 +35,7 @@ export type ProjectRequest = {
   /** The jobs that the services wait for run again, even if they are unchanged. */
   readonly runsJobs?: boolean | 'unless-manual';
   /** The answers that the user has just given. They are remembered when the plan is applied. */
-  readonly jobs?: JobAnswers;
+  readonly jobs?: JobAnswers | undefined;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
   /**
@@ -44,13 +44,16 @@ export type ProjectRequest = {
    */
   readonly removes?: 'all' | { readonly profiles: readonly string[]; readonly includesServers: boolean };
   readonly values?: ValueChoice;
-  readonly origins?: ValueOrigins;
+  readonly origins?: ValueOrigins | undefined;
   readonly files?: FileChoice;
   /** The member that has the newest data, according to the user. */
   readonly leader?: string | undefined;
   /** The ids or names of the containers on which a running drill holds a fault. */
   readonly held?: readonly string[];
 };
+
+/** What the user has answered to a plan's questions. */
+export type Answers = Pick<ProjectRequest, 'jobs' | 'origins'>;
 
 /** `removed`: the container refers to a network that was removed. `misconfigured`: it lacks its address or its name. */
 export type Reconnection = {

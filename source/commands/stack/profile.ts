@@ -2,6 +2,7 @@ import { guardProfilePlan } from '../../actions/project/guard.ts';
 import type { PreparedProfileChange, ProfilePlan } from '../../actions/project/profile/plan.ts';
 import { waitForUnblockedProfilePlan } from '../../actions/project/profile/ready.ts';
 import { runProfileChange } from '../../actions/project/profile/run.ts';
+import type { Answers } from '../../actions/project/types.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
 import type { ProfileChangeStep } from '../../systems/contract/actions/scale-down.ts';
@@ -10,6 +11,7 @@ import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { askToConfirm, hasTerminal } from './confirm.ts';
+import { askPlanQuestions } from './plan-questions.ts';
 import { parseProfileRequest, preferFolderProject } from './profile-request.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
@@ -37,14 +39,20 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
     const profile = parseProfileRequest(context, compose.project);
     const print = (text: string) => void context.stderr.write(`${text}\n`);
 
-    const makePlan = () =>
+    const makePlan: PlanMaker = (answers) =>
       runUntilAborted(signal, async () => {
         const waitOptions = { timeoutMs: readyTimeoutMs, signal, print };
-        const unguarded = await waitForUnblockedProfilePlan(dependencies, profile, waitOptions);
+        const unguarded = await waitForUnblockedProfilePlan(dependencies, profile, waitOptions, answers);
         return { ...unguarded, plan: await guardProfilePlan(unguarded, dependencies, flags.allowDataLoss) };
       });
 
-    const change = await makePlan();
+    async function askQuestions(proposed: PreparedProfileChange): Promise<PreparedProfileChange> {
+      if (proposed.start === null || flags.yes || flags.dryRun || !hasTerminal()) return proposed;
+      const answered = await askPlanQuestions(proposed.start, { stderr: context.stderr, signal });
+      return answered === proposed.start ? proposed : makePlan(answered.request);
+    }
+
+    const change = await askQuestions(await makePlan());
     const { dialog: _, isExpected = false, ...plan } = change.plan;
     // `missing` lists the blockers. Outside a dry run, they are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
@@ -63,11 +71,12 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
   }
 }
 
+type PlanMaker = (answers?: Answers) => Promise<PreparedProfileChange>;
 type ProfileChangeContext = CommandDependencies &
   PreparedProfileChange & {
     readonly dependencies: ActionDependencies;
     readonly isExpected: boolean;
-    readonly makePlan: () => Promise<PreparedProfileChange>;
+    readonly makePlan: PlanMaker;
     readonly signal: AbortSignal;
   };
 type StepTiming = Pick<ProfileChangeStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
@@ -104,7 +113,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
         signal.aborted ? shellExitCodes.interrupted : 1,
       );
     // The stack may have changed while the prompt was open.
-    const { plan: latest } = await context.makePlan();
+    const { plan: latest } = await context.makePlan(context.start?.request);
     if (latest.missing.length > 0) return failBlocked(latest);
     const outdated = 'the plan is out of date and was not applied; run the command again to get a new plan';
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);

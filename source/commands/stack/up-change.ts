@@ -2,7 +2,7 @@
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
 import { isHarmlessStart, withoutRoutineJobs } from '../../actions/project/consent.ts';
-import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
+import { summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
 import { assertChangeIsSafe, listRemarks } from '../../actions/project/guard.ts';
@@ -31,9 +31,9 @@ import { lockStack } from '../../journal/stack-lock.ts';
 import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { askAboutJobs } from './ask-about-jobs.ts';
-import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
+import { hasTerminal, printPlan, requireConsent } from './confirm.ts';
 import type { UpOptions } from './options.ts';
+import { askPlanQuestions } from './plan-questions.ts';
 
 type Context = Omit<UpOptions, 'project'> &
   UpContext & {
@@ -73,24 +73,10 @@ async function lock(context: Context): Promise<() => Promise<void>> {
   }
 }
 
-async function askAboutValues(change: PreparedChange, { stderr, signal }: Context): Promise<PreparedChange> {
-  const { engine, launch, facts, request, plan } = change;
-  if (plan.unclearVariables.length === 0) return change;
-
-  const origins = { ...request.origins };
-  for (const name of plan.unclearVariables) {
-    stderr.write(`${describeUnclearValue(facts, name)}\n`);
-    const isEdit = await askToConfirm(`Use the files' value of ${name}?`, signal);
-    signal?.throwIfAborted();
-    origins[name] = isEdit ? 'file' : 'shell';
-  }
-  return prepareChange(engine, launch.project, { ...request, origins });
-}
-
 /** Prints the plan, has it checked and confirmed, and returns what was confirmed. @throws StackError */
 async function review(context: Context, proposed: PreparedChange): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
-  const change = canAsk ? await askAboutValues(await askAboutJobs(proposed, context.signal), context) : proposed;
+  const change = canAsk ? await askPlanQuestions(proposed, context) : proposed;
   const { plan, facts } = change;
   const effects = await describeStart(change);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);

@@ -4,7 +4,7 @@ import type { Finding } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { expectChange, projectOf } from '../project/expect-change.ts';
-import { after, job, type OwnProject, replaced, server } from '../project/own-project.ts';
+import { after, created, job, type OwnProject, replaced, server } from '../project/own-project.ts';
 import { dockerfile } from '../project/shop.ts';
 
 const repeated = 'create destroy start';
@@ -45,6 +45,19 @@ test('up asks once about each job, and scripts follow the answers or the project
   project.write('.paws-top.yaml', { jobs: { migrate: 'manual', seed: 'always' } });
   project.write('compose.override.yaml', { services: { migrate: { environment: { EDIT: '1' } } } });
   await expectChange(project, 'up . --yes', { 'seed-1': 'start' });
+});
+
+test('profile asks about a job that its service waits for, and scripts follow the answer', async () => {
+  const tool = { ...server, ...after('migrate'), profiles: ['tools'] };
+  const project = projectOf({ 'compose.yaml': { services: { migrate: job, web: server, tool } } });
+  await project.compose('up -d');
+  await project.waitForExit('migrate');
+
+  const press = open(project, 'profile', '--add', 'tools');
+  await press([], /job migrate[\s\S]*\[Y\/n\]/);
+  const { events } = await project.watch(() => press(['Enter'], /✓ await/));
+  expect(events).toEqual({ 'migrate-1': 'start', 'tool-1': created });
+  await expectChange(project, 'up .', { 'migrate-1': 'start' });
 });
 
 test('the screen asks, and Enter applies the new migration', async () => {

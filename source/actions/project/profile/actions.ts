@@ -9,6 +9,7 @@ import type { Action, ActionDependencies, ActionPreview } from '../../../systems
 import { guardAction } from '../../guarded.ts';
 import { selectDeparting } from '../departures.ts';
 import { createPlanStore } from '../run-action.ts';
+import { findQuestion, parseVariant } from '../variants.ts';
 import { type ProfilePlan, prepareProfileChange } from './plan.ts';
 import { runProfileChange } from './run.ts';
 import type { ProfileRequest } from './selection.ts';
@@ -68,9 +69,9 @@ function createProfileAction(
 ): Omit<Action, 'description' | 'unavailable'> {
   // An action runs only if a new preview equals the confirmed one, so a dialog keeps its first memory figures.
   const estimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
-  const plans = createPlanStore(async ({ dependencies }, _: null) => {
+  const plans = createPlanStore(async ({ dependencies, input }, _: null) => {
     const request = await findRequest(dependencies);
-    const change = await prepareProfileChange(dependencies, request);
+    const change = await prepareProfileChange(dependencies, request, parseVariant(input));
     if (typeof request === 'string')
       return { ...change, label: 'change the profile', result: `switched to profile ${name}` };
     const position = request.add.length > 0 ? 'on' : 'off';
@@ -90,7 +91,9 @@ function createProfileAction(
       return [describeRemoval(selectDeparting(departures, await context.dependencies.containers()))];
     },
     async preview(context) {
-      const { plan, label } = await plans.renew(context, null);
+      const { plan, start, label } = await plans.renew(context, null);
+      const question = start && findQuestion([start], context.input);
+      if (question !== null) return question;
       const memory = await estimates.get(context, plan);
       return toPreview({ ...plan, memory }, label);
     },

@@ -18,7 +18,7 @@ import { isHarmlessStart } from '../consent.ts';
 import { planDepartures } from '../departures.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
-import type { Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
+import type { Answers, Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
@@ -59,6 +59,7 @@ export type ProfilePlanInput = {
 export async function readProfilePlanInput(
   dependencies: ActionDependencies,
   request: ProfileRequest,
+  { jobs, origins }: Answers,
 ): Promise<{ readonly input: ProfilePlanInput; readonly start: PreparedChange | null }> {
   const { engine, platform } = dependencies;
   const compose = await dependencies.compose();
@@ -82,6 +83,8 @@ export async function readProfilePlanInput(
     ports: service.ports.filter((port) => !choices.some(({ variable }) => variable === port.variable)),
   }));
   const projectRequest: ProjectRequest = {
+    jobs,
+    origins,
     services: services.map(({ name }) => name),
     profiles: selection.profiles,
     removes: selection.removes,

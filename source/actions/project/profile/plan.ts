@@ -12,7 +12,7 @@ import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import { sortInRemovalOrder } from '../departures.ts';
 import type { PreparedChange } from '../prepare.ts';
 import { formatRemoveCommands } from '../remove-services.ts';
-import type { Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
+import type { Answers, Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
 import {
   createProfileBlocker,
@@ -38,8 +38,9 @@ export type PreparedProfileChange = {
 export async function prepareProfileChange(
   dependencies: ActionDependencies,
   request: ProfileRequest,
+  answers: Answers = {},
 ): Promise<PreparedProfileChange> {
-  const { input, start } = await readProfilePlanInput(dependencies, request);
+  const { input, start } = await readProfilePlanInput(dependencies, request, answers);
   const isSettled = input.stackState?.report.verdict.level !== 'unknown' && !isChangeStillSettling(input);
   const plan = planProfileChange(input, request);
   const removed = plan.steps.filter(({ kind }) => kind === 'remove').flatMap(({ names }) => names);

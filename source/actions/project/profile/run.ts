@@ -7,6 +7,7 @@ import { systemNames } from '../../../systems/by-system.ts';
 import { undoLeftoverChanges } from '../../../systems/contract/actions/rollback.ts';
 import type { ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
+import { rememberJobAnswers } from '../../jobs/answers.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { makesNoFurtherWay } from '../departures.ts';
 import { type AppliedChange, createOutdatedError, type Execution, waitForChange } from '../execute.ts';
@@ -46,6 +47,8 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   const [compose, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
   const { project } = compose;
   const rememberChoice = () => rememberProfiles(engine, project, plan.profiles.after);
+  // An answer may have left nothing to start.
+  if (start !== null) await rememberJobAnswers(engine.env, start.launch.project, start.request.jobs);
   if (plan.steps.length === 0) return rememberChoice();
 
   let started: readonly AppliedChange[] = [];

@@ -1,0 +1,148 @@
+/** The order of a switch between profiles whose services share a port, against a fake engine. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { stringify } from 'yaml';
+import { readJobAnswers } from '../../../source/actions/jobs/answers.ts';
+import { profileActions } from '../../../source/actions/project/profile/actions.ts';
+import { prepareProfileChange } from '../../../source/actions/project/profile/plan.ts';
+import { runProfileChange } from '../../../source/actions/project/profile/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
+import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
+import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
+import { fakeControl } from '../../helpers/fake-control.ts';
+import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { containerWith } from '../../platform/containers.ts';
+import { fakeActionDependencies } from '../fake-dependencies.ts';
+
+type Service = { image: string; profiles?: string[]; ports?: object[]; depends_on?: object };
+
+const shared = { image: 'app', ports: [{ target: 80, published: '8080' }] };
+const services: Readonly<Record<string, Service>> = {
+  one: { ...shared, profiles: ['a'] },
+  helper: { image: 'app', profiles: ['a'] },
+  two: { ...shared, profiles: ['b'] },
+  broken: { ...shared, profiles: ['c'] },
+  migrate: { image: 'app', profiles: ['jobs', 'tools'] },
+  tool: { image: 'app', profiles: ['tools'], depends_on: { migrate: { condition: 'service_completed_successfully' } } },
+};
+
+/** `events` lists what Compose has done. It cannot start `broken`. */
+async function openProject(existing: readonly string[]) {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-switch-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const composeFile = join(folder, 'compose.yaml');
+  writeFileSync(composeFile, stringify({ services }));
+  const env = { XDG_STATE_HOME: join(folder, 'state'), HOME: folder, PATH: '/usr/bin' };
+
+  const toContainer = (service: string, state: ContainerDetails['container']['state']): ContainerDetails =>
+    containerWith({
+      labels: { 'com.docker.compose.project.config_files': composeFile, 'com.docker.compose.config-hash': 'same' },
+      ports: services[service]?.ports ? [{ port: 80, hostPort: 8080, hostIp: null }] : [],
+      container: {
+        id: service,
+        name: `shop-${service}-1`,
+        service,
+        project: 'shop',
+        image: 'app',
+        state,
+        exitCode: 0,
+        health: 'healthy',
+      },
+    });
+  const { control } = fakeControl({ command: async () => ({ exitCode: 0, output: '' }) });
+  const containers = existing.map((name) => toContainer(name, name === 'migrate' ? 'exited' : 'running'));
+  const fake = fakeEngine(containers, control);
+  const platform = await fake.connect();
+  const events: string[] = [];
+
+  async function answer(argv: readonly string[]): Promise<string | null> {
+    const present = (await platform.list()).map(({ container }) => container.service);
+    const named = argv.filter((word) => word in services);
+    const missing = named.filter((name) => !present.includes(name));
+    if (argv.includes('--short')) return '2.26.1';
+    if (argv.includes('--hash')) return present.map((name) => `${name} same\n`).join('');
+    if (argv.includes('config')) return JSON.stringify({ services });
+    if (argv.includes('--dry-run')) return missing.map((name) => ` Container shop-${name}-1  Creating\n`).join('');
+    for (const name of argv.includes('rm') ? named : []) {
+      events.push(`remove ${name}`);
+      fake.remove(name);
+    }
+    for (const name of argv.includes('up') ? missing : []) {
+      events.push(`create ${name}`);
+      fake.put(toContainer(name, name === 'broken' ? 'created' : 'running'));
+    }
+    return argv.includes('up') && named.includes('broken') ? null : '';
+  }
+  const run: RunSubprocess = async (argv) => {
+    const stdout = await answer(argv);
+    return { exitCode: stdout === null ? 1 : 0, stdout: stdout ?? '', stderr: '' };
+  };
+
+  const project = await loadComposeProject({ project: 'shop', composeFile, env });
+  const { dependencies: others, runContext } = fakeActionDependencies(healthySnapshot());
+  const dependencies: ActionDependencies = {
+    ...others,
+    platform,
+    env,
+    project: 'shop',
+    engine: openProjectEngine(platform, { env, run, mayFetch: false }),
+    stackState: () => null,
+    containers: () => platform.list(),
+    compose: async () => ({ project, containers: await platform.list(), files: 'given' }),
+  };
+
+  async function switchTo(profile: string): Promise<readonly string[]> {
+    const steps: string[] = [];
+    await runProfileChange({
+      ...(await prepareProfileChange(dependencies, profile)),
+      dependencies,
+      signal: new AbortController().signal,
+      log: () => {},
+      onStep: ({ kind, names }) => steps.push([kind, ...names].join(' ')),
+    });
+    return steps;
+  }
+  return { dependencies, project, events, switchTo, runContext };
+}
+
+test('the service that is in the way goes before the start, and the others after it', async () => {
+  const { events, switchTo } = await openProject(['one', 'helper']);
+  expect(await switchTo('b')).toEqual(['remove one', 'start two', 'remove helper', 'await']);
+  expect(events).toEqual(['remove one', 'create two', 'remove helper']);
+});
+
+test('after a failed start, the services and the profiles are as before', async () => {
+  const { dependencies, events, switchTo } = await openProject(['one', 'helper']);
+  await expect(switchTo('c')).rejects.toMatchObject({ code: 'rejected.command-failed' });
+  expect(events).toEqual(['remove one', 'create broken', 'remove broken', 'create one']);
+  expect((await prepareProfileChange(dependencies, 'a')).plan).toMatchObject({
+    profiles: { before: ['a'] },
+    steps: [],
+  });
+});
+
+test('a service that is in the way, and that stays, blocks the change', async () => {
+  const { dependencies } = await openProject(['one', 'helper']);
+  const { plan } = await prepareProfileChange(dependencies, { add: ['b'], remove: [] });
+  expect(plan.missingCodes).toEqual(['precondition.port-in-use']);
+});
+
+test('the dialog of a profile asks about a finished job, and its run remembers the answer', async () => {
+  const { dependencies, project, events, runContext } = await openProject(['migrate']);
+  const action = profileActions(project).find(({ id }) => id === 'profile-only.tools');
+  const open = (input: string) =>
+    runContext([{ name: 'shop', system: null, member: null, container: null }], { dependencies, input });
+
+  const question = await action?.preview(open(''));
+  expect(question?.choices.map(({ id }) => id)).toEqual(['job-always', 'job-manual']);
+  const answered = open(question?.choices[1]?.input ?? '');
+  expect((await action?.preview(answered))?.choices.map(({ id }) => id)).toEqual(['go']);
+  await action?.run(answered);
+  expect(events).toEqual(['create tool']);
+  expect(await readJobAnswers(dependencies.env, project)).toEqual({ migrate: 'manual' });
+});
