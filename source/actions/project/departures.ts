@@ -7,7 +7,8 @@ import type { ResolvedLaunchService } from '../../platform/compose/project/compa
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import { isInspected } from '../../platform/platform.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { isAlive } from './select.ts';
@@ -69,17 +70,18 @@ export function listDepartures(
   containers: readonly ContainerDetails[],
 ): readonly Departure[] {
   const leaving = file.services.map(({ name }) => name).filter((name) => !staying.includes(name));
-  const departures = listServiceContainers(containers, project)
-    .filter(({ container }) => leaving.includes(container.service ?? ''))
-    .map((details) => ({
-      name: details.container.name,
-      service: details.container.service ?? '',
-      role: recogniseContainerRole(details),
-      state: details.container.state,
-      makesWay: false,
-    }));
-  return sortInRemovalOrder(departures);
+  const departing = listServiceContainers(containers, project).filter(({ container }) =>
+    leaving.includes(container.service ?? ''),
+  );
+  return sortInRemovalOrder(departing.map((details) => ({ ...describeContainer(details), makesWay: false })));
 }
+
+export const describeContainer = (details: ListedContainer): Omit<Departure, 'makesWay'> => ({
+  name: details.container.name,
+  service: details.container.service ?? details.container.name,
+  role: isInspected(details) ? recogniseContainerRole(details) : null,
+  state: details.container.state,
+});
 
 /** Whether each service that a new plan removes before the start was to go then in the confirmed plan too. */
 export function makesNoFurtherWay(current: DeparturePlan, confirmed: Pick<DeparturePlan, 'departures'>): boolean {

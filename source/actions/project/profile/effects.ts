@@ -67,21 +67,43 @@ function countMembers(system: SystemName, { input, departing, starting }: Change
   };
 }
 
-/** Warns if typical usage exceeds the available memory. An unmeasured service is assumed to use a quarter of its limit. */
-function memoryWarnings({ input, starting, departing }: Change): readonly string[] {
-  const { availableBytes, savedMemoryUsage, project, stackState } = input;
-  if (availableBytes === null) return [];
+export type MemoryEstimate = {
+  /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
+  readonly needsBytes: number;
+  /** Memory currently used by the services that will be removed. */
+  readonly freesBytes: number;
+  readonly measured: boolean;
+  /** Available memory of this machine; null if the engine is remote. */
+  readonly availableBytes: number | null;
+};
 
+/** A service that was never measured is assumed to use `shareOfLimit` of its limit. */
+export function estimateMemory(
+  { input, starting, departing }: Omit<Change, 'moves'>,
+  shareOfLimit = 1,
+): MemoryEstimate {
+  const { project, stackState, savedMemoryUsage, availableBytes } = input;
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
-  const estimateBytes = (name: string): number => savedMemoryUsage[name] ?? (limits.get(name) ?? 0) / 4;
-  const neededBytes = starting.reduce((sum, name) => sum + estimateBytes(name), 0);
+  const neededBytes = (name: string): number => savedMemoryUsage[name] ?? (limits.get(name) ?? 0) * shareOfLimit;
   const usedBytes = (name: string) => stackState?.report.containers.find((row) => row.name === name)?.memoryBytes ?? 0;
-  const freedBytes = departing.reduce((sum, { name }) => sum + usedBytes(name), 0);
-  if (neededBytes <= availableBytes + freedBytes) return [];
+  return {
+    needsBytes: starting.reduce((sum, name) => sum + neededBytes(name), 0),
+    freesBytes: departing.reduce((sum, { name }) => sum + usedBytes(name), 0),
+    measured: starting.every((name) => savedMemoryUsage[name] !== undefined),
+    availableBytes,
+  };
+}
+
+const typicalShareOfLimit = 1 / 4;
+
+/** Warns if typical usage exceeds the available memory. */
+function memoryWarnings(change: Change): readonly string[] {
+  const { needsBytes, freesBytes, availableBytes } = estimateMemory(change, typicalShareOfLimit);
+  if (availableBytes === null || needsBytes <= availableBytes + freesBytes) return [];
 
   const available = formatBytes(availableBytes);
   return [
-    `the new services need ${formatBytes(neededBytes)} of memory, but this machine has only ${available} available`,
+    `the new services need ${formatBytes(needsBytes)} of memory, but this machine has only ${available} available`,
   ];
 }
 

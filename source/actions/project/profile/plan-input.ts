@@ -9,15 +9,13 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
-import type { ListedContainer } from '../../../platform/container.ts';
-import { isInspected } from '../../../platform/platform.ts';
 import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
-import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { isHarmlessStart } from '../consent.ts';
-import { planDepartures } from '../departures.ts';
+import { describeContainer, planDepartures } from '../departures.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
+import { isAlive } from '../select.ts';
 import type { Answers, Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
@@ -26,7 +24,7 @@ import { checkDependents, type ProfileRequest, type ProfileSelection, selectProf
 
 export const createProfileBlocker = (code: ErrorCode, message: string): Blocker => ({ code, message });
 
-export type ExistingContainer = Omit<Departure, 'makesWay'>;
+type ExistingContainer = Omit<Departure, 'makesWay'>;
 
 /** The parts of each system's live configuration that a plan depends on. */
 export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownRecord>>>;
@@ -74,7 +72,7 @@ export async function readProfilePlanInput(
     dependencies.pendingChanges(),
   ]);
   const listed = [...containers, ...(platform.omitted ?? [])];
-  const existing = listServiceContainers(listed, project.name).map(toExistingContainer);
+  const existing = listServiceContainers(listed, project.name).map(describeContainer);
   const services = servicesToStart(selection.wanted, existing);
   const choices = await choosePortsOfNewServices(dependencies, project, services);
   // A port that will be replaced blocks nothing.
@@ -149,21 +147,12 @@ async function readSettings(
   return Object.fromEntries(await Promise.all(entries)) as LiveSystemSettings;
 }
 
-const toExistingContainer = (details: ListedContainer): ExistingContainer => ({
-  name: details.container.name,
-  service: details.container.service ?? details.container.name,
-  role: isInspected(details) ? recogniseContainerRole(details) : null,
-  state: details.container.state,
-});
-
 /** Returns the wanted services that must be started: those without a running, restarting or paused container. */
 export function servicesToStart(
   wanted: readonly ComposeService[],
   containers: readonly ExistingContainer[],
 ): readonly ComposeService[] {
-  const present = new Set(
-    containers.filter(({ state }) => ['running', 'restarting', 'paused'].includes(state)).map(({ service }) => service),
-  );
+  const present = new Set(containers.filter(isAlive).map(({ service }) => service));
   return wanted.filter(({ name }) => !present.has(name));
 }
 

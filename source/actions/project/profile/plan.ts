@@ -13,7 +13,7 @@ import { sortInRemovalOrder } from '../departures.ts';
 import type { PreparedChange } from '../prepare.ts';
 import { formatRemoveCommands } from '../remove-services.ts';
 import type { Answers, Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
-import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
+import { describeProfileEffects, describeUnknownEffects, estimateMemory, type MemoryEstimate } from './effects.ts';
 import {
   createProfileBlocker,
   isChangeStillSettling,
@@ -93,7 +93,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     starts: start?.changes ?? [],
     changesMembers,
     steps: isAlreadyActive ? [] : [...steps, awaitStep(wanted)],
-    memory: estimateMemory(input, starting, departing),
+    memory: estimateMemory({ input, starting, departing }),
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
     effects: [
       ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
@@ -182,23 +182,6 @@ const awaitStep = (wanted: string): ProfileChangeStep => ({
   literal: '',
 });
 
-function estimateMemory(
-  { project, stackState, savedMemoryUsage, availableBytes }: ProfilePlanInput,
-  starting: readonly string[],
-  departing: readonly Departure[],
-): ProfilePlan['memory'] {
-  const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
-  const rows = stackState?.report.containers ?? [];
-  const usedBytes = (container: string) => rows.find(({ name }) => name === container)?.memoryBytes ?? 0;
-
-  return {
-    needsBytes: starting.reduce((sum, name) => sum + (savedMemoryUsage[name] ?? limits.get(name) ?? 0), 0),
-    freesBytes: departing.reduce((sum, { name }) => sum + usedBytes(name), 0),
-    measured: starting.every((name) => savedMemoryUsage[name] !== undefined),
-    availableBytes,
-  };
-}
-
 /** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
 function collectBlockers(input: ProfilePlanInput, wanted: string, others: readonly Blocker[]): readonly Blocker[] {
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
@@ -260,15 +243,7 @@ export type ProfilePlan = {
   readonly starts: readonly PlannedChange[];
   readonly changesMembers: boolean;
   readonly steps: readonly ProfileChangeStep[];
-  readonly memory: {
-    /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
-    readonly needsBytes: number;
-    /** Memory currently used by the services that will be removed. */
-    readonly freesBytes: number;
-    readonly measured: boolean;
-    /** Available memory of this machine; null if the engine is remote. */
-    readonly availableBytes: number | null;
-  };
+  readonly memory: MemoryEstimate;
   readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
   /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
   readonly effects: readonly string[];
