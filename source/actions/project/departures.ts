@@ -24,7 +24,7 @@ export function planDepartures(
 ): DeparturePlan & Pick<ProjectPlan, 'effects' | 'blockers'> {
   const { project, services, orphans } = launch;
   const staying = selectStaying(launch, request);
-  const hasRivals = request.removes !== undefined && request.removes !== 'all' && !traitsOf(project).hasOneProfile;
+  const hasRivals = request.removes !== undefined && !traitsOf(project).hasOneProfile;
   const holders = hasRivals ? findHolders(launch, start) : [];
   const existing = [...services.flatMap(({ containers }) => containers), ...orphans];
   const departures = listDepartures(project, staying, existing).map((departure) => ({
@@ -33,13 +33,15 @@ export function planDepartures(
   }));
 
   const leaving = holders.filter((holder) => departures.some(({ service }) => service === holder.service));
+  // A plan that may replace containers may also free the port, so Compose decides about the others.
+  const blocking = request.replaces === 'none' ? holders.filter((holder) => !leaving.includes(holder)) : [];
   return {
     staying,
     departures,
     effects: leaving.map(({ service, clash }) =>
       sanitizeLine(`Removes ${service} before the start, because ${clash}.`),
     ),
-    blockers: holders.filter((holder) => !leaving.includes(holder)).map(toBlocker),
+    blockers: blocking.map(toBlocker),
   };
 }
 

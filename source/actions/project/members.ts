@@ -73,6 +73,20 @@ export const listStartedMembers = (change: PreparedChange): readonly MemberServi
     change.plan.changes.some(({ service, outcome }) => service === member.service && outcome === 'runs'),
   );
 
+/** Whether a member starts or makes way while a system has several members, before or after the change. */
+export function switchesClusterMembers(change: PreparedChange): boolean {
+  const { departures, staying } = change.plan;
+  const members = listMemberServices(change);
+  const makesWay = ({ service }: MemberService): boolean =>
+    departures.some((other) => other.makesWay && other.service === service);
+  if (listStartedMembers(change).length === 0 && !members.some(makesWay)) return false;
+
+  const hasPeers = (group: readonly MemberService[]): boolean =>
+    new Set(group.map(({ system }) => system)).size < group.length;
+  const before = members.filter(({ isRunning }) => isRunning);
+  return hasPeers(before) || hasPeers(members.filter(({ service }) => staying.includes(service)));
+}
+
 /** Whether the whole project is asked for, and has a cluster such as Patroni with its etcd, or Redis with its Sentinels. */
 export function startsWholeCluster(change: PreparedChange): boolean {
   if (change.request.services !== null || change.request.starts !== 'all') return false;

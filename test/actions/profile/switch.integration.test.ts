@@ -40,6 +40,21 @@ test('a service makes way for one that needs its container name', async () => {
   expect((await project.compose('--profile b ps --services')).stdout).toBe('two');
 });
 
+test('up with a profile makes way too, and brings the old service back after a failure', async () => {
+  const shared = { ...server, ports: [`127.0.0.1:${await freePort()}:80`] };
+  const services = {
+    one: { ...shared, profiles: ['a'] },
+    two: { ...shared, profiles: ['b'] },
+    broken: { ...shared, profiles: ['c'], command: 'false' },
+  };
+  const project = projectOf({ 'compose.yaml': { services } });
+  await project.compose('--profile a up -d');
+  await expectChange(project, `up b --project ${project.name} --yes`, { 'one-1': removed, 'two-1': created });
+  const events = { 'two-1': 'create destroy kill start', 'broken-1': 'create destroy start' };
+  await expectChange(project, `up c --project ${project.name} --yes`, events, 1);
+  expect(await project.running()).toEqual(['two-1']);
+});
+
 test('profile --add asks nothing at a terminal, and a script still needs --yes', async () => {
   const project = projectOf({
     'compose.yaml': { services: { web: server, tool: { ...server, profiles: ['tools'] } } },

@@ -9,6 +9,7 @@ import { profileActions } from '../../../source/actions/project/profile/actions.
 import { prepareProfileChange } from '../../../source/actions/project/profile/plan.ts';
 import { runProfileChange } from '../../../source/actions/project/profile/run.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
+import { up } from '../../../source/commands/stack/up.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
@@ -107,7 +108,23 @@ async function openProject(existing: readonly string[]) {
     });
     return steps;
   }
-  return { dependencies, project, events, switchTo, runContext };
+
+  const upTo = (profile: string): Promise<number> =>
+    up({
+      profile,
+      project: 'shop',
+      composeFile,
+      env,
+      run,
+      host: null,
+      install: false,
+      color: false,
+      stderr: { write: () => {} },
+      stdout: process.stdout,
+      connect: fake.connect,
+      openDependencies: async () => ({ dependencies, close: () => {} }),
+    });
+  return { dependencies, project, events, switchTo, upTo, runContext };
 }
 
 test('the service that is in the way goes before the start, and the others after it', async () => {
@@ -124,6 +141,14 @@ test('after a failed start, the services and the profiles are as before', async 
     profiles: { before: ['a'] },
     steps: [],
   });
+});
+
+test.each([
+  ['b', 0, ['remove one', 'create two', 'remove helper']],
+  ['c', 1, ['remove one', 'create broken', 'remove broken', 'create one']],
+])('up %s changes the containers in the same order', async (profile, code, expected) => {
+  const { events, upTo } = await openProject(['one', 'helper']);
+  expect([await upTo(profile), events]).toEqual([code, expected]);
 });
 
 test('a service that is in the way, and that stays, blocks the change', async () => {

@@ -11,15 +11,16 @@ import { listConfiguredProfiles } from '../../../platform/compose/project/profil
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { assertUnblocked } from '../apply.ts';
 import { listDepartures } from '../departures.ts';
-import { type Execution, executeChanges } from '../execute.ts';
+import { type Execution, waitForChange } from '../execute.ts';
 import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions, toRemoval } from '../guard.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
-import { describeInterruptions } from '../members.ts';
+import { describeInterruptions, switchesClusterMembers } from '../members.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
+import { executeSwitch } from '../switch.ts';
 import type { PrintablePlan, ProjectRequest } from '../types.ts';
 import { type Preparation, toProjectEngine, type UpContext } from './context.ts';
 import { createExtraServiceFinder } from './extra-services.ts';
-import { removeContainersOutsideProfile } from './remove.ts';
+import { mayLead, removeContainersOutsideProfile } from './remove.ts';
 import { waitForStack } from './stack-wait.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
@@ -137,13 +138,21 @@ async function startServices(context: BringUpContext, services: readonly string[
     for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) note(sentence);
   }
 
-  await executeChanges([change], {
-    ...context,
-    progress: { note, detail: progress.detail, signal },
+  const execution = { ...context, progress: { note, detail: progress.detail, signal } };
+  const isReversible = change.plan.departures.some(({ makesWay }) => makesWay) && !switchesClusterMembers(change);
+  await executeSwitch(change, {
+    ...execution,
     isUnattended: review === undefined,
     isAccepted: () => context.allowDataLoss === true,
+    async beforeRemoval(departures) {
+      await assertRemovalIsSafe(toRemoval(context.setup.platform, project.name, departures), context);
+      if (departures.some(mayLead)) await context.mover.move(project.name, new Set(change.plan.staying));
+    },
+    onRemove: (service) => note(`removing ${service}`),
     // The members may need those of a later start, so `bringUp` waits for them all.
-    wait: async () => {},
+    wait: async (applied) => (isReversible ? waitForChange(applied, execution) : undefined),
+    isReversible,
+    onReverted: note,
   });
   progress.done(await countContainers(context, services));
   return change.plan;

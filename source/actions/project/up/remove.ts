@@ -8,6 +8,10 @@ import { removeServiceContainers } from '../remove-services.ts';
 import type { Departure } from '../types.ts';
 import { toProjectEngine, type UpContext } from './context.ts';
 
+/** Only a running cluster member can be a leader; unrecognised containers (null) and the sample backend cannot. */
+export const mayLead = ({ role, state }: Departure): boolean =>
+  state === 'running' && role !== null && role !== 'backend';
+
 /**
  * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
  * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
@@ -20,12 +24,8 @@ export async function removeContainersOutsideProfile(
   const names = leaving.map(({ service }) => service);
   progress.note(`removing containers that are not in the profile (named volumes are kept): ${names.join(', ')}`);
 
-  // Only a running cluster member can be a leader; unrecognised containers (null) and the sample backend cannot. A
-  // profile change moves leadership, and also removes the containers.
-  const hasRunningMember = leaving.some(
-    ({ role, state }) => state === 'running' && role !== null && role !== 'backend',
-  );
-  if (hasRunningMember) {
+  // A profile change moves leadership, and also removes the containers.
+  if (leaving.some(mayLead)) {
     await mover.withDependencies(project.name, (dependencies) => changeProfile(dependencies, options));
   } else {
     let count = 0;
