@@ -24,7 +24,7 @@ export function previewJobQuestion(job: string, chosen: Partial<ProjectRequest>)
     label: `${jobAnswerLabels[answer]} …`,
     input: JSON.stringify({ ...chosen, jobs: { ...chosen.jobs, [job]: answer } }),
   }));
-  return createActionPreview({ effects: describeJobQuestion(job), commands: [], choices });
+  return createActionPreview({ effects: describeJobQuestion(job), isQuestion: true, commands: [], choices });
 }
 
 const formatNames = (services: readonly ServiceFacts[]): string => formatFullList(services.map(({ name }) => name));

@@ -46,14 +46,14 @@ const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span
 
 type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
 
-const Plan = ({ effects, losses = [], table, diff, commands, danger, skipped }: PlanProps) => (
+const Plan = ({ effects, losses = [], isQuestion, table, diff, commands, danger, skipped }: PlanProps) => (
   <>
     <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
     <Paragraphs bullet={danger === 'destroys' ? bullets.error : bullets.warning} style="strong">
       {[...new Set(losses)]}
     </Paragraphs>
     {table && table.rows.length > 0 && <ServiceTable rows={table.rows} />}
-    <Paragraphs bullet={table ? bullets.note : dangerBullets[danger]}>
+    <Paragraphs bullet={table || isQuestion ? bullets.note : dangerBullets[danger]}>
       {effects.filter((text) => !losses.includes(text) && !table?.sentences.includes(text))}
     </Paragraphs>
     {diff.map(({ sign, text }, index) => (

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { previewJobQuestion } from '../../../source/actions/jobs/describe.ts';
 import { resolveChord } from '../../../source/keys/resolve.ts';
 import { span } from '../../../source/text/spans.ts';
 import { ConfirmActionDialog } from '../../../source/ui/actions/ActionDialogs.tsx';
@@ -86,6 +87,20 @@ test('a plan begins with its losses, which alone are warnings, and has a row for
     '',
     '  · Uses compose.yaml.',
   ]);
+});
+
+test('the question about a job has no sign of a loss, unlike the plan of the same action', () => {
+  const question = previewJobQuestion('migrate', {});
+  function listBullets(shown: typeof question): readonly string[] {
+    const { lines } = show(<ConfirmActionDialog layer={{ ...layer, index: 0, preview: shown }} />);
+    return (
+      lines()
+        .join('\n')
+        .match(/^ {2}[·▲✖]/gm) ?? []
+    );
+  }
+  expect(listBullets(question)).toEqual(['  ·', '  ·', '  ·']);
+  expect(listBullets({ ...question, isQuestion: false })).toEqual(['  ▲', '  ▲', '  ▲']);
 });
 
 const confirm = { kind: 'confirm', plan: plan({ warnings: texts }), top: 0, typed: '', error: null } as const;

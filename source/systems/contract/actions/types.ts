@@ -65,6 +65,8 @@ export type ActionPreview = {
   readonly effects: readonly string[];
   /** Those of the `effects` that say what is lost or at risk. */
   readonly losses?: readonly string[];
+  /** The `effects` only explain a question, whose answer leads to the plan. */
+  readonly isQuestion?: boolean;
   readonly table?: PlanTable;
   /** The exact requests and commands that will be sent, without secrets. */
   readonly commands: readonly string[];
