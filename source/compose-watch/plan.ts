@@ -2,7 +2,8 @@
  * Decides whether and how a project can be watched, and changes nothing.
  *
  * Compose's rebuild is an `up` of the watched services and all that they depend on, with the files as they were when the
- * watch began (docker/compose, pkg/compose/watch.go and convergence.go). The guard therefore judges those files now.
+ * watch began (docker/compose, pkg/compose/watch.go and convergence.go). The guard therefore judges those files now,
+ * and `data-risks.ts` leaves out the services for which that is not enough.
  */
 import { assertUnblocked } from '../actions/project/apply.ts';
 import { createCall } from '../actions/project/calls.ts';
@@ -18,7 +19,9 @@ import type { ComposeInput, ProjectEngine } from '../platform/compose/project/co
 import type { FileTimes } from '../platform/compose/project/file-times.ts';
 import { assertNoOtherWatch } from '../platform/compose/watch-lock.ts';
 import type { ComposeDependencies } from '../systems/contract/actions/types.ts';
+import { selectSafeServices } from './data-risks.ts';
 import type { WatchCall } from './process.ts';
+import { listReached, type WatchBehaviour } from './reach.ts';
 
 export type WatchPlan = {
   readonly call: WatchCall;
@@ -56,7 +59,7 @@ const formatNames = (services: Services): string => formatFullList(listNames(ser
 
 /** Returns null if no service that declares `develop.watch` has a container. @throws StackError */
 export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
-  const { engine, project, containers, files } = query;
+  const { engine, project, containers, files, openDependencies } = query;
   const { version } = await engine.compose();
   if (isBefore(version, firstVersion))
     throw new StackError('precondition.old-compose', `watching needs Compose 2.26 or later, but this is ${version}`);
@@ -71,25 +74,32 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
     .filter(({ name }) => listActions(pending, name).length > 0);
   if (declaring.length === 0) return null;
 
-  const watched = declaring.filter(({ image }) => image.isBuilt || !isBefore(version, firstVersionWithoutBuild));
-  if (watched.length === 0) {
+  const supported = declaring.filter(({ image }) => image.isBuilt || !isBefore(version, firstVersionWithoutBuild));
+  if (supported.length === 0) {
     const message = `Compose ${version} cannot watch ${formatNames(declaring)} without a build section; add one, or use Compose 2.32 or later`;
     throw new StackError('precondition.old-compose', message);
   }
 
   const { facts, request } = pending;
   const selection = selectServices(facts, request);
-  const rebuilt = watched.filter(({ name }) => listActions(pending, name).includes('rebuild'));
-  const loaded = [...new Set([...watched, ...selection.dependenciesOf(watched)])];
+  const behaviour = describeBehaviour(pending, version);
+  const listLoaded = (named: Services): Services => [...new Set([...named, ...selection.dependenciesOf(named)])];
+  const { watched, exclusions } = await selectSafeServices(supported, {
+    change: pending,
+    openDependencies,
+    reachOf: (named) => listReached(listLoaded(named), behaviour),
+  });
+  if (watched.length === 0)
+    throw new StackError(harmCodes['data-loss'], exclusions.map((text) => `cannot watch ${text}`).join('\n'));
+
+  const loaded = listLoaded(watched);
+  const rebuilt = loaded.filter((service) => behaviour.listActions(service).includes('rebuild'));
   const converged = rebuilt.length === 0 ? [] : loaded;
   assertReproducible(converged, watched);
   if (isBefore(version, firstVersionSkippingJobs)) assertNoManualJob(converged, watched);
 
-  // The planner would keep a container with an unexplained setting, but Compose replaces it.
-  const mayBeReplaced = ({ hasUnexplainedSetting, image }: ServiceFacts): boolean =>
-    hasUnexplainedSetting || (image.isBuilt && isBefore(version, firstVersionKeepingDependencies));
   const replaced = converged.filter(
-    (service) => exists(service) && (rebuilt.includes(service) || mayBeReplaced(service)),
+    (service) => exists(service) && (rebuilt.includes(service) || behaviour.mayBeReplaced(service)),
   );
   const built = watched.filter(({ image }) => image.isBuilt);
   const [rebuild, catchUp] = await Promise.all([
@@ -106,13 +116,29 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
     call: { input: pending.inputs[input] as ComposeInput, profiles, services },
     catchUp,
     fileTimes: pending.launch.fileTimes,
-    notices: [...warnings, ...listNotices({ declaring, watched, converged })],
+    notices: [
+      ...exclusions.map((text) => `Does not watch ${text}.`),
+      ...warnings,
+      ...listNotices({ declaring, supported, watched, converged }),
+    ],
   };
 }
 
 function listActions({ services }: PreparedChange, name: string): readonly string[] {
   const rules = services.find(({ declared }) => declared.name === name)?.resolved.develop?.watch ?? [];
   return rules.map(({ action }) => action);
+}
+
+function describeBehaviour(pending: PreparedChange, version: string): WatchBehaviour {
+  const stopping = pending.plan.changes.filter(({ kind }) => kind === 'replace' || kind === 'restart');
+  return {
+    listActions: ({ name }) => listActions(pending, name),
+    // The planner would keep a container with an unexplained setting, but Compose replaces it.
+    mayBeReplaced: ({ hasUnexplainedSetting, image }) =>
+      hasUnexplainedSetting || (image.isBuilt && isBefore(version, firstVersionKeepingDependencies)),
+    isEdited: ({ name, differences }) => differences.length > 0 || stopping.some(({ service }) => service === name),
+    replacesDependents: pending.facts.replacesDependents,
+  };
 }
 
 /** One Compose process has one set of files and values, and takes no `--scale`. @throws StackError `precondition` */
@@ -154,8 +180,9 @@ async function assertGuardAccepts(
   throw new StackError(harmCodes['data-loss'], message);
 }
 
-function listNotices(groups: Readonly<Record<'declaring' | 'watched' | 'converged', Services>>): readonly string[] {
-  const { declaring, watched, converged } = groups;
+type ServiceGroups = Readonly<Record<'declaring' | 'supported' | 'watched' | 'converged', Services>>;
+
+function listNotices({ declaring, supported, watched, converged }: ServiceGroups): readonly string[] {
   const dependencies = converged.filter((service) => !watched.includes(service));
   const notices: string[] = [];
   function add(services: Services, describe: (names: string) => string): void {
@@ -163,7 +190,7 @@ function listNotices(groups: Readonly<Record<'declaring' | 'watched' | 'converge
   }
 
   add(
-    declaring.filter((service) => !watched.includes(service)),
+    declaring.filter((service) => !supported.includes(service)),
     (names) => `Does not watch ${names}: Compose before 2.32 needs a build section for that.`,
   );
   add(

@@ -43,7 +43,8 @@ async function startSession({ isBroken = false } = {}) {
   const engine = fakeEngine([createApi('first')]);
   const platform = await engine.connect();
   const project = await loadComposeProject({ project: 'paws', composeFile: pathOf('compose.yaml'), env });
-  const dependencies: Pick<ActionDependencies, 'compose'> = {
+  const dependencies: Pick<ActionDependencies, 'compose' | 'access'> = {
+    access: async () => [],
     compose: async () => ({ project, containers: await platform.list('paws'), files: 'given' }),
   };
   const session = new WatchSession({

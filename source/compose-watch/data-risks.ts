@@ -1,0 +1,92 @@
+/**
+ * Leaves out of a watch the services through which a save could cost a server its data, since Compose acts on a save
+ * without the guard. Compose also follows the rules of a named service's dependencies, so the dependents of such a server
+ * are left out with it. An override cannot take those rules away: `develop` is part of a container's hash, so Compose
+ * would replace the server (docker/compose, pkg/compose/hash.go).
+ */
+import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
+import { predictStartup } from '../actions/project/next-container.ts';
+import type { PreparedChange } from '../actions/project/prepare.ts';
+import type { ServiceFacts } from '../actions/project/types.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
+import { formatFullList } from '../base/format.ts';
+import { describeFailedRead } from '../guard/failed-reads.ts';
+import { harmCodes } from '../guard/guard.ts';
+import { mayLoseDataLater } from '../guard/later-loss.ts';
+import { readStackStorage } from '../guard/storage.ts';
+import type { StackStorage } from '../model/guard.ts';
+import type { Cause, Reach } from './reach.ts';
+
+type Services = readonly ServiceFacts[];
+
+type RiskQuery = {
+  readonly change: PreparedChange;
+  readonly openDependencies: ActionDependenciesOpener;
+  /** Predicts what a watch of these services can restart or replace. */
+  readonly reachOf: (named: Services) => readonly Reach[];
+};
+
+/** Each of the `exclusions` completes "Does not watch" or "cannot watch". */
+export type SafeWatch = { readonly watched: Services; readonly exclusions: readonly string[] };
+
+const fixes: Readonly<Record<Cause, (name: string) => string>> = {
+  rule: (name) => `remove the rebuild and restart rules of ${name}, and apply its edits with \`paws-top up . --build\``,
+  image: (name) => `give ${name} an image that no watched service builds`,
+  'side-effect': (name) => `apply any edit of ${name} with \`paws-top up .\`, or keep its data on persistent storage`,
+};
+
+/** @throws StackError `precondition` if the engine does not tell where a reached container keeps its files */
+export async function selectSafeServices(candidates: Services, query: RiskQuery): Promise<SafeWatch> {
+  const { change, reachOf } = query;
+  const storage = await readStorage(reachOf(candidates), query);
+  const watched: ServiceFacts[] = [];
+  const excludedByRisk = new Map<string, readonly string[]>();
+  for (const candidate of candidates) {
+    // One service's rebuild also reaches the dependencies of another, so they are judged together.
+    const risk = reachOf([...watched, candidate]).find((reach) => isAtRisk(reach, change, storage));
+    if (risk === undefined) {
+      watched.push(candidate);
+      continue;
+    }
+    const text = describeRisk(risk);
+    excludedByRisk.set(text, [...(excludedByRisk.get(text) ?? []), candidate.name]);
+  }
+  const exclusions = [...excludedByRisk].map(([text, names]) => `${formatFullList(names)}, because ${text}`);
+  return { watched, exclusions };
+}
+
+function describeRisk({ service: { name }, disruption, cause }: Reach): string {
+  const verb = disruption === 'recreate' ? 'replace' : 'restart';
+  return `Compose could then ${verb} ${name} at a save, without a check that it keeps its data; ${fixes[cause](name)}`;
+}
+
+function isAtRisk(reach: Reach, { services }: PreparedChange, storage: StackStorage): boolean {
+  const service = services.find(({ declared }) => declared.name === reach.service.name);
+  if (service === undefined) return false;
+  if (service.containers.length > 0)
+    return service.containers.some((details) => mayLoseDataLater(details, storage[details.container.name], reach));
+
+  // A rebuild creates a missing dependency. Until that has an image, it may be any server.
+  return (service.image === null && reach.followsEdit) || mayLoseDataLater(predictStartup(service), undefined, reach);
+}
+
+async function readStorage(reached: readonly Reach[], { change, openDependencies }: RiskQuery): Promise<StackStorage> {
+  if (reached.length === 0) return {};
+  const containers = change.services
+    .filter(({ declared }) => reached.some(({ service }) => service.name === declared.name))
+    .flatMap((service) => service.containers);
+
+  const { dependencies, close } = await openDependencies(change.launch.project.name);
+  try {
+    // As for any other change, the containers' own settings decide if the project file is invalid.
+    const access = await dependencies.access().catch(fallbackOnStackError([]));
+    const storage = await readStackStorage(change.engine.platform, containers, access);
+    for (const { name, failedRead } of Object.values(storage)) {
+      if (failedRead !== undefined)
+        throw new StackError(harmCodes['data-loss'], describeFailedRead(name, failedRead).text);
+    }
+    return storage;
+  } finally {
+    close();
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Predicts which containers a save can restart or replace (docker/compose, pkg/compose/watch.go, 2.26 to 5.5). Pure.
+ *
+ * Compose loads the named services and all that they depend on, but no dependents, and follows the rules of all of them.
+ * A rebuild is an `up` of all that it has loaded. A restart includes the loaded services that have `restart: true`.
+ */
+import type { ServiceFacts } from '../actions/project/types.ts';
+import type { LaterChange } from '../guard/later-loss.ts';
+
+/** `rule`: one of its own. `image`: a watched service builds its image. `side-effect`: it follows another's change. */
+export type Cause = 'rule' | 'image' | 'side-effect';
+export type Reach = LaterChange & { readonly service: ServiceFacts; readonly cause: Cause };
+
+export type WatchBehaviour = {
+  listActions(service: ServiceFacts): readonly string[];
+  /** Whether any rebuild may replace this service, although its files have not changed. */
+  mayBeReplaced(service: ServiceFacts): boolean;
+  /** Whether the files hold an edit, also of one of its networks, that would stop its container. */
+  isEdited(service: ServiceFacts): boolean;
+  readonly replacesDependents: boolean;
+};
+
+const restartActions = ['restart', 'sync+restart'];
+/** Any other policy pulls again at a rebuild (pkg/compose/pull.go), which replaces the container if the tag has moved. */
+const policiesKeepingImage = ['missing', 'if_not_present', 'never', 'build'];
+
+export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBehaviour): readonly Reach[] {
+  const { listActions, mayBeReplaced, isEdited, replacesDependents } = behaviour;
+  const rebuilt = loaded.filter((service) => listActions(service).includes('rebuild'));
+  const restarted = loaded.filter((service) => listActions(service).some((action) => restartActions.includes(action)));
+  // Catching up also builds the services that are only synced.
+  const built = loaded.filter((service) => service.image.isBuilt && listActions(service).length > 0);
+  const sharesImage = (service: ServiceFacts): boolean =>
+    built.some((other) => other !== service && other.image.name === service.image.name);
+  const pullsAgain = ({ image }: ServiceFacts): boolean => !policiesKeepingImage.includes(image.pullPolicy);
+  const mayBeOutdated = (service: ServiceFacts): boolean =>
+    isEdited(service) || mayBeReplaced(service) || sharesImage(service) || pullsAgain(service);
+  const outdated = rebuilt.length === 0 ? [] : loaded.filter(mayBeOutdated);
+
+  // Both loops also visit the services that they add.
+  const replaced = new Set([...rebuilt, ...outdated]);
+  for (const { name } of replaced) {
+    const isReplacedWith = ({ attachedTo, dependsOn }: ServiceFacts): boolean =>
+      attachedTo.includes(name) || (replacesDependents && dependsOn.some(({ service }) => service === name));
+    for (const follower of loaded.filter(isReplacedWith)) replaced.add(follower);
+  }
+  const reached = new Set([...replaced, ...restarted]);
+  for (const { name } of reached) {
+    const restartsWith = ({ dependsOn }: ServiceFacts): boolean =>
+      dependsOn.some(({ service, restarts }) => restarts && service === name);
+    for (const follower of loaded.filter(restartsWith)) reached.add(follower);
+  }
+
+  function findCause(service: ServiceFacts): Cause {
+    if (rebuilt.includes(service) || restarted.includes(service)) return 'rule';
+    return outdated.includes(service) && sharesImage(service) ? 'image' : 'side-effect';
+  }
+
+  return [...reached].map((service) => {
+    const cause = findCause(service);
+    return {
+      service,
+      cause,
+      disruption: replaced.has(service) ? 'recreate' : 'restart',
+      followsEdit: cause !== 'side-effect',
+    };
+  });
+}

@@ -1,0 +1,21 @@
+/** Judges a change that another program may make at any later time, when the guard cannot be asked. Pure. */
+import type { ContainerData } from '../model/guard.ts';
+import { needsOwnDirectory, type Startup } from './directories.ts';
+
+export type LaterChange = {
+  readonly disruption: 'restart' | 'recreate';
+  /** The server then starts with an image or with files that have yet to be edited, and may look for its data anywhere. */
+  readonly followsEdit: boolean;
+};
+
+/**
+ * A server that is empty or stopped now counts too, and no replica excuses it, since all that may change.
+ * `storage` is undefined if the server has no container yet.
+ */
+export function mayLoseDataLater(startup: Startup, storage: ContainerData | undefined, change: LaterChange): boolean {
+  if (storage === undefined) return needsOwnDirectory(startup);
+
+  const members = Object.values(storage.data);
+  if (change.followsEdit) return members.length > 0 || needsOwnDirectory(startup);
+  return members.some(({ fates }) => fates[change.disruption].outcome === 'lost');
+}
