@@ -61,3 +61,21 @@ test('up fails if every service has a profile that is off, and says how to switc
   await expectChange(project, `${command} frontend --yes`, { 'web-1': created });
   await expectChange(project, 'up .', {});
 });
+
+test('a port that one variable sets on both sides, in an override, moves only on the host', async () => {
+  const { firstPort } = await reserveAddresses();
+  const side = variable(`DB_PORT:-${firstPort}`);
+  const holder = projectOf({ 'compose.yaml': { services: { db: { ...server, ports: [`${firstPort}:80`] } } } });
+  const project = projectOf({
+    'compose.yaml': { services: { db: server } },
+    'compose.override.yaml': { services: { db: { ports: [`${side}:${side}`] } } },
+  });
+  await holder.compose('up -d');
+
+  const refusal = await expectChange(project, 'up .', {}, 1);
+  const [, hostPort, port, file = ''] = /publish (\d+):(\d+) instead in (\S+\.yaml)/.exec(refusal) ?? [];
+  project.edit(basename(file), `${side}:${side}`, `${hostPort}:${port}`);
+  await expectChange(project, 'up . --dry-run', {});
+  await project.compose('up -d');
+  expect((await project.compose(`port db ${firstPort}`)).stdout).toMatch(new RegExp(`:${hostPort}$`));
+});

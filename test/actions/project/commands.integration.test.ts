@@ -170,3 +170,10 @@ test('up waits for the next restart of a crashing service whose cause has been r
   expect(code, stderr).toBe(0);
   expect((await container.inspect()).State.Status).toBe('running');
 });
+
+test('COMPOSE_ANSI=always does not keep Compose from reading the files', async () => {
+  const project = projectOf({ 'compose.yaml': { services: { web: server } } });
+  const { code, stderr } = await project.paws('up .', { COMPOSE_ANSI: 'always' });
+  expect(code, stderr).toBe(0);
+  expect(await project.running()).toEqual(['web-1']);
+});
