@@ -23,6 +23,12 @@ export const after = (name: string) => ({ depends_on: { [name]: { condition: 'se
 /** A reference to a variable, such as `FLAG:-off`. */
 export const variable = (expression: string): string => `\${${expression}}`;
 
+/** Asks Compose, because conda-forge's build does not tell its version. */
+export async function isSupported(definition: object): Promise<boolean> {
+  const options = { input: JSON.stringify(definition), reject: false };
+  return !(await execa('docker', ['compose', '--project-name', 'probe', '--file', '-', 'config'], options)).failed;
+}
+
 export type OwnProject = ReturnType<typeof createProject>;
 type Variables = Readonly<Record<string, string>>;
 

@@ -7,7 +7,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { docker } from '../../helpers/stack.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
-import { createProject, type OwnProject, replaced, server } from './own-project.ts';
+import { createProject, isSupported, type OwnProject, replaced, server } from './own-project.ts';
 import { type Registry, releaseDockerfile, startRegistry, tinyImage } from './registry.ts';
 import { database, sql } from './shop.ts';
 
@@ -21,12 +21,6 @@ const define = (web: object, rest: object = {}) => ({
   services: { web: { ...server, network_mode: 'none', ...web } },
   ...rest,
 });
-
-/** Asks Compose, because conda-forge's build does not tell its version. */
-async function isSupported(definition: object): Promise<boolean> {
-  const options = { input: JSON.stringify(definition), reject: false };
-  return !(await execa('docker', ['compose', '--project-name', 'probe', '--file', '-', 'config'], options)).failed;
-}
 
 function create(definition: object): OwnProject {
   const project = createProject({ 'compose.yaml': definition });

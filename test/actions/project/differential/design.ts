@@ -54,12 +54,19 @@ export const manualProfiles = ['tools', 'debug'];
 /** These are switched by hand too, but only one can be on, because they publish the same port. */
 export const rivalProfiles = ['blue', 'green'];
 
+/** The service with hooks, which has a profile of its name. Its hooks fail while `brokenHooksFile` exists. */
+export const hookedService = 'backup';
+export const brokenHooksFile = 'journal/broken-hooks';
+
+const hook = { command: ['sh', '-c', `test ! -e /${brokenHooksFile}`] };
+export const hookSettings = { volumes: ['./journal:/journal'], post_start: [hook], pre_stop: [hook] };
+
 /** The default bridge leaves the project's networks as they are. */
 const rivalSettings = { network_mode: 'bridge', ports: ['127.0.0.1:HOST_PORT:80'] };
 
 export function generateDesign(
   { chance, pick }: Random,
-  { runsJobsAlways, hasLink }: Readonly<Record<'runsJobsAlways' | 'hasLink', boolean>>,
+  { runsJobsAlways, hasLink, hasHooks }: Readonly<Record<'runsJobsAlways' | 'hasLink' | 'hasHooks', boolean>>,
 ): Design {
   const shared = { LEVEL: variable('LEVEL'), SHARED: variable('SHARED:-off') };
   const follows = pick(['restart', undefined] as const);
@@ -95,6 +102,7 @@ export function generateDesign(
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
+  if (hasHooks) services.push(createService(hookedService, { profile: hookedService, settings: { ...hookSettings } }));
   const link = hasLink ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
   return {
     services,

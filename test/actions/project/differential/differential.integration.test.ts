@@ -15,9 +15,16 @@ import { reserveAddresses } from '../../../helpers/addresses.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { cli } from '../../../helpers/pty.ts';
 import { runsLongScenarios } from '../../../setup/long-scenarios.ts';
-import { createProject, server } from '../own-project.ts';
+import { createProject, isSupported, server } from '../own-project.ts';
 import { type Registry, releaseDockerfile, startRegistry } from '../registry.ts';
-import { createRandom, type Design, generateDesign, withDependencies } from './design.ts';
+import {
+  brokenHooksFile,
+  createRandom,
+  type Design,
+  generateDesign,
+  hookSettings,
+  withDependencies,
+} from './design.ts';
 import { Reference } from './reference.ts';
 import { type Command, chooseCommand, makeEdits } from './steps.ts';
 import {
@@ -49,6 +56,7 @@ const bystander = createProject({
 const readBystander = async () => (await inspectProject(bystander.name)).map(({ Id, State }) => ({ Id, State }));
 let registry: Registry;
 let hashesDependencies: boolean;
+let hasHooks: boolean;
 let firstPort: number;
 
 beforeAll(async () => {
@@ -59,6 +67,8 @@ beforeAll(async () => {
   bystander.write('independent.yaml', { services: { a: server, b: server } });
   const readHashes = async (file: string) => (await bystander.compose(`--file ${file} config --hash *`)).stdout;
   hashesDependencies = (await readHashes('dependent.yaml')) !== (await readHashes('independent.yaml'));
+  // Compose has had hooks since 2.30, but not every build tells its version.
+  hasHooks = await isSupported({ services: { a: { ...server, ...hookSettings } } });
 });
 afterAll(async () => {
   await bystander.remove();
@@ -91,7 +101,7 @@ async function runPawsTop({ folder }: Twin, { line, shell }: Command, log: (line
     timeoutMs: 180_000,
   });
   log(stdout + stderr);
-  if (code !== 0) throw new Error(`paws-top exited with ${code}`);
+  if (code !== 0) throw new Error(`paws-top exited with ${code}: ${stdout}${stderr}`);
 }
 
 async function runCompose(twin: Twin, { line, shell, breaksJobs }: Command): Promise<void> {
@@ -102,13 +112,22 @@ async function runCompose(twin: Twin, { line, shell, breaksJobs }: Command): Pro
   rmSync(join(twin.folder, 'journal/broken'));
 }
 
+/** Those of paws-top and of the reference. The words are Compose's (pkg/compose/hook.go). */
+const hookFailures = [
+  expect.stringMatching(/paws-top exited with 1:.*hook\s+exited\s+with\s+status/s),
+  expect.stringContaining('hook exited with status'),
+];
+
 /** Returns the lines that `others` lacks, or has less often. */
 const subtract = (lines: readonly string[], others: readonly string[]): string[] =>
   lines.filter((line, index) => index - lines.indexOf(line) >= others.filter((other) => other === line).length);
 
-function formatCommand({ line, request, shell = {}, breaksJobs }: Command): string {
+function formatCommand({ line, request, shell = {}, breaksJobs, breaksHooks }: Command): string {
   const variables = Object.entries(shell).map((entry) => entry.join('='));
-  return [...variables, request ? 'paws-top' : 'docker compose', line, breaksJobs ? '(the job fails)' : ''].join(' ');
+  const words = [...variables, request ? 'paws-top' : 'docker compose', line];
+  if (breaksJobs) words.push('(the job fails)');
+  if (breaksHooks) words.push('(the hook fails)');
+  return words.join(' ');
 }
 
 test.each(days)(
@@ -118,7 +137,7 @@ test.each(days)(
     const random = createRandom(`${seed} ${day}`);
     const jobs = process.env.PAWS_TEST_JOBS ?? (day % 2 === 0 ? 'always' : 'unanswered');
     expect(['always', 'unanswered']).toContain(jobs);
-    const design = generateDesign(random, { runsJobsAlways: jobs === 'always', hasLink: day % 3 === 0 });
+    const design = generateDesign(random, { runsJobsAlways: jobs === 'always', hasLink: day % 3 === 0, hasHooks });
     const ours = createTwin(design, registry.address, firstPort);
     const theirs = createTwin(design, registry.address, firstPort + 1);
     const twins = [ours, theirs];
@@ -154,14 +173,16 @@ test.each(days)(
       for (const twin of twins) twin.save();
 
       output.length = 0;
+      if (command.breaksHooks) for (const twin of twins) twin.write(brokenHooksFile, '');
       const results = await Promise.allSettled(
         request
           ? [runPawsTop(ours, command, log), reference.perform(request, shell)]
           : twins.map((twin) => runCompose(twin, command)),
       );
+      for (const { folder } of twins) rmSync(join(folder, brokenHooksFile), { force: true });
       const story = [...diary, '', ...output, ''].join('\n');
       const failures = results.filter((result) => result.status === 'rejected').map(({ reason }) => String(reason));
-      expect(failures, story).toEqual([]);
+      expect(failures, story).toEqual(command.breaksHooks ? hookFailures : []);
 
       const after = await observe();
       const exempt = listNeedlesslyReplaced(design, request ? [before.theirs] : [before.ours, before.theirs]);

@@ -12,7 +12,7 @@
  * If every job is answered "as Compose does", 4 and 5 do not exist.
  */
 import type { ContainerInspectInfo } from 'dockerode';
-import { type Design, manualProfiles, rivalProfiles, type Service, withDependencies } from './design.ts';
+import { type Design, hookedService, manualProfiles, rivalProfiles, type Service, withDependencies } from './design.ts';
 import { containersOf, inspectProject, type Twin } from './twin.ts';
 
 type Containers = readonly ContainerInspectInfo[];
@@ -68,6 +68,15 @@ export class Reference {
     this.#values = isReset ? shell : { ...readShellValues(this.#before), ...shell };
     this.#remember(this.#before);
 
+    try {
+      await this.#run(request);
+    } finally {
+      this.#lastSeen = await inspectProject(this.#twin.name);
+      this.#remember(this.#lastSeen);
+    }
+  }
+
+  async #run(request: Request): Promise<void> {
     if (request.kind === 'up') await this.#up(request.service, request.flags);
     else if (request.kind === 'down') await this.#compose(downCommand, ...request.flags);
     else if (request.kind === 'add') await this.#add(request.service);
@@ -75,14 +84,12 @@ export class Reference {
       await this.#remove(request.rival);
       await this.#add(request.service);
     } else await this.#remove(request.service);
-    this.#lastSeen = await inspectProject(this.#twin.name);
-    this.#remember(this.#lastSeen);
   }
 
   #remember(all: Containers): void {
     const isStartedAnew = all.length > 0 && !all.some(({ Id }) => this.#lastSeen.some((seen) => seen.Id === Id));
     if (isStartedAnew) this.#profiles.clear();
-    for (const name of [...manualProfiles, ...rivalProfiles])
+    for (const name of [...manualProfiles, ...rivalProfiles, hookedService])
       if (containersOf(all, name).length > 0) this.#profiles.add(name);
     this.#scale = containersOf(all, 'web').length || this.#scale;
   }

@@ -1,7 +1,15 @@
 /** Chooses what the user does next. The choice depends on the seed and on Compose's twin, and never on paws-top. */
 import type { ContainerInspectInfo } from 'dockerode';
 import { variable } from '../own-project.ts';
-import { createService, type Design, manualProfiles, type Random, rivalProfiles, type Service } from './design.ts';
+import {
+  createService,
+  type Design,
+  hookedService,
+  manualProfiles,
+  type Random,
+  rivalProfiles,
+  type Service,
+} from './design.ts';
 import { downCommand, type Request, type UpFlag, type Variables } from './reference.ts';
 import { containersOf } from './twin.ts';
 
@@ -22,6 +30,8 @@ export type Command = {
   readonly request?: Request;
   readonly shell?: Variables;
   readonly breaksJobs?: boolean;
+  /** The hooks fail during this command, and so must the command. */
+  readonly breaksHooks?: boolean;
 };
 
 const serviceNamed = ({ services }: Design, name: string): Service =>
@@ -169,9 +179,21 @@ function up(service: Service | null, flags: readonly UpFlag[]): Command {
   return { line: [command, ...flags].join(' '), request: { kind: 'up', service, flags } };
 }
 
+/**
+ * Compose starts and stops unrelated services in parallel, so a failure leaves them in any state. The command with a
+ * failing hook therefore names that one service.
+ */
+function chooseHookCommand({ containers }: Situation, service: Service): Command {
+  const isRunning = containersOf(containers, service.name).some(({ State }) => State.Running);
+  if (!isRunning) return { ...up(service, []), breaksHooks: true };
+  return { line: `profile --remove ${service.name}`, request: { kind: 'remove', service }, breaksHooks: true };
+}
+
 export function chooseCommand(situation: Situation): Command {
   const { design, random, containers, number } = situation;
   const { chance, pick } = random;
+  const hooked = design.services.find(({ name }) => name === hookedService);
+  if (hooked !== undefined && containers.length > 0 && chance(0.2)) return chooseHookCommand(situation, hooked);
   if (chance(0.3)) return chooseComposeCommand(situation);
 
   if (containers.length > 0 && chance(0.1)) {
