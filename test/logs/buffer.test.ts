@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
@@ -111,6 +112,7 @@ const stepOf = (longest: number) =>
     { weight: 2, arbitrary: fc.constant('levels' as const) },
   );
 
+/** The checks of each line run very often, so they use `assert`, which costs a fraction of `expect`. */
 function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 'settle' | 'clear' | 'levels')[]) {
   const buffer = createLogBuffer(bounds, levelOf);
   const model = createModel(bounds);
@@ -148,17 +150,20 @@ function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 's
     if (step === 'settle')
       for (const [position, line] of model.lines.entries()) {
         const slot = slots[position] as number;
-        expect(buffer.positionOf(buffer.idOf(slot))).toBe(position);
-        expect(buffer.text(slot)).toBe(line.body);
-        expect(buffer.bytes(slot).equals(line.text)).toBe(true);
-        expect(sharedText(buffer, slot)).toBe(line.body);
-        expect([buffer.ms(slot), buffer.ns(slot)]).toEqual([line.at.ms, line.at.ns]);
-        expect([buffer.source(slot), buffer.kind(slot), buffer.cut(slot)]).toEqual([line.source, line.kind, line.cut]);
-        expect(buffer.continues(slot)).toBe(continuing(line));
-        if (position % 2 === 0) expect(buffer.level(slot)).toBe(model.level(position));
+        assert.equal(buffer.positionOf(buffer.idOf(slot)), position);
+        assert.equal(buffer.text(slot), line.body);
+        assert.ok(buffer.bytes(slot).equals(line.text));
+        assert.equal(sharedText(buffer, slot), line.body);
+        assert.deepEqual([buffer.ms(slot), buffer.ns(slot)], [line.at.ms, line.at.ns]);
+        assert.deepEqual(
+          [buffer.source(slot), buffer.kind(slot), buffer.cut(slot)],
+          [line.source, line.kind, line.cut],
+        );
+        assert.equal(buffer.continues(slot), continuing(line));
+        if (position % 2 === 0) assert.equal(buffer.level(slot), model.level(position));
       }
     for (const ms of [999, 1002, 1003.5, 1005, 1006])
-      expect(buffer.positionAt(ms)).toBe(model.lines.filter((line) => line.entry.ms < ms).length);
+      assert.equal(buffer.positionAt(ms), model.lines.filter((line) => line.entry.ms < ms).length);
   }
 }
 

@@ -31,7 +31,9 @@ test('the manual lists no code that the source lacks', () => {
   // Some codes are put together from a system's name, a case and a suffix.
   const caseOf = (code: string) => code.replace(/^[^.]+\.(member-)?|-cleared$/g, '');
   const codes = documented.filter((code) => code.includes('.'));
-  expect(codes.filter((code) => !new RegExp(`['.-]${caseOf(code)}(-cleared)?['\`]`).test(source))).toEqual([]);
+  // Searching the whole source once for each code would take ten times as long.
+  const endsOfStrings = [...new Set(source.match(/(?<![\w.'-])[\w.'-]+['`]/g))].join('\n');
+  expect(codes.filter((code) => !new RegExp(`['.-]${caseOf(code)}(-cleared)?['\`]`).test(endsOfStrings))).toEqual([]);
 });
 
 test('the manual lists every class of error', () => {
