@@ -104,14 +104,12 @@ async function candidatesFor(
 const lookupTimeoutMs = 2_000;
 
 /** Creates a lookup that reads names from the engine or the compose file. It returns no names on an error or timeout. */
-export function createCompletionLookup(env: NodeJS.ProcessEnv): CompletionLookup {
+export function createCompletionLookup(env: NodeJS.ProcessEnv, timeoutMs: number = lookupTimeoutMs): CompletionLookup {
   return async (kind, typedFlags) => {
-    const names = await withTimeout(lookups[kind](typedFlags, env), lookupTimeoutMs, () => []).catch(
-      (error: unknown) => {
-        if (error instanceof StackError) return [];
-        throw error;
-      },
-    );
+    const names = await withTimeout(lookups[kind](typedFlags, env), timeoutMs, () => []).catch((error: unknown) => {
+      if (error instanceof StackError) return [];
+      throw error;
+    });
     // Names are untrusted and get inserted into a shell, so allow only safe characters.
     return [...new Set(names)].filter((name) => /^\w[\w.-]*$/.test(name)).sort();
   };

@@ -29,7 +29,8 @@ test.each([
 });
 
 test('without an engine or compose file, lookups return nothing and do not fail', async () => {
-  const lookUp = createCompletionLookup({ ...process.env, DOCKER_HOST: 'unix:///nowhere/engine.sock' });
+  // A lookup that timed out would return nothing too, and its time includes compiling the modules that it loads.
+  const lookUp = createCompletionLookup({ ...process.env, DOCKER_HOST: 'unix:///nowhere/engine.sock' }, Infinity);
   expect(await lookUp('service', {})).toEqual([]);
   expect(await lookUp('profile', { composeFile: '/nowhere/compose.yaml' })).toEqual([]);
   expect(await lookUp('profile', {})).toEqual(['backend', 'full', 'minimal', 'proxy']);
