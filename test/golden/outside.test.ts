@@ -1,10 +1,11 @@
-import { beforeAll, test } from 'vitest';
+import { test } from 'vitest';
 import { build, captureScreens, runCommandLines } from './outside.ts';
 
 /** A generous timeout: these tests do not measure time, and the machine may be busy. */
 const timeoutMs = 90_000;
 
-beforeAll(build, timeoutMs);
+// Like the imports, the build is no part of any test, so no time limit applies to it.
+await build();
 
 const commandNames =
   'up down profile status drill heal logs events record replay doctor backup restore keys completion help';

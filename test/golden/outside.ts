@@ -65,7 +65,7 @@ export const captureScreens = (
     const terminal = openTerminal({ args: ['replay', recording, '--speed', '0.25'], columns, rows, ...where });
     try {
       await terminal.waitFor(() => terminal.leftovers().includes('bracketed paste')); // earlier keys would be echoed
-      let timeoutMs = 5_000;
+      let timeoutMs: number | undefined;
       const all: string[] = [];
       for (const [index, keys] of steps.entries()) {
         const screenText = () => `── ${index + 1}: ${keys}\n${terminal.screen()}\n`;
