@@ -3,6 +3,7 @@ import { vi } from 'vitest';
 import * as requests from '../../source/application/app.ts';
 import type { AppRequest } from '../../source/base/app.ts';
 import { pause, withTimeout } from '../../source/base/wait.ts';
+import * as libraries from '../../source/rehearsal/libraries.ts';
 import * as points from '../../source/rehearsal/points.ts';
 import { reportRehearsal } from '../../source/rehearsal/report.ts';
 import type { RehearsalSettings } from '../../source/rehearsal/state.ts';
@@ -180,6 +181,8 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
   };
 
   const spy = vi.spyOn(requests, 'sendAppRequest').mockImplementation(answer);
+  // This search reads real files, and the simulated clock would run on for as long as the disk takes.
+  const search = vi.spyOn(libraries, 'identifyLibraries').mockResolvedValue([]);
   const { selectPoints } = points;
   const order = vi.spyOn(points, 'selectPoints').mockImplementation((...args) => reorder([...selectPoints(...args)]));
   try {
@@ -192,6 +195,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
     });
   } finally {
     spy.mockRestore();
+    search.mockRestore();
     order.mockRestore();
   }
 }

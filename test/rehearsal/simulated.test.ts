@@ -3,6 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rehearseSimulatedShop, type Shop } from './simulated-shop.ts';
 
+/** Each run of a property is a test with its own time limit. A `path` selects one run of fast-check's seeded sequence. */
+const listRuns = (length: number) => Array.from({ length }, (_, index) => ({ path: String(index), numRuns: 1 }));
+
 describe.each([{ hasRead: true }, { hasRead: false }])('hasRead: $hasRead', ({ hasRead }) => {
   const twice = hasRead ? 'duplicated' : 'repeated';
 
@@ -96,7 +99,7 @@ test.each<[Shop, string, string]>([
   expect(outcomes).toEqual([`postgres:demotion ${demotion}`, `postgres:blackhole ${blackhole}`]);
 });
 
-test('a rehearsal fails if the tables are damaged, and passes if they are not', { timeout: 120_000 }, async () => {
+test.for(listRuns(20))('a rehearsal fails if the tables are damaged, and passes if they are not (%#)', async (run) => {
   const shops = fc.record({
     retryMs: fc.option(fc.integer({ min: 10, max: 9_000 }), { nil: undefined, freq: 3 }),
     workerMs: fc.option(fc.nat(2_000), { nil: undefined, freq: 2 }),
@@ -112,7 +115,7 @@ test('a rehearsal fails if the tables are damaged, and passes if they are not', 
     const { verdict, why, isDamaged } = await rehearseSimulatedShop(shop, { hasRead, only, reorder });
     expect(verdict, why).toBe(isDamaged ? 'failed' : 'passed');
   });
-  await fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, run);
 });
 
 const shortWaits = { limitMs: 3_000, settleMs: 3_000 };
@@ -157,7 +160,9 @@ test('a duplicate that a restart brings to light fails its trial', async () => {
   expect(trials.map(({ outcome }) => outcome)).toEqual(['duplicated', 'exited']);
 });
 
-test('each trial has the same verdict alone as in the whole run', { timeout: 120_000 }, async () => {
+const comparisons = listRuns(Number(process.env.PAWS_TEST_RUNS ?? 12));
+
+test.for(comparisons)('each trial has the same verdict alone as in the whole run (%#)', async (run) => {
   const shops = fc.record({
     retryMs: fc.option(fc.integer({ min: 10, max: 2_000 }), { nil: undefined, freq: 2 }),
     workerMs: fc.option(fc.nat(300), { nil: undefined, freq: 3 }),
@@ -180,5 +185,5 @@ test('each trial has the same verdict alone as in the whole run', { timeout: 120
       expect(alone.trials, `${outcome} in the whole run`).toMatchObject([{ id, verdict }]);
     }
   });
-  await fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 12), endOnFailure: true });
+  await fc.assert(property, { ...run, endOnFailure: true });
 });
