@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { createCutOutputError } from '../../source/platform/demux.ts';
 import { withEngineFaults } from '../../source/platform/docker/connect.ts';
@@ -105,12 +105,14 @@ test.each([
     0,
   ],
 ])('a tunnel counts as failing from when the engine %s until it works again', async (_, exec, failedOpenCount) => {
-  const engine = { exec } as unknown as { exec: ContainerPlatform['exec'] } & ContainerPlatform;
+  // The tunnel checks itself after a second. That check must not end before the failure has been read.
+  const recovery = Promise.withResolvers<Duplex>();
+  const engine = { exec: vi.fn(() => recovery.promise).mockImplementationOnce(exec) } as unknown as ContainerPlatform;
   await once((await through(engine, 1)).resume(), 'close');
   const health = await readHealth(engine, 1);
   expect(health).toMatchObject({ failure: expect.any(String), failedOpenCount });
 
-  engine.exec = async () => new PassThrough();
+  recovery.resolve(new PassThrough());
   await expect.poll(() => health?.failure).toBeNull();
 });
 

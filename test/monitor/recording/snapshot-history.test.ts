@@ -1,5 +1,7 @@
+import { syncBuiltinESMExports } from 'node:module';
 import { setImmediate as turn } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import zlib, { type CompressCallback, type InputType } from 'node:zlib';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { createSnapshotHistory } from '../../../source/monitor/recording/snapshot-history.ts';
 import { assessSnapshot as assess } from '../../../source/stack/assess.ts';
@@ -153,15 +155,30 @@ test('setting the clock back drops the snapshots now in the future, and a suspen
   expect(past.range).toEqual({ from: start + slept + 40 * hour, to: start + slept + 40 * hour });
 });
 
+/** Returns a list that gets a promise for the end of each compression, which runs on another thread. */
+function watchCompressions(): readonly Promise<void>[] {
+  const { deflate } = zlib;
+  const compressions: Promise<void>[] = [];
+  function compress(data: InputType, done: CompressCallback): void {
+    compressions.push(new Promise((resolve) => deflate(data, (error, packed) => resolve(done(error, packed)))));
+  }
+  const spy = vi.spyOn(zlib, 'deflate').mockImplementation(compress as typeof deflate);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return compressions;
+}
+
 test('the second day uses no more memory than the first', async () => {
+  const compressions = watchCompressions();
   const past = createSnapshotHistory();
   const sizes: number[] = [];
   for (const day of [0, 1]) {
     await fillHistory((day + 1) * 24 * hour - 3 * minute, 3 * minute, past, day * 24 * hour);
-    // Wait for background compression to finish.
-    const byteCounts: number[] = [];
-    const isSettled = () => byteCounts.push(past.bytes()) > 1 && byteCounts.at(-1) === byteCounts.at(-2);
-    await expect.poll(isSettled, { interval: 100, timeout: 10_000 }).toBe(true);
+    expect(compressions).not.toHaveLength(0);
+    await Promise.all(compressions);
     sizes.push(past.bytes());
     expect(sizes.at(-1)).toBeLessThan(8 * 2 ** 20);
   }

@@ -8,7 +8,7 @@ const pod = (name: string, resourceVersion = '1') => ({ metadata: { name, resour
 const line = (type: string, object: unknown): string => `${JSON.stringify({ type, object })}\n`;
 const listOf = (name: string, metadata: object = { resourceVersion: '1' }) => ({ items: [pod(name)], metadata });
 const listA: Handler = (_, response) => reply(response, 200, listOf('a'));
-const until = (read: () => unknown) => expect.poll(read, { interval: 5, timeout: 3_000 });
+const until = (read: () => unknown) => expect.poll(read, { interval: 5 });
 
 async function startWatch(list: Handler = listA, watch: Handler = (_, response) => response.flushHeaders()) {
   const streams: ServerResponse[] = [];
@@ -66,7 +66,7 @@ test.each(['<html>', '{}', '{"items":[null],"metadata":{"resourceVersion":"1"}}'
   },
 );
 
-test('settles although every watch is answered with 410', { timeout: 3_000 }, async () => {
+test('settles although every watch is answered with 410', async () => {
   const { pods } = await startWatch(listA, (_, response) => reply(response, 410));
   expect(pods.problem).toMatchObject({ statusCode: 410 });
 });
@@ -83,15 +83,16 @@ test('does not repeat a forbidden list for each settle, but notices a new permis
 });
 
 test('keeps its items while the server is gone, paces its retries, and resumes', async () => {
+  const startedAt = performance.now();
   const { pods, stop, restart, names, history, lost } = await startWatch();
   stop();
   await until(() => pods.problem?.code).toBe('no-engine.kubernetes');
   expect([names(), lost.length]).toEqual([['a'], 1]);
-  const startedAt = performance.now();
   await pods.settle();
   await restart();
   await Promise.all([pods.settle(), pods.settle()]);
-  expect(performance.now() - startedAt).toBeGreaterThan(200);
+  // At least three attempts have followed the first, each 250 ms after the start of the one before.
+  expect(performance.now() - startedAt).toBeGreaterThan(700);
   expect([pods.problem, history()]).toEqual([null, ['list', '1', '1']]);
 });
 
@@ -120,7 +121,7 @@ test('lists again if its watches keep breaking off, because they would never del
 });
 
 test('reports a watch that falls silent, until a later one has ended on time', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const { pods, streams, requests } = await startWatch();
   await vi.advanceTimersByTimeAsync(24_000);
