@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { MetricHistory } from '../../../source/model/view.ts';
@@ -30,7 +30,7 @@ function busy(second: number): Snapshot {
 const sampledSeconds = [400, 900, 1_200, 1_499];
 
 /** Records 25 minutes of those snapshots, and captures the graphs that the live UI showed at the time. */
-async function recorded() {
+async function record() {
   const path = tempRecordingPath();
   const live = createMetricHistory();
   const shown = new Map<number, ReturnType<typeof drawn>>();
@@ -42,6 +42,17 @@ async function recorded() {
     if (sampledSeconds.includes(second)) shown.set(second, drawn(live));
   }
   await recorder.stop();
+  return { bytes: readFileSync(path), shown };
+}
+
+let recording: ReturnType<typeof record> | undefined;
+
+/** Returns the test's own copy of the recording, which is made only once. */
+async function recorded() {
+  recording ??= record();
+  const { bytes, shown } = await recording;
+  const path = tempRecordingPath();
+  writeFileSync(path, bytes);
   return { path, shown };
 }
 
