@@ -5,8 +5,9 @@ import type { StackEvent } from '../../../source/base/events.ts';
 import type { ServiceReader } from '../../../source/evidence/services/types.ts';
 import type { LogPipeline } from '../../../source/logs/types.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
+import type { Report } from '../../../source/model/report.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
-import type { StackView } from '../../../source/model/view.ts';
+import type { MetricHistory, StackView } from '../../../source/model/view.ts';
 import { createMetricHistory } from '../../../source/monitor/history.ts';
 import type { MonitorStore, RecordingControls, TimeTravel } from '../../../source/monitor/types.ts';
 import type { AttachController } from '../../../source/rehearsal/attach/types.ts';
@@ -17,7 +18,7 @@ import type { Doctor } from '../../../source/systems/contract/diagnosis/check.ts
 import type { DrillController } from '../../../source/systems/contract/drills/types.ts';
 import type { SessionMonitor } from '../../../source/systems/contract/sessions.ts';
 import type { Clock } from '../../../source/ui/frame/use-view.ts';
-import { runTerminalUi } from '../../../source/ui/run.tsx';
+import { loadUiModules, runTerminalUi } from '../../../source/ui/run.tsx';
 import type { NotificationMethod } from '../../../source/ui/terminal/notifications.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
@@ -27,6 +28,12 @@ process.env.TZ = 'UTC';
 // Ink creates its own console, and Vitest's console has no `Console` constructor.
 Object.assign(console, { Console });
 const ownConsole = { ...console };
+
+// The screen loads these on demand. Here that includes compiling them, which must not count against a test's time limits.
+await loadUiModules();
+await import('../../../source/ui/activity/contents.ts');
+await import('../../../source/ui/overview/LogPane.tsx');
+await import('../../../source/ui/OpenLayer.tsx');
 
 export type ScreenTestOptions = {
   readonly size?: readonly [columns: number, rows: number];
@@ -77,12 +84,26 @@ export type TestScreen = {
   errors(): string;
 };
 
-/** Builds the view that the monitor would produce for a snapshot. */
+function recordFiveMinutes(report: Report, until: number): MetricHistory {
+  const history = createMetricHistory();
+  for (let point = 60; point >= 0; point -= 1) history.record(report, until - point * 5_000);
+  return history;
+}
+
+/** Builds the view that the monitor would produce for a snapshot. Its history costs most, so it is built on first use. */
 export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): StackView {
   const report = assessSnapshot(snapshot);
-  const history = createMetricHistory();
-  for (let point = 60; point >= 0; point -= 1) history.record(report, snapshot.at - point * 5_000);
-  return { snapshot, report, events, incidents: [], history };
+  let history: MetricHistory | undefined;
+  return {
+    snapshot,
+    report,
+    events,
+    incidents: [],
+    get history() {
+      history ??= recordFiveMinutes(report, snapshot.at);
+      return history;
+    },
+  };
 }
 
 export async function openScreen(options: ScreenTestOptions = {}): Promise<TestScreen> {
