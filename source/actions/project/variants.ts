@@ -64,6 +64,7 @@ export function findQuestion(changes: readonly PreparedChange[], input: string):
     createChoice(`from-${origin}`, label, { ...chosen, origins: { ...chosen.origins, [name]: origin } });
   return createActionPreview({
     effects: [describeUnclearValue(change.facts, name)],
+    isQuestion: true,
     commands: [],
     choices: [
       answer('shell', `keep the container's value of ${name} …`),
