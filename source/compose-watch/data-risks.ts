@@ -32,6 +32,7 @@ export type SafeWatch = { readonly watched: Services; readonly exclusions: reado
 const fixes: Readonly<Record<Cause, (name: string) => string>> = {
   rule: (name) => `remove the rebuild and restart rules of ${name}, and apply its edits with \`paws-top up . --build\``,
   image: (name) => `give ${name} an image that no watched service builds`,
+  pull: (name) => `remove the pull_policy of ${name}, or pin its image with a digest`,
   'side-effect': (name) => `apply any edit of ${name} with \`paws-top up .\`, or keep its data on persistent storage`,
 };
 

@@ -13,6 +13,7 @@ import { type PreparedChange, prepareChange } from '../actions/project/prepare.t
 import { exists, selectServices } from '../actions/project/select.ts';
 import type { ProjectRequest, ServiceFacts } from '../actions/project/types.ts';
 import { StackError } from '../base/errors.ts';
+import { isOlderVersion } from '../base/fields.ts';
 import { formatFullList } from '../base/format.ts';
 import { harmCodes } from '../guard/guard.ts';
 import type { ComposeInput, ProjectEngine } from '../platform/compose/project/config.ts';
@@ -20,6 +21,7 @@ import type { FileTimes } from '../platform/compose/project/file-times.ts';
 import { assertNoOtherWatch } from '../platform/compose/watch-lock.ts';
 import type { ComposeDependencies } from '../systems/contract/actions/types.ts';
 import { selectSafeServices } from './data-risks.ts';
+import { type DeprecatedActions, readDeprecatedActions } from './deprecated-rules.ts';
 import type { WatchCall } from './process.ts';
 import { listReached, type WatchBehaviour } from './reach.ts';
 
@@ -53,7 +55,6 @@ const firstVersionKeepingDependencies = '5.2.0';
 /** Earlier versions may start a rebuilt service's finished jobs again, as 2.26 does (pkg/compose/watch.go). */
 const firstVersionSkippingJobs = '5.0.0';
 
-const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
 const listNames = (services: Services): readonly string[] => services.map(({ name }) => name);
 const formatNames = (services: Services): string => formatFullList(listNames(services));
 
@@ -61,7 +62,7 @@ const formatNames = (services: Services): string => formatFullList(listNames(ser
 export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   const { engine, project, containers, files, openDependencies } = query;
   const { version } = await engine.compose();
-  if (isBefore(version, firstVersion))
+  if (isOlderVersion(version, firstVersion))
     throw new StackError('precondition.old-compose', `watching needs Compose 2.26 or later, but this is ${version}`);
   await assertNoOtherWatch(project.name, engine.env);
 
@@ -74,7 +75,9 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
     .filter(({ name }) => listActions(pending, name).length > 0);
   if (declaring.length === 0) return null;
 
-  const supported = declaring.filter(({ image }) => image.isBuilt || !isBefore(version, firstVersionWithoutBuild));
+  const supported = declaring.filter(
+    ({ image }) => image.isBuilt || !isOlderVersion(version, firstVersionWithoutBuild),
+  );
   if (supported.length === 0) {
     const message = `Compose ${version} cannot watch ${formatNames(declaring)} without a build section; add one, or use Compose 2.32 or later`;
     throw new StackError('precondition.old-compose', message);
@@ -82,7 +85,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
 
   const { facts, request } = pending;
   const selection = selectServices(facts, request);
-  const behaviour = describeBehaviour(pending, version);
+  const behaviour = describeBehaviour(pending, version, await readDeprecatedActions(pending, supported));
   const listLoaded = (named: Services): Services => [...new Set([...named, ...selection.dependenciesOf(named)])];
   const { watched, exclusions } = await selectSafeServices(supported, {
     change: pending,
@@ -96,7 +99,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   const rebuilt = loaded.filter((service) => behaviour.listActions(service).includes('rebuild'));
   const converged = rebuilt.length === 0 ? [] : loaded;
   assertReproducible(converged, watched);
-  if (isBefore(version, firstVersionSkippingJobs)) assertNoManualJob(converged, watched);
+  if (isOlderVersion(version, firstVersionSkippingJobs)) assertNoManualJob(converged, watched);
 
   const replaced = converged.filter(
     (service) => exists(service) && (rebuilt.includes(service) || behaviour.mayBeReplaced(service)),
@@ -129,13 +132,13 @@ function listActions({ services }: PreparedChange, name: string): readonly strin
   return rules.map(({ action }) => action);
 }
 
-function describeBehaviour(pending: PreparedChange, version: string): WatchBehaviour {
+function describeBehaviour(pending: PreparedChange, version: string, deprecated: DeprecatedActions): WatchBehaviour {
   const stopping = pending.plan.changes.filter(({ kind }) => kind === 'replace' || kind === 'restart');
   return {
-    listActions: ({ name }) => listActions(pending, name),
+    listActions: ({ name }) => deprecated.get(name) ?? listActions(pending, name),
     // The planner would keep a container with an unexplained setting, but Compose replaces it.
     mayBeReplaced: ({ hasUnexplainedSetting, image }) =>
-      hasUnexplainedSetting || (image.isBuilt && isBefore(version, firstVersionKeepingDependencies)),
+      hasUnexplainedSetting || (image.isBuilt && isOlderVersion(version, firstVersionKeepingDependencies)),
     isEdited: ({ name, differences }) => differences.length > 0 || stopping.some(({ service }) => service === name),
     replacesDependents: pending.facts.replacesDependents,
   };

@@ -7,8 +7,11 @@
 import type { ServiceFacts } from '../actions/project/types.ts';
 import type { LaterChange } from '../guard/later-loss.ts';
 
-/** `rule`: one of its own. `image`: a watched service builds its image. `side-effect`: it follows another's change. */
-export type Cause = 'rule' | 'image' | 'side-effect';
+/**
+ * `rule`: one of its own. `image`: a watched service builds its image. `pull`: a rebuild may pull another image for its
+ * tag. `side-effect`: it follows another's change.
+ */
+export type Cause = 'rule' | 'image' | 'pull' | 'side-effect';
 export type Reach = LaterChange & { readonly service: ServiceFacts; readonly cause: Cause };
 
 export type WatchBehaviour = {
@@ -24,6 +27,10 @@ const restartActions = ['restart', 'sync+restart'];
 /** Any other policy pulls again at a rebuild (pkg/compose/pull.go), which replaces the container if the tag has moved. */
 const policiesKeepingImage = ['missing', 'if_not_present', 'never', 'build'];
 
+/** A digest cannot move. */
+const pullsAgain = ({ image }: ServiceFacts): boolean =>
+  !policiesKeepingImage.includes(image.pullPolicy) && !image.name.includes('@');
+
 export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBehaviour): readonly Reach[] {
   const { listActions, mayBeReplaced, isEdited, replacesDependents } = behaviour;
   const rebuilt = loaded.filter((service) => listActions(service).includes('rebuild'));
@@ -32,7 +39,6 @@ export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBeh
   const built = loaded.filter((service) => service.image.isBuilt && listActions(service).length > 0);
   const sharesImage = (service: ServiceFacts): boolean =>
     built.some((other) => other !== service && other.image.name === service.image.name);
-  const pullsAgain = ({ image }: ServiceFacts): boolean => !policiesKeepingImage.includes(image.pullPolicy);
   const mayBeOutdated = (service: ServiceFacts): boolean =>
     isEdited(service) || mayBeReplaced(service) || sharesImage(service) || pullsAgain(service);
   const outdated = rebuilt.length === 0 ? [] : loaded.filter(mayBeOutdated);
@@ -53,7 +59,9 @@ export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBeh
 
   function findCause(service: ServiceFacts): Cause {
     if (rebuilt.includes(service) || restarted.includes(service)) return 'rule';
-    return outdated.includes(service) && sharesImage(service) ? 'image' : 'side-effect';
+    if (!outdated.includes(service)) return 'side-effect';
+    if (sharesImage(service)) return 'image';
+    return pullsAgain(service) ? 'pull' : 'side-effect';
   }
 
   return [...reached].map((service) => {

@@ -26,16 +26,22 @@ type Service = {
 };
 type Situation = {
   readonly version?: string;
+  readonly printsYaml?: boolean;
   readonly named?: readonly string[];
   readonly platform?: Partial<Platform>;
 };
 
-const createDocker = (version: string, names: readonly string[]): string => `#!/bin/sh
+/** Like Compose, it leaves `x-develop` out of the JSON. */
+const createDocker = (
+  { version = '5.5.0', printsYaml = true }: Situation,
+  names: readonly string[],
+): string => `#!/bin/sh
 case "$*" in
   *version*) echo ${version} ;;
   *--dry-run*) ;;
   *--hash*) cat >/dev/null; printf '%s same\\n' ${names.join(' ')} ;;
-  *' config '*) cat compose.yaml ;;
+  *' config '*json*) sed 's/"x-develop"/"omitted"/' compose.yaml ;;
+  *' config '*) ${printsYaml ? 'cat compose.yaml' : 'exit 1'} ;;
   *) echo "unexpected: $*" >&2; exit 1 ;;
 esac`;
 
@@ -58,7 +64,7 @@ function define(name: string, { definition, argv, mount }: Service): object {
 }
 
 async function plan(services: Readonly<Record<string, Service>>, situation: Situation = {}): Promise<WatchPlan | null> {
-  const { version = '5.5.0', named = null } = situation;
+  const { named = null } = situation;
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-watch-plan-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const entries = Object.entries(services);
@@ -67,7 +73,7 @@ async function plan(services: Readonly<Record<string, Service>>, situation: Situ
     volumes: Object.fromEntries(entries.map(([name]) => [name, { name: `paws_${name}` }])),
   };
   mkdirSync(join(folder, 'bin'));
-  writeFileSync(join(folder, 'bin/docker'), createDocker(version, Object.keys(services)), { mode: 0o755 });
+  writeFileSync(join(folder, 'bin/docker'), createDocker(situation, Object.keys(services)), { mode: 0o755 });
   writeFileSync(join(folder, 'compose.yaml'), JSON.stringify(file));
 
   const env = { PATH: `${folder}/bin:${process.env.PATH}`, HOME: folder, XDG_STATE_HOME: join(folder, 'state') };
@@ -97,6 +103,7 @@ async function plan(services: Readonly<Record<string, Service>>, situation: Situ
 const built = { build: '.' };
 const stock = { image: 'test' };
 const watching = (action: string) => ({ ...built, develop: { watch: [{ action, path: '.' }] } });
+const deprecated = (action: string) => ({ 'x-develop': { watch: [{ action, path: '.' }] } });
 const needing = (name: string, restart = false) => ({
   depends_on: { [name]: { condition: 'service_started', required: true, restart } },
 });
@@ -140,6 +147,10 @@ test.each<[string, Service, Situation]>([
   ['has an edit that is not applied', { ...volatile({ ...stock, environment: { MODE: 'new' } }), isEdited: true }, {}],
   ['is built, before Compose 5.2', volatile(built), { version: '5.1.0' }],
   ['is pulled at each rebuild', volatile({ ...stock, pull_policy: 'always' }), {}],
+  ['may get another version by a pull, although it has a volume', durable({ ...stock, pull_policy: 'always' }), {}],
+  ['is pulled daily, although it has a volume', durable({ ...stock, pull_policy: 'daily' }), {}],
+  ['is rebuilt by a rule under x-develop', durable({ ...built, ...deprecated('rebuild') }), {}],
+  ['restarts by a rule under x-develop', durable({ ...stock, ...deprecated('sync+restart') }), {}],
   ['runs the image of the rebuilt service', durable({ image: 'paws-api' }), {}],
   ['has a rule, but no container yet', { ...durable(watching('rebuild')), state: 'absent' }, {}],
 ])('a service is left out if the server that it needs %s', async (_, db, situation) => {
@@ -165,6 +176,10 @@ test.each<[string, Service, Situation]>([
   ['a volatile server that is built, since Compose 5.2', volatile(built), {}],
   ['a built server with a named volume, before Compose 5.2', durable(built), { version: '2.26.1' }],
   ['a volatile server that is only synced', volatile(watching('sync')), {}],
+  ['a server that is only synced by x-develop', volatile({ ...stock, ...deprecated('sync') }), {}],
+  ['a server whose develop replaces its x-develop', durable({ ...watching('sync'), ...deprecated('rebuild') }), {}],
+  ['a server that is always pulled by its digest', volatile({ image: 'test@sha256:01', pull_policy: 'always' }), {}],
+  ['an application that is always pulled', { definition: { ...stock, pull_policy: 'always' }, argv: ['node'] }, {}],
   ['a rebuilt application with files in a volume', { ...durable(watching('rebuild')), argv: ['node', 'a.js'] }, {}],
   ['a rebuilt application with a tmpfs', { ...volatile(watching('rebuild')), argv: ['node', 'a.js'] }, {}],
 ])('a service that needs %s is watched without a notice', async (_, db, situation) => {
@@ -177,4 +192,16 @@ test('nothing is watched while the engine does not tell where a restarted contai
   const storage = () => Promise.reject(new StackError('timeout.request', 'no answer'));
   const planned = plan({ web: { ...web, definition: watching('restart') } }, { platform: { storage } });
   await expect(planned).rejects.toMatchObject(errorWithCode('precondition.volatile-data', 'no answer'));
+});
+
+test('a server that is always pulled keeps no service out that is only synced', async () => {
+  const synced = { ...api, definition: { ...watching('sync'), ...needing('db') } };
+  const planned = await plan({ api: synced, db: durable({ ...stock, pull_policy: 'always' }) });
+  expect(planned?.call.services).toEqual(['api']);
+});
+
+test("nothing is watched while Compose does not tell a dependency's rules", async () => {
+  await expect(plan({ api, db: durable(stock) }, { printsYaml: false })).rejects.toMatchObject(
+    errorWithCode('precondition.invalid-compose-file', 'cannot watch'),
+  );
 });
