@@ -8,11 +8,11 @@ import type { ActionDependenciesOpener } from '../actions/project/leadership-mov
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
 import { findLockHolder } from '../base/process/lock.ts';
-import { pause, retryOnce, waitUntil, withTimeout } from '../base/wait.ts';
+import { pause, waitUntil, withTimeout } from '../base/wait.ts';
 import { lockFolderOf, lockStack } from '../journal/stack-lock.ts';
 import { openProjectEngine, type ProjectEngine } from '../platform/compose/project/config.ts';
 import { haveFilesChanged } from '../platform/compose/project/file-times.ts';
-import { listServiceContainers } from '../platform/compose/project/find.ts';
+import { readServiceContainers } from '../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { startsStatefulServer } from '../systems/find/recognise.ts';
@@ -286,8 +286,7 @@ export class WatchSession {
   }
 
   async #listContainers({ platform }: ProjectEngine): Promise<readonly ContainerDetails[]> {
-    const { project } = this.#options;
-    return listServiceContainers(await retryOnce(() => platform.list(project)), project);
+    return readServiceContainers(platform, this.#options.project);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
-import { pause, retryOnce } from '../../base/wait.ts';
+import { pause } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { parseComposeProgressLine, retryOnConflict } from '../../platform/compose/compose.ts';
 import {
@@ -12,7 +12,7 @@ import {
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
-import { listServiceContainers } from '../../platform/compose/project/find.ts';
+import { readServiceContainers } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { type LaunchChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
@@ -56,8 +56,7 @@ export async function changeContainers(
   { progress, openDependencies, isAccepted }: StepContext,
 ): Promise<readonly AwaitedContainer[]> {
   const { engine, launch, facts, request } = change;
-  const list = async () =>
-    listServiceContainers(await retryOnce(() => engine.platform.list(launch.project.name)), launch.project.name);
+  const list = () => readServiceContainers(engine.platform, launch.project.name);
   const before = await list();
   const { changes, calls } = change.plan;
   const listOutcomes = (after: readonly ContainerDetails[]) =>

@@ -1,9 +1,8 @@
-import { retryOnce } from '../../../base/wait.ts';
 import { createComposeRunner } from '../../../platform/compose/compose.ts';
+import { readServiceContainers } from '../../../platform/compose/project/find.ts';
 import { removeServiceContainers } from '../remove-services.ts';
 import { checkStart } from '../up/check.ts';
 import { type Preparation, toProjectEngine, type UpContext } from '../up/context.ts';
-import { filterProjectContainers } from '../up/wait.ts';
 import { assertNameIsFree } from './checks.ts';
 
 export const prepareIncludedStack: Preparation = async (context, services) => {
@@ -21,7 +20,7 @@ export const prepareIncludedStack: Preparation = async (context, services) => {
 /** A service of an earlier release may hold an address that the file now gives to another. */
 async function removeOrphans(context: UpContext): Promise<void> {
   const { project, setup, progress, signal } = context;
-  const all = filterProjectContainers(await retryOnce(() => setup.platform.list(project.name)), project.name);
+  const all = await readServiceContainers(setup.platform, project.name);
   const included = all
     .filter(({ origin }) => origin.isShipped)
     .map(({ container }) => ({ name: container.name, service: container.service ?? '' }));

@@ -5,8 +5,8 @@
 
 import { StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
-import { retryOnce } from '../../../base/wait.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
+import { readServiceContainers } from '../../../platform/compose/project/find.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { assertUnblocked } from '../apply.ts';
@@ -22,7 +22,7 @@ import { type Preparation, toProjectEngine, type UpContext } from './context.ts'
 import { createExtraServiceFinder } from './extra-services.ts';
 import { mayLead, removeContainersOutsideProfile } from './remove.ts';
 import { waitForStack } from './stack-wait.ts';
-import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
+import { type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 export type BringUpContext = UpContext &
   Omit<GuardOptions, 'progress'> &
@@ -72,7 +72,7 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
 
   const waitOptions = { ...context, platform: setup.platform, cli: setup.cli, services };
   // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.
-  const leaving = listDepartures(project, staying, await retryOnce(() => setup.platform.list(project.name)));
+  const leaving = listDepartures(project, staying, await readServiceContainers(setup.platform, project.name));
   if (leaving.length > 0) {
     // Skip `ready` here. It checks all containers, so an unhealthy one outside the profile could prevent its own removal.
     if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return null;
@@ -96,10 +96,7 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   const extraServiceFinder = await createExtraServiceFinder(context, services);
   const temporaryServices = (await extraServiceFinder?.before()) ?? [];
   // A paused container outside the profile may be a leader, which must hand over before it is removed.
-  const existing = filterProjectContainers(
-    await retryOnce(() => context.setup.platform.list(context.project.name)),
-    context.project.name,
-  );
+  const existing = await readServiceContainers(context.setup.platform, context.project.name);
   const paused = context.project.file.services.filter(({ name }) =>
     existing.some(({ container }) => container.service === name && container.state === 'paused'),
   );
@@ -160,6 +157,6 @@ async function startServices(context: BringUpContext, services: readonly string[
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
 export async function countContainers({ project, setup }: UpContext, services: readonly string[]): Promise<string> {
-  const containers = filterProjectContainers(await retryOnce(() => setup.platform.list(project.name)), project.name);
+  const containers = await readServiceContainers(setup.platform, project.name);
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }

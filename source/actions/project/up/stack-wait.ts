@@ -1,5 +1,5 @@
-import { retryOnce } from '../../../base/wait.ts';
 import { isAwaitedJob } from '../../../platform/compose/jobs.ts';
+import { readServiceContainers } from '../../../platform/compose/project/find.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { addDiagnosis, createAcceptanceCheck, diagnoseProject } from '../diagnosis.ts';
@@ -7,7 +7,7 @@ import type { ActionDependenciesOpener } from '../leadership-mover.ts';
 import { assertNoneFailed, waitForContainers } from '../readiness.ts';
 import type { ProjectRequest } from '../types.ts';
 import type { UpContext } from './context.ts';
-import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
+import { type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 type Context = UpContext &
   Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & {
@@ -38,9 +38,7 @@ export async function waitForStack(context: Context): Promise<boolean> {
   try {
     if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover, diagnose }))) return false;
 
-    const containers = filterProjectContainers(await retryOnce(() => platform.list(project.name)), project.name).filter(
-      isAwaited,
-    );
+    const containers = (await readServiceContainers(platform, project.name)).filter(isAwaited);
     // The verdict has judged the others, and the project may accept their state.
     const started = containers.filter(({ container: { state, health, exitCode } }) =>
       state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,

@@ -87,7 +87,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       continue;
     }
 
-    const containers = filterProjectContainers(listing, project.name);
+    const containers = assignReplicaNames(listServiceContainers(listing, project.name));
     const rows = services.flatMap((service) =>
       buildServiceRows(service, containers, isAwaitedJob({ services }, service.name)),
     );
@@ -156,12 +156,6 @@ function printFailure({ progress, stderr }: HealthWaitOptions, summary: string, 
   progress.close('failed');
   stderr.write(`${[summary, ...lines].join('\n  ')}\n`);
 }
-
-/** Returns the containers of a project's services, with replica names filled in. */
-export const filterProjectContainers = (
-  all: readonly ContainerDetails[],
-  project: string,
-): readonly ContainerDetails[] => assignReplicaNames(listServiceContainers(all, project));
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
 function buildServiceRows(

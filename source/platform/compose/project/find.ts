@@ -1,7 +1,9 @@
 /** Loads the selected project. It exists whether or not it runs. */
 import { StackError } from '../../../base/errors.ts';
+import { retryOnce } from '../../../base/wait.ts';
 import { readComposeFlags } from '../../../config/startup.ts';
-import type { ContainerSummary } from '../../container.ts';
+import type { ContainerDetails, ContainerSummary } from '../../container.ts';
+import type { Platform } from '../../platform.ts';
 import { type ComposeProject, loadComposeProject } from '../compose.ts';
 import { createNoFileError, listNotices } from './advice.ts';
 import { type SelectionQuery, selectProject } from './select.ts';
@@ -45,3 +47,9 @@ export const listServiceContainers = <Listed extends ContainerSummary>(
   all: readonly Listed[],
   project: string,
 ): readonly Listed[] => all.filter(({ container, origin }) => container.project === project && !origin.isOneOff);
+
+export const readServiceContainers = async (
+  platform: Platform,
+  project: string,
+): Promise<readonly ContainerDetails[]> =>
+  listServiceContainers(await retryOnce(() => platform.list(project)), project);
