@@ -39,7 +39,7 @@ const replacementGraceMs = 15_000;
 const failureLineCount = 20;
 
 /** @throws StackError with the first reason why the plan cannot run */
-export function assertUnblocked({ blockers }: ProjectPlan): void {
+export function assertUnblocked({ blockers }: Pick<ProjectPlan, 'blockers'>): void {
   const [first] = blockers;
   if (first !== undefined) throw new StackError(first.code, blockers.map(({ message }) => message).join('\n'));
 }

@@ -1,6 +1,7 @@
 /** Which containers does a change of profiles remove, and which of them must go before the start? Pure. */
 import { sanitizeLine } from '../../base/format.ts';
 import { compareByName } from '../../base/topology.ts';
+import { isWildcardAddress } from '../../platform/address.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
@@ -124,10 +125,9 @@ type Holder = {
   readonly clash: string;
 };
 
-const isAnyAddress = (ip: string | null): boolean => ['', '0.0.0.0', '::'].includes(ip ?? '');
-
 function isPublishing({ container, ports }: ContainerDetails, needed: Binding): boolean {
-  const overlaps = (ip: string | null): boolean => ip === needed.hostIp || [ip, needed.hostIp].some(isAnyAddress);
+  const overlaps = (ip: string | null): boolean =>
+    ip === needed.hostIp || [ip ?? '', needed.hostIp].some(isWildcardAddress);
   return isAlive(container) && ports.some(({ hostIp, hostPort }) => hostPort === needed.hostPort && overlaps(hostIp));
 }
 

@@ -1,6 +1,7 @@
 /** Reads what a plan needs from the engine and from Compose, and changes nothing. */
 
 import { StackError } from '../../base/errors.ts';
+import { isOlderVersion } from '../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SubprocessResult } from '../../base/process/run.ts';
 import { quoteForShell } from '../../base/shell.ts';
@@ -184,7 +185,7 @@ function describeProject(
   const { hasOneProfile } = traitsOf(project);
   const configured = listConfiguredProfiles(project);
   // docker/compose, pkg/compose/convergence.go had `setDependentLifecycle` until then.
-  const isOld = composeVersion.localeCompare('2.29.4', 'en', { numeric: true }) < 0;
+  const isOld = isOlderVersion(composeVersion, '2.29.4');
   return {
     name: project.name,
     profiles,

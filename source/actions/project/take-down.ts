@@ -41,6 +41,7 @@ import {
   nameIncludedVolumes,
   ownsAllLabelled,
   removeObservers,
+  type Stack,
   savePasswords,
 } from './included/take-down.ts';
 import type { LeadershipMover } from './leadership-mover.ts';
@@ -61,11 +62,8 @@ type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
 /** How Compose is run, and what it then makes of the files. */
 type Model = { readonly input: ComposeInput; readonly profiles: readonly string[]; readonly config: ResolvedConfig };
 
-type Subject = {
-  readonly engine: ProjectEngine;
+type Subject = Stack & {
   readonly remover: ResourceRemover;
-  readonly name: string;
-  readonly containers: readonly ContainerDetails[];
   /** These are removed too, which only `allowDataLoss` permits. */
   readonly uninspected: readonly UninspectedContainer[];
   /** The services of another folder's project that has the same name. They stay. */

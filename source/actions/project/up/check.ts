@@ -1,5 +1,5 @@
-import { StackError } from '../../../base/errors.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { assertUnblocked } from '../apply.ts';
 import type { UpContext } from './context.ts';
 
 /** Returns the project with its final addresses. @throws StackError `precondition` if the machine cannot run these services */
@@ -13,8 +13,7 @@ export async function checkStart(
   // The plan checks the ports of the user's project, because it knows the values that are kept.
   const checked = project.addresses === undefined ? services.map((service) => ({ ...service, ports: [] })) : services;
   const { project: prepared, problems } = await setup.prepareStart({ project, profile }, checked, willBuild);
-  if (problems[0] !== undefined)
-    throw new StackError(problems[0].code, problems.map(({ message }) => message).join('\n'));
+  assertUnblocked({ blockers: problems });
   progress.done(summary);
   return prepared;
 }

@@ -2,8 +2,7 @@
 
 import type { ContainerDetails } from '../../container.ts';
 import type { Remount } from '../../storage.ts';
-import type { ResolvedService } from './config.ts';
-import { unescapeDollars } from './config.ts';
+import { type ResolvedService, unescapeDollars } from './config.ts';
 
 /** A difference never holds a variable's value or a command, which may be secret. */
 export type Difference =

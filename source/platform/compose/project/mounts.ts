@@ -4,8 +4,7 @@ import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
 import { isOpaquePath, isSamePath } from '../../host-paths.ts';
 import { isAnonymousVolume, isWithinFolder, type Remount } from '../../storage.ts';
-import type { ResolvedConfig, ResolvedService } from './config.ts';
-import { unescapeDollars } from './config.ts';
+import { type ResolvedConfig, type ResolvedService, unescapeDollars } from './config.ts';
 
 /** `source` is a volume's name or a path of the host. A tmpfs has none, nor has an anonymous volume that is yet to be made. */
 type Mount = { readonly type: string; readonly source: string; readonly subpath: string };

@@ -4,6 +4,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { isRecord } from '../../../config/yaml.ts';
+import { isWildcardAddress } from '../../address.ts';
 import type { ContainerDetails } from '../../container.ts';
 import { isOpaquePath, isSamePath } from '../../host-paths.ts';
 import {
@@ -161,7 +162,7 @@ function pairPort(
 
   const hasOwnAddress = isRecord(port) || splitPort(String(port)).hostIp !== '';
   const address = bindings[0]?.hostIp ?? '';
-  const isWildcard = ['', '0.0.0.0', '::'].includes(address);
+  const isWildcard = isWildcardAddress(address);
   return [{ template: published, actual: hasOwnAddress || isWildcard ? hostPort : `${address}:${hostPort}` }];
 }
 
