@@ -195,7 +195,7 @@ async function runCall(
   throw new OutputError('rejected.command-failed', summary, lastLines);
 }
 
-/** Saves how the project now runs. */
+/** Saves how the project now runs. A failure costs only that memory, so it is a warning. */
 export async function remember(
   engine: ProjectEngine,
   { project }: Pick<ProjectLaunch, 'project'>,
@@ -204,16 +204,11 @@ export async function remember(
   origins?: ValueOrigins,
 ): Promise<void> {
   if (!traitsOf(project).hasUserFiles) return;
-  await save(project, async () => {
+  try {
     const launch = await readLaunch(engine, project, containers, 'labels', origins);
     await rememberLaunch(engine.env, launch, choice);
-  });
-}
-
-/** A failure costs only that memory, so it is a warning. */
-async function save({ name }: ProjectLaunch['project'], write: () => Promise<void>): Promise<void> {
-  await write().catch((error: unknown) => {
+  } catch (error) {
     if (!(error instanceof StackError)) throw error;
-    warnOnce(`cannot remember how "${name}" was started: ${error.message}`);
-  });
+    warnOnce(`cannot remember how "${project.name}" was started: ${error.message}`);
+  }
 }

@@ -48,11 +48,28 @@ export async function rememberLaunch(
 }
 
 function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined): RememberedService | undefined {
+  const { containers, remembered } = service;
   // Without its details, the service would seem to have been removed.
-  if (service.omitted?.length) return service.remembered;
+  if (service.omitted?.length) return remembered;
+
+  const [newest] = containers;
+  const scale = listReplicaNumbers(containers).length;
+  const volumes = newest?.mounts
+    ?.map(({ name }) => name ?? '')
+    .filter((name) => name !== '' && !isAnonymousVolume(name));
+  const keepsScale = choice?.hasFailed && remembered !== undefined && scale < remembered.scale;
+  const lastScale = scale === 0 ? remembered?.scale || remembered?.lastScale : undefined;
   return {
-    ...toRememberedService(service),
-    ...(choice?.hasFailed && findScaleToKeep(service)),
+    name: service.declared.name,
+    scale: keepsScale ? remembered.scale : scale,
+    declaredScale: keepsScale ? remembered.declaredScale : service.appliedScale,
+    lastScale: keepsScale ? remembered.lastScale : lastScale,
+    createdAt: newest?.createdAt ?? null,
+    shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(service.shellValues),
+    unclearVariables: service.unclearVariables,
+    fileDigests: service.fileDigests,
+    volumes: volumes ?? remembered?.volumes ?? [],
+    exit: service.exit,
     files: findUnlabelledFiles(service, choice),
     unsetVariables: findUnsetVariables(service, choice),
   };
@@ -66,12 +83,6 @@ function findUnsetVariables(
   if (planned && newest && newest.container.id !== planned.containers[0]?.container.id)
     return planned.hiddenVariables.filter((name) => !(name in planned.input.values));
   return remembered?.createdAt === newest?.createdAt ? remembered?.unsetVariables : undefined;
-}
-
-function findScaleToKeep({ containers, remembered }: LaunchedService): Partial<RememberedService> {
-  if (remembered === undefined || listReplicaNumbers(containers).length >= remembered.scale) return {};
-  const { scale, declaredScale, lastScale } = remembered;
-  return { scale, declaredScale, lastScale };
 }
 
 /** Whether a Compose file, included ones too, is newer than every container. An env file adds no service. */
@@ -110,33 +121,4 @@ export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: Proj
     launch.profiles.includes(profile) || !lastStart?.configuredProfiles?.includes(profile);
   const choice = lastStart && { ...lastStart, profiles: lastStart.profiles.filter(isStillOn) };
   await rememberLaunch(env, launch, hasNewContainer ? undefined : (choice ?? undefined));
-}
-
-function toRememberedService({
-  declared,
-  containers,
-  remembered,
-  shellValues,
-  unclearVariables,
-  fileDigests,
-  appliedScale,
-  exit,
-}: LaunchedService): RememberedService {
-  const [newest] = containers;
-  const scale = listReplicaNumbers(containers).length;
-  const volumes = newest?.mounts
-    ?.map(({ name }) => name ?? '')
-    .filter((name) => name !== '' && !isAnonymousVolume(name));
-  return {
-    name: declared.name,
-    scale,
-    declaredScale: appliedScale,
-    lastScale: scale === 0 ? remembered?.scale || remembered?.lastScale : undefined,
-    createdAt: newest?.createdAt ?? null,
-    shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(shellValues),
-    unclearVariables,
-    fileDigests,
-    volumes: volumes ?? remembered?.volumes ?? [],
-    exit,
-  };
 }
