@@ -61,19 +61,12 @@ function listRows(draft: Draft): PlanTable['rows'] {
     const names = formatFullList(group.map(({ container }) => container));
     return {
       service: sanitizeLine(group.length === 1 ? change.service : `${change.service} ×${group.length}`),
-      action: nameAction(change),
+      action: wordChange(change, names).action,
       reason: draft.changes.includes(change)
         ? sanitizeLine(explainChange(change, names, draft))
         : 'only if an image changes',
     };
   });
-}
-
-function nameAction({ kind, outcome }: PlannedChange): string {
-  if (kind === 'create') return { runs: 'create, start', completes: 'create, run', stopped: 'create' }[outcome];
-  if (kind === 'replace') return { runs: 'replace', completes: 'replace, run', stopped: 'replace, no start' }[outcome];
-  if (kind === 'start' && outcome === 'completes') return 'run again';
-  return kind === 'resume' ? 'unpause' : kind;
 }
 
 function explainChange({ kind, service, differences }: PlannedChange, names: string, draft: Draft): string {
@@ -208,36 +201,36 @@ function describePossibleChanges(changes: readonly PlannedChange[]): readonly st
   return sentences.map((text) => `If an image changes, ${text.charAt(0).toLowerCase()}${text.slice(1)}`);
 }
 
-function describeChange({ kind, outcome, differences }: PlannedChange, names: string): string {
-  const reasons = differences.length === 0 ? '' : ` What differs: ${describeDifferences(differences)}.`;
-  switch (kind) {
-    case 'create':
-      return {
-        runs: `Creates and starts ${names}.`,
-        completes: `Creates and runs the job ${names}.`,
-        stopped: `Creates ${names}.`,
-      }[outcome];
-    case 'replace':
-      return (
-        {
-          runs: `Replaces ${names}.`,
-          completes: `Replaces the job ${names}, and runs it again.`,
-          stopped: `Replaces ${names}, without starting it.`,
-        }[outcome] + reasons
-      );
-    case 'start':
-      return outcome === 'completes' ? `Runs the job ${names} again.` : `Starts ${names}.`;
-    case 'restart':
-      return `Restarts ${names}.`;
-    case 'resume':
-      return `Unpauses ${names}.`;
-    case 'reconnect':
-      return `Reconnects ${names}.`;
-    case 'remove':
-      return `Stops and removes ${names}.`;
-    default:
-      return kind satisfies never;
-  }
+type Wording = { readonly action: string; readonly sentence: string };
+
+/** Words a change for a row of the table, and as a sentence. */
+function wordChange({ kind, outcome }: PlannedChange, names: string): Wording {
+  const create = {
+    runs: { action: 'create, start', sentence: `Creates and starts ${names}.` },
+    completes: { action: 'create, run', sentence: `Creates and runs the job ${names}.` },
+    stopped: { action: 'create', sentence: `Creates ${names}.` },
+  };
+  const replace = {
+    runs: { action: 'replace', sentence: `Replaces ${names}.` },
+    completes: { action: 'replace, run', sentence: `Replaces the job ${names}, and runs it again.` },
+    stopped: { action: 'replace, no start', sentence: `Replaces ${names}, without starting it.` },
+  };
+  const runAgain = { action: 'run again', sentence: `Runs the job ${names} again.` };
+  return {
+    create: create[outcome],
+    replace: replace[outcome],
+    start: outcome === 'completes' ? runAgain : { action: 'start', sentence: `Starts ${names}.` },
+    restart: { action: 'restart', sentence: `Restarts ${names}.` },
+    resume: { action: 'unpause', sentence: `Unpauses ${names}.` },
+    reconnect: { action: 'reconnect', sentence: `Reconnects ${names}.` },
+    remove: { action: 'remove', sentence: `Stops and removes ${names}.` },
+  }[kind];
+}
+
+function describeChange(change: PlannedChange, names: string): string {
+  const { sentence } = wordChange(change, names);
+  const hasReasons = change.kind === 'replace' && change.differences.length > 0;
+  return hasReasons ? `${sentence} What differs: ${describeDifferences(change.differences)}.` : sentence;
 }
 
 function describeDifferences(differences: readonly Difference[]): string {
