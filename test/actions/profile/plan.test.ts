@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
-import { createProfileBlocker, isChangeStillSettling } from '../../../source/actions/project/profile/plan-input.ts';
+import { isChangeStillSettling } from '../../../source/actions/project/profile/plan-input.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
@@ -206,7 +206,7 @@ test('scaling down gives no memory warning, even when no memory is available', (
   expect(effectsWith(0)).toEqual(effectsWith(4_096 * MiB));
 });
 
-const busy = { blockers: [createProfileBlocker('precondition.busy', 'run paws-top heal')] };
+const busy = { blockers: [{ code: 'precondition.busy', message: 'run paws-top heal' } as const] };
 test.each([
   ['a fault in the journal', full(), busy, 'busy', /paws-top heal/],
   ['a paused container', h.withChanges(full(), h.paused('redis2')), {}, 'paused', /^redis2 /],
@@ -232,7 +232,7 @@ test.each([
 });
 
 test('if the core is not running, the plan advises running up', () => {
-  const blockers = [createProfileBlocker('precondition.port-in-use', 'a port is in use')];
+  const blockers = [{ code: 'precondition.port-in-use', message: 'a port is in use' } as const];
   expect(planProfile(factsOf(full(), { stackState: null, containers: [], blockers }), 'minimal')).toMatchObject({
     missingCodes: ['precondition.stack-not-running'],
     missing: [expect.stringContaining('paws-top up minimal')],

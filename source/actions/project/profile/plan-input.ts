@@ -1,5 +1,4 @@
 import { ignoreError } from '../../../base/debug.ts';
-import type { ErrorCode } from '../../../base/errors.ts';
 import type { UnknownRecord } from '../../../base/fields.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
@@ -21,8 +20,6 @@ import { findUninspectedBlockers } from '../uninspected.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import { checkDependents, type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
-
-export const createProfileBlocker = (code: ErrorCode, message: string): Blocker => ({ code, message });
 
 type ExistingContainer = Omit<Departure, 'makesWay'>;
 
@@ -122,7 +119,7 @@ export async function readProfilePlanInput(
     portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
     isPlainStart: start !== null && isHarmlessStart(start) && !isSurprising(start),
     blockers: [
-      ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
+      ...pendingChanges.map((message): Blocker => ({ code: 'precondition.busy', message })),
       ...dependents.blockers,
       ...findUninspectedBlockers(platform, leaving),
       ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),

@@ -14,12 +14,7 @@ import type { PreparedChange } from '../prepare.ts';
 import { formatRemoveCommands } from '../remove-services.ts';
 import type { Answers, Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects, estimateMemory, type MemoryEstimate } from './effects.ts';
-import {
-  createProfileBlocker,
-  isChangeStillSettling,
-  type ProfilePlanInput,
-  readProfilePlanInput,
-} from './plan-input.ts';
+import { isChangeStillSettling, type ProfilePlanInput, readProfilePlanInput } from './plan-input.ts';
 import { planLeadershipMoves } from './plan-switchovers.ts';
 import type { ProfileRequest } from './selection.ts';
 
@@ -79,7 +74,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   const memberBlockers = [
     ...pausedBlockers(input),
     ...unresponsiveBlockers(input, staying),
-    ...moveBlockers.map((message) => createProfileBlocker('precondition.cannot-remove-members', message)),
+    ...moveBlockers.map((message): Blocker => ({ code: 'precondition.cannot-remove-members', message })),
   ];
   const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
   const { effects, losses, table } = describeProfileEffects({ input, starting, departing, moves });
@@ -187,7 +182,7 @@ function collectBlockers(input: ProfilePlanInput, wanted: string, others: readon
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
   const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${traitsOf(input.project).hasOneProfile ? wanted : '.'} to start it safely`;
-  return [createProfileBlocker('precondition.stack-not-running', message)];
+  return [{ code: 'precondition.stack-not-running', message }];
 }
 
 /** Whether all members of a data store are down. Only `up` can then choose a leader by comparing their data. */
@@ -208,7 +203,7 @@ function pausedBlockers({ containers }: ProfilePlanInput): readonly Blocker[] {
   const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
   if (names.length === 0) return [];
   const problem = names.length === 1 ? 'is paused; unpause it' : 'are paused; unpause them';
-  return [createProfileBlocker('precondition.paused', `${formatList(names)} ${problem} first`)];
+  return [{ code: 'precondition.paused', message: `${formatList(names)} ${problem} first` }];
 }
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
@@ -226,7 +221,7 @@ function unresponsiveBlockers(
     if (reading === 'ok' || !keepsRunning) continue;
 
     const message = `${name} is needed in the new profile but did not answer; wait for it to recover, or restart it`;
-    blockers.push(createProfileBlocker('precondition.member-unresponsive', message));
+    blockers.push({ code: 'precondition.member-unresponsive', message });
   }
   return blockers;
 }
