@@ -49,6 +49,8 @@ import { removalArgs } from './remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
 import { omitExternalVolumes, selectOwnVolumes } from './take-down-volumes.ts';
 
+type Containers = readonly ContainerDetails[];
+
 type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   /** Only these services are removed, and the networks stay. */
   readonly services?: readonly string[] | undefined;
@@ -264,11 +266,7 @@ async function planDeletion(
 }
 
 /** @throws StackError `usage` for an unknown service */
-async function planRemoval(
-  project: Subject,
-  all: readonly ContainerDetails[],
-  names: readonly string[],
-): Promise<TakeDownPlan> {
+async function planRemoval(project: Subject, all: Containers, names: readonly string[]): Promise<TakeDownPlan> {
   const declared = project.launch?.services.map((service) => service.declared) ?? [];
   const existing = [...all, ...project.uninspected].map(({ container }) => container.service ?? '');
   const unknown = names.find((name) => !existing.includes(name) && !declared.some((service) => service.name === name));
@@ -279,12 +277,9 @@ async function planRemoval(
   const uninspected = project.uninspected.filter(({ container }) => names.includes(container.service ?? ''));
   const removed = [...containers, ...uninspected];
   const staying = all.filter((details) => !containers.includes(details));
-  const movableSystems = await listMovableSystems(all.map(recogniseContainerRole));
-  const roles = movableSystems.filter((system) => containers.map(recogniseContainerRole).includes(system));
+  const peers = await listPeers(containers, all);
   // Leadership cannot be moved among members that are not all known.
-  const hasPeers =
-    project.uninspected.length === 0 &&
-    staying.some((details) => roles.some((role) => role === recogniseContainerRole(details)));
+  const hasPeers = project.uninspected.length === 0 && staying.some((details) => peers.includes(details));
   const successors = hasPeers ? staying.map(({ container }) => container.service ?? '') : [];
   const dependents = declared.filter(
     ({ name, dependsOn }) =>
@@ -311,15 +306,16 @@ async function planRemoval(
   };
 }
 
-async function findSuccessors(
-  project: ComposeProject,
-  containers: readonly ContainerDetails[],
-): Promise<readonly string[]> {
+/** Returns the members of each system that has one among the `leaving`, and whose leader can move. */
+async function listPeers(leaving: Containers, all: Containers): Promise<Containers> {
+  const movableSystems = await listMovableSystems(all.map(recogniseContainerRole));
+  const systems = movableSystems.filter((system) => leaving.map(recogniseContainerRole).includes(system));
+  return all.filter((details) => systems.some((system) => system === recogniseContainerRole(details)));
+}
+
+async function findSuccessors(project: ComposeProject, containers: Containers): Promise<readonly string[]> {
   const core = servicesInEveryProfile(project);
-  const nonCoreRoles = nonCoreContainers(containers, core).map(recogniseContainerRole);
-  const movableSystems = await listMovableSystems(containers.map(recogniseContainerRole));
-  const systems = movableSystems.filter((system) => nonCoreRoles.includes(system));
-  const members = containers.filter((details) => systems.some((system) => system === recogniseContainerRole(details)));
+  const members = await listPeers(nonCoreContainers(containers, core), containers);
   return [...core].filter((service) => members.some(({ container }) => container.service === service));
 }
 
