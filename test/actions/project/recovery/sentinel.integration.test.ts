@@ -81,10 +81,16 @@ test('an empty master that runs is stopped before its replicas start', { timeout
 });
 
 test('the hand-over to the declared master loses no write of a running client', { timeout }, async () => {
-  const stack = await startSentinelProject('plain');
+  const stack = await startSentinelProject('gated');
   await stack.write('redis1', 'last', 2);
   await stack.docker('stop', ...nodes);
   await stack.deleteWithVolume('redis1');
+  // The start of redis1, and so the hand-over, waits until the client has written to the interim master.
+  stack.edit(
+    'compose.yaml',
+    'redis-cli exists last early',
+    '(redis-cli -h redis2 exists n; redis-cli -h redis3 exists n)',
+  );
   const loop =
     'for host in redis2 redis3; do while sleep 0.1; do redis-cli -h $host -r 2000 -i 0.002 incr n; done & done; wait';
   const options = ['--detach', '--network', `${stack.name}_default`, '--dns', '127.0.0.1', '--entrypoint', 'sh'];
