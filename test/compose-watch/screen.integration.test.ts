@@ -22,6 +22,8 @@ async function confirm(): Promise<void> {
 }
 
 beforeAll(() => {
+  // The name keeps another test's included stack from standing in.
+  project.write('.paws-top.yaml', { project: project.name });
   screen = openTerminal({ cwd: project.folder, env: { PAWS_PROJECT: undefined } });
 });
 afterAll(async () => {
