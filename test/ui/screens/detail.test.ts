@@ -139,16 +139,18 @@ test('a metric has the same value in its graph, the detail list and its pane', a
 });
 
 test('a graph is redrawn every five seconds rather than on every poll, and never while the screen is paused', async () => {
-  const screen = await openScreen({ view: tenMinutes });
+  // This test adds to the history, so it has its own.
+  const view = viewWithHistory(11 * minute);
+  const screen = await openScreen({ view });
   screen.type('3j\r');
   await screen.until(/History/);
   const graphs = (text: string): string => text.replace(/[^\n\u2800-\u28ff]/g, '').trim();
   const before = graphs(screen.text());
-  const { history } = tenMinutes;
+  const { history } = view;
   for (const ms of [1_000, 2_000, 3_000]) {
     const snapshot = at(now + ms);
     record(history, now + ms);
-    screen.show({ ...tenMinutes, snapshot, report: assessSnapshot(snapshot) });
+    screen.show({ ...view, snapshot, report: assessSnapshot(snapshot) });
     const clock = new Date(now + ms).toISOString().slice(11, 19);
     expect(graphs(await screen.until((text) => text.includes(clock)))).toBe(before);
   }
@@ -156,7 +158,7 @@ test('a graph is redrawn every five seconds rather than on every poll, and never
   await screen.until(/PAUSED/);
   record(history, now + 4_000);
   const snapshot = at(now + 4_000);
-  screen.show({ ...tenMinutes, snapshot, report: assessSnapshot(snapshot) });
+  screen.show({ ...view, snapshot, report: assessSnapshot(snapshot) });
   expect(graphs(await screen.until(/21:04:15/))).toBe(before);
   screen.type('p');
   expect(graphs(await screen.until((text) => !text.includes('PAUSED')))).not.toBe(before);
