@@ -9,6 +9,7 @@ import { findRedisReplicationSets } from '../replication-sets.ts';
 import { excludedReplicaReasons } from '../rows.ts';
 import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
 import { type RedisFacts, readRedisFacts } from './examine.ts';
+import { savedConflictSearch } from './saved-conflict.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
@@ -185,7 +186,7 @@ function withoutFailingRewrite(check: DoctorCheck): DoctorCheck {
 
 export const redisDoctor: SystemDoctor<RedisFacts> = {
   checks: [...redisChecks.map(withoutFailingRewrite), ...redisReplicationLinkChecks],
-  causeSearches: [changedPasswordSearch],
+  causeSearches: [changedPasswordSearch, savedConflictSearch],
   verdictCheckId: 'redis.writes',
   brokenReplicas: nonReplicatingRedisNodes,
   read: ({ access }, { readFailures }) =>

@@ -17,16 +17,20 @@ function findPath({ project, name }: ContainerKey): string {
   return join(stackDir, 'conflicts', `${encodeURIComponent(name)}.json`);
 }
 
+/** @throws StackError */
+export const hasSavedConflict = (container: ContainerKey): boolean => findConflictTime(container) !== null;
+
 /**
- * A record that is damaged or of another version counts too, because to ignore it could lose data.
+ * Returns when the conflict was recorded, in epoch ms; null if there is none. A record that is damaged or of another
+ * version counts too, because to ignore it could lose data.
  * @throws StackError `precondition` if conflicts have been recorded, but cannot be read
  */
-export function hasSavedConflict(container: ContainerKey): boolean {
+export function findConflictTime(container: ContainerKey): number | null {
   const path = findPath(container);
   const folder = dirname(path);
-  if (!existsSync(folder)) return false;
+  if (!existsSync(folder)) return null;
   try {
-    return statSync(path, { throwIfNoEntry: false }) !== undefined;
+    return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? null;
   } catch (cause) {
     const message = `cannot read ${folder}, which says whether ${container.name} has writes that its master lacks; give your user access to it`;
     throw new StackError('precondition.state-dir-unwritable', message, { cause });

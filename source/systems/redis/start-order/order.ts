@@ -152,8 +152,7 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
   if (awaitsChoice(nodes) || (isAnyStarted && hasMarkedConflict(nodes, newest)))
     return refuseUndecided(nodes.filter(holdsKeys));
-  if (isAnyStarted && nodes.some(isFenced))
-    return refuseUndecided(nodes.filter((node) => isFenced(node) || isRunningMaster(node) || holdsKeys(node)));
+  if (isAnyStarted && nodes.some(isFenced)) return refuseConflict(nodes);
   if (newest.kind === 'found') {
     const reason = newest.node === newest.lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
     return orderAfter(newest.node, reason, group, 'newest');
@@ -216,6 +215,23 @@ function describeAge({ name, state, data }: NodeFacts): string {
 function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {
   const times = nodes.map(describeAge);
   const problem = `cannot tell whether ${nodes.map(({ name }) => name).join(' or ')} has the newest data (${times.join(', ')})`;
+  return askForLeader(problem, nodes);
+}
+
+/** A fenced node has the latest files, but may lack everything since a failover. So it comes last, and without a time. */
+function refuseConflict(nodes: readonly NodeFacts[]): StartOrder {
+  const fenced = nodes.filter(isFenced);
+  const unfenced = nodes.filter((node) => !isFenced(node));
+  const masters = unfenced.filter(isRunningMaster);
+  const others = masters.length > 0 ? masters : unfenced.filter(holdsKeys);
+  const states = others.map((node) => (isRunningMaster(node) ? `${node.name} is the master now` : describeAge(node)));
+  const problem = `an earlier start stopped ${formatNames(fenced)}, which had returned as a master and accepted writes; each side may have writes that the other lacks`;
+  const details = states.length > 0 ? ` (${states.join(', ')})` : '';
+  const warning = 'do not run docker compose up, which may overwrite either side';
+  return askForLeader(`${problem}${details}; ${warning}`, [...others, ...fenced]);
+}
+
+function askForLeader(problem: string, nodes: readonly NodeFacts[]): StartOrder {
   const save = nodes.some(({ state }) => state !== 'stopped') ? 'run SAVE on those that have not stopped, ' : '';
   const fix = `${save}back up their volumes, and repeat paws-top up with --leader NAME; the other nodes then copy that one`;
   return { ...refuseStart(`${problem}; ${fix}`), candidates: nodes.map(({ name }) => name) };

@@ -38,7 +38,7 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
   const warning = await recordConflict(request);
   const outcome = await stopWithData(context, node);
   const fix = `back up both volumes, and run paws-top up with --leader ${leader} to discard those writes, or with --leader ${name} to keep only its data`;
-  throw new StackError('precondition.volatile-data', `${problem}; ${outcome}; ${fix}; ${warning}`);
+  throw new StackError('precondition.conflicting-writes', `${problem}; ${outcome}; ${fix}; ${warning}`);
 }
 
 /** Returns what the user must avoid until they have chosen, as a clause. */

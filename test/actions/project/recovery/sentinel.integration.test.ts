@@ -123,6 +123,9 @@ describe('a write to a node that has returned as a master', () => {
   test('is kept if the user chooses that node', { timeout }, async () => {
     const { stack, leader } = await refuseWrite();
     expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
+    const { reasons } = JSON.parse((await stack.paws('status --json')).stdout).verdict;
+    const stopped = { code: 'redis.member-down', member: 'redis1', mend: expect.stringContaining('--leader') };
+    expect(reasons).toContainEqual(expect.objectContaining(stopped));
     await stack.docker('stop', leader);
     await stack.expectRecovery('early', '--leader redis1');
   });

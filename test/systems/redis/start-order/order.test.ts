@@ -28,7 +28,7 @@ const removed = { run: null, history: null };
 const crashed = { run: { startedAt: 0, endedAt: seconds(100), isCleanExit: false } };
 
 /** By default, r1 is the master of r2 and r3, and all were stopped together. */
-function order(
+function decide(
   changes: Record<string, Partial<NodeFacts>>,
   sentinels: Partial<SentinelFacts>[] = [{}, {}, {}],
   leader = '',
@@ -63,7 +63,11 @@ function order(
       ...more,
     };
   });
-  const result = orderGroup({ nodes, sentinels: facts, isIncluded }, leader);
+  return orderGroup({ nodes, sentinels: facts, isIncluded }, leader);
+}
+
+function order(...args: Parameters<typeof decide>) {
+  const result = decide(...args);
   const stages = result.stages.map(({ containers }) => containers.join(' ')).join(' | ');
   if (result.dangers.length > 0 && stages !== '') return `refused, or else ${stages}`;
   if (result.candidates.length > 0) return `choose ${result.candidates.join(' ')}`;
@@ -121,6 +125,11 @@ describe('after a failover', () => {
     const changes = { r1: { history: led({ isMaster: false, isFenced: true }) }, r3: successor };
     expect(order(changes, informed)).toBe('refused, or else  | r1 r2 | ');
     expect(order(changes, informed, 'r3')).toBe(' | r1 r2 | ');
+  });
+
+  test('the running master is the first choice against a stopped node with writes, and its replica is none', () => {
+    const changes = { r1: { hasConflict: true, data: log(200) }, r3: successor };
+    expect(decide(changes, informed).candidates).toEqual(['r3', 'r1']);
   });
 
   const withoutLogs = { r1: { ...removed, data: log(50) }, r2: removed, r3: removed };

@@ -44,7 +44,7 @@ function createMember(name: string, more: Partial<StoredMember> = {}): StoredMem
 
 test('a recorded conflict stops a start without containers', async () => {
   const { candidates } = await orderRedisStart([createMember('r1'), createMember('r2')], null);
-  expect(candidates).toEqual(['r1', 'r2']);
+  expect(candidates).toEqual(['r2', 'r1']);
   expect(hasSavedConflict(key)).toBe(true);
 });
 

@@ -120,7 +120,7 @@ describe('a node that has returned as a master', () => {
     const node = await startNode('r1', ['save 3600 1']);
     await node.call('set', 'key', 'kept');
     await node.call(command);
-    await expect(release(node).result).rejects.toMatchObject({ code: 'precondition.volatile-data' });
+    await expect(release(node).result).rejects.toMatchObject({ code: 'precondition.conflicting-writes' });
   });
 
   describe('with a replayed log', () => {
@@ -285,7 +285,7 @@ describe('the tasks of a start', () => {
     });
     return { roles, context: { dependencies, log: vi.fn() } as unknown as StartContext };
   }
-  const refusal = { code: 'precondition.volatile-data' };
+  const refusal = { code: 'precondition.conflicting-writes' };
 
   test("our writes to an earlier run do not hide a client's", async () => {
     const returned = await startNode('r1');
