@@ -1,3 +1,4 @@
+import { execa } from 'execa';
 import { beforeAll, expect } from 'vitest';
 import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
 import { runAdvisedAction, testRiskyFix, waitForRepair } from './follow.ts';
@@ -83,5 +84,21 @@ testRiskyFix('patroni.failOver', 'a replica that was never synchronous takes ove
 
   await expect.poll(() => runSql(replica, 'select pg_is_in_recovery()')).toBe('f\n');
   expect(await readOrders(replica)).toBe(orders);
+  await runSql(replica, 'insert into orders default values');
+});
+
+testRiskyFix('patroni.promoteSurvivor', 'the only member with data leads, and is copied', async (waitForFix) => {
+  // The previous test has swapped the roles.
+  [leader, replica] = [replica, leader];
+  const orders = await readOrders(leader);
+  await compose('start', replica);
+  await expect.poll(() => readOrders(replica), { timeout: 90_000 }).toBe(orders);
+  await compose('up', '--detach', '--force-recreate', leader);
+
+  const { commands } = await waitForFix('status', '--project', project);
+  expect(commands).toHaveLength(1);
+  await execa('sh', ['-c', commands.join('\n')]);
+
+  await expect.poll(() => readOrders(leader), { timeout: 90_000 }).toBe(orders);
   await runSql(replica, 'insert into orders default values');
 });

@@ -211,6 +211,13 @@ async function followPlan(day: Day, recovery: Sequence['recovery']): Promise<boo
     const unreachable = listUnreachable(observation.containers);
     return unreachable.length === 0 || fail('not-recovered', `the plan left out ${unreachable.join(', ')}`);
   }
+  const [, candidate] = /--candidate[\s│]+(\w+)/.exec(plan.output) ?? [];
+  if (reasonToStop !== null && candidate !== undefined) {
+    result.notes.push(`the plan asked for a failover: ${reasonToStop}`);
+    reportLateFix(day, planMs);
+    await runPatronictl(stack, 'failover', '--force', '--candidate', candidate);
+    return true;
+  }
   // A failure that has nothing to do with the volumes is not excused by them.
   if (reasonToStop !== null && /\bvolumes?\b/.test(plan.output)) {
     result.notes.push(`the plan stopped: ${reasonToStop}`);
@@ -220,9 +227,13 @@ async function followPlan(day: Day, recovery: Sequence['recovery']): Promise<boo
   if (plan.result === 'not-offered') return fail('no-plan', 'the first cause offers no action');
   if (!observer.history.isInMaintenance || !namesResume(plan.output))
     return fail('plan-failed', summarize(plan.output));
+  reportLateFix(day, planMs);
+  return true;
+}
+
+function reportLateFix(day: Day, planMs: number): void {
   if (planMs > limitsMs.hopelessPlan * day.slowness)
     report(day, [{ code: 'waited-in-vain', text: `the plan named its fix after ${Math.round(planMs / 1000)} s` }]);
-  return true;
 }
 
 /** A dialog may wrap the command. */

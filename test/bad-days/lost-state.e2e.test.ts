@@ -28,3 +28,11 @@ test.each<[string, Fault[]]>([
   const result = await series.run({ name, faults, recovery: 'up' });
   expect(result).toMatchObject({ problems: [], notes: [], isHealthy: true });
 });
+
+test("up names the failover that keeps the last writes without the volumes of Patroni's leader and its synchronous standby", {
+  timeout: 600_000,
+}, async () => {
+  const faults = [powerCut, on('delete-volume', 'patroni', 0, 1)];
+  const result = await series.run({ name: 'the candidates of Patroni', faults, recovery: 'up' });
+  expect(result).toMatchObject({ problems: [], notes: [expect.stringContaining('failover')], isHealthy: true });
+});

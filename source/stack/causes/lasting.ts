@@ -10,7 +10,7 @@ import { findContainer } from './place.ts';
 
 /** States that an operator has chosen, and conflicts in stored data or configuration, which no member resolves. */
 const lastingCodes: readonly string[] = `
-  patroni.maintenance patroni.data-missing patroni.duplicate-name patroni.etcd-v2-off
+  patroni.maintenance patroni.data-missing patroni.candidates-empty patroni.duplicate-name patroni.etcd-v2-off
   etcd.not-a-member etcd.clusters etcd.duplicate-id etcd.no-space etcd.corrupt
   postgres.split-brain postgres.replay-paused sentinel.duplicate-id
   haproxy.server-drained haproxy.server-in-maintenance

@@ -169,9 +169,10 @@ export function noFailoverCandidateReason(
   members: readonly PatroniRow[],
   { syncMode, maximumLagBytes }: FailoverRules,
 ): string | null {
-  const replicas = pairWithRows(nodes, members).filter(
+  const followers = pairWithRows(nodes, members).filter(
     ({ node }) => node.presence === 'current' && !reportsPrimary(node.status),
   );
+  const replicas = followers.filter(({ node }) => !isUninitialised(node));
   // A member that is still starting may be the last leader, and reports no role or lag that could rule it out.
   const isAnyStarting = nodes.some((node) => isStartingOrPending(node) || node.status?.state === 'starting');
   if (replicas.length === 0 || isAnyStarting) return null;
@@ -193,9 +194,13 @@ export function noFailoverCandidateReason(
 
   // If every member answers as a replica, the last leader is among them and may lead again.
   const hasSyncStandby = replicas.some(({ node }) => node.status?.syncStandby === true);
-  if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
+  if (syncMode !== 'on' || hasSyncStandby || followers.length === nodes.length) return null;
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
 }
+
+/** It has no data directory that it can use, so it cannot lead, whatever role the DCS still has for it. */
+const isUninitialised = ({ presence, status }: PatroniNode): boolean =>
+  presence === 'current' && status?.role === 'uninitialized';
 
 function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): Advice {
   const [best] = replicas
@@ -204,7 +209,7 @@ function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly Patron
   const others = nodes.filter((node) => !replicas.some((replica) => replica.node === node));
   return patroniRiskyFixes.failOver.advise({
     candidate: best && sanitizeLine(best.node.status?.name || best.node.name),
-    areOthersDown: others.every(isKnownDown),
+    areOthersDown: others.every((node) => isKnownDown(node) || isUninitialised(node)),
   });
 }
 

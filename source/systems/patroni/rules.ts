@@ -15,7 +15,6 @@ import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import { quoteForShell } from '../../base/shell.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import {
@@ -51,6 +50,7 @@ import {
   unavailablePostgresProblem,
   type Writability,
 } from './leader.ts';
+import { formatPatronictl } from './patronictl.ts';
 import { buildPatroniRow, findPostgresProblems, isStreamDropped, isStreaming, isSyncRole, sendLagOf } from './rows.ts';
 import type { PatroniProbeResult, PatroniReport, PatroniRow, PatroniSettings } from './types.ts';
 
@@ -550,15 +550,6 @@ function createMaintenanceReason(nodes: readonly PatroniNode[], snapshot: Snapsh
 
 function adviseResume(nodes: readonly PatroniNode[], { engine }: Snapshot): string {
   const node = nodes.find(({ presence }) => presence === 'current') ?? nodes[0];
-  const source = node?.localSettings?.source;
-  const scope = node?.reading.value?.scope;
-  const config = source?.startsWith('/') ? ['-c', source] : [];
-  const resume = ['patronictl', ...config, 'resume', '--wait', ...(scope ? [scope] : [])];
-
-  const cli = /^(Docker|Podman)/.exec(engine.version ?? '')?.[1]?.toLowerCase();
-  const container = node?.containerInfo;
-  const canExec = cli !== undefined && container != null && container.host === undefined;
-  const words = canExec ? [cli, 'exec', container.name, ...resume] : resume;
-  const command = words.map((word) => quoteForShell(sanitizeLine(word))).join(' ');
-  return `When the maintenance is over, use the action "Maintenance off", or run${canExec ? '' : ' on a member'}:\n${command}`;
+  const { command, isForMember } = formatPatronictl(['resume', '--wait'], node, engine);
+  return `When the maintenance is over, use the action "Maintenance off", or run${isForMember ? ' on a member' : ''}:\n${command}`;
 }

@@ -712,6 +712,13 @@ describe('no failover candidate after the leader is lost', () => {
       expected === null ? reason('no-leader') : reason('no-candidate', undefined, expected),
     );
   });
+
+  test('a sync standby that has lost its data is no candidate', () => {
+    const empty = h.withMemberStatus('patroni', 'patroni1', () => ({ role: 'uninitialized', state: 'stopped' }));
+    const settings = h.withMemberStatus('patroni', 'patroni3', () => ({ settings: h.patroniSettings }));
+    const reasons = reasonsOf(assess(h.noLeader, gone, empty, settings));
+    expect(reasons).toContainEqual(reason('no-candidate', undefined, /patronictl failover --candidate patroni3/));
+  });
 });
 
 test('reports an unused slot that retains or has lost WAL, but not the slot of an absent member', () => {

@@ -125,14 +125,18 @@ async function startServices(context: BringUpContext, services: readonly string[
   const change = (await review?.(planned)) ?? planned;
 
   progress.step('start');
-  // The list of containers that follows says all there is to say about a plain start of a cluster.
+  // The list of containers that follows says enough about a plain start of a cluster, except where its data is.
   const isPlainStart =
     traitsOf(project).hasOneProfile && change.plan.changes.every(({ kind }) => kind === 'create' || kind === 'start');
   const note = isPlainStart ? progress.detail : progress.note;
   if (review === undefined) {
     assertUnblocked(change.plan);
     await assertChangeIsSafe(change, context);
-    for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) note(sentence);
+    const aboutData = change.facts.order?.effects ?? [];
+    for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) {
+      if (aboutData.includes(sentence)) progress.note(sentence);
+      else note(sentence);
+    }
   }
 
   const execution = { ...context, progress: { note, detail: progress.detail, signal } };

@@ -9,6 +9,8 @@ type Election = {
   readonly areOthersDown: boolean;
 };
 
+type MemberCommand = { readonly command: string; readonly isForMember: boolean };
+
 export const patroniRiskyFixes = {
   /** For a replica whose log shows that it lacks WAL or has diverged. The action checks that the copy can be made. */
   reinitialise: defineRiskyFix<CopySource>({
@@ -25,6 +27,16 @@ export const patroniRiskyFixes = {
     advice: ({ candidate }) => `If the last leader is gone for good, run patronictl failover --candidate ${candidate}.`,
     cost: 'the commits that this replica lacks are lost',
     otherwise: () => 'To see which member led last, run patronictl history.',
+  }),
+
+  /** Every member that Patroni may promote is empty. `failover` names the replica with the most WAL. */
+  promoteSurvivor: defineRiskyFix<{ candidate: string; failover: MemberCommand; areAllKnown: boolean }>({
+    precondition: ({ areAllKnown }) => areAllKnown,
+    advice: ({ candidate, failover }) =>
+      `Bring the volumes back. If they are gone for good, promote ${candidate}${failover.isForMember ? ' with this command on a member' : ''}; the others then copy it.`,
+    cost: 'the commits that only the lost volumes had are lost',
+    command: ({ failover }) => failover.command,
+    otherwise: () => 'Start the other members, which may have later commits. To compare them, run: patronictl list',
   }),
 
   /** Patroni creates a permanent slot again within one cycle, unless it is removed from the configuration. */

@@ -1,16 +1,9 @@
 /** A member without data runs initdb only if the DCS has no initialize key. Otherwise it waits for a leader (patroni/ha.py, bootstrap). */
 
-import { arrayOrEmpty, recordOrEmpty } from '../../../base/fields.ts';
 import { quoteForShell } from '../../../base/shell.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
-import type { ExaminedMember } from '../../clients/connection.ts';
-import { etcdKeyRange, fromBase64, openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
-import { doctorQueryTimeoutMs } from '../../clients/read-failures.ts';
-import type { CauseContext, CauseSearch } from '../../contract/diagnosis/cause-search.ts';
-import { readMemberConfig, stringAtPath } from '../../find/config.ts';
-import { patroniDiscovery } from '../discovery.ts';
-
-const waitingMessage = 'waiting for leader to bootstrap';
+import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
+import { findStatus, isWaitingWithoutData, readClusterKey, waitingMessage } from './empty-members.ts';
 
 export const emptyClusterSearch: CauseSearch = {
   what: "whether the DCS has the cluster's initialize key",
@@ -22,7 +15,8 @@ export const emptyClusterSearch: CauseSearch = {
     if (first === undefined || areWaiting.includes(false)) return [];
 
     const { scope = '', settings } = findStatus(first, context) ?? {};
-    const hasInitializeKey = await isInitialisedInEtcd(first, scope, context);
+    // The key has a system identifier. Its value is empty while a member runs initdb.
+    const hasInitializeKey = (await readClusterKey('initialize', first, context)) !== '';
     // The first leader stores the configuration, so it shows an earlier cluster in any kind of DCS.
     if (!hasInitializeKey && settings == null) return [];
 
@@ -48,39 +42,3 @@ export const emptyClusterSearch: CauseSearch = {
     ];
   },
 };
-
-function findStatus({ access }: ExaminedMember, { snapshot }: CauseContext) {
-  const reading = snapshot.patroni?.find(({ name }) => name === access.member.name)?.reading;
-  return reading?.status === 'ok' ? reading.value : null;
-}
-
-/** A member that cannot read its data directory has the same role, so only its log shows that the directory is empty. */
-async function isWaitingWithoutData(member: ExaminedMember, context: CauseContext): Promise<boolean> {
-  const status = findStatus(member, context);
-  const isIdle = status?.role === 'uninitialized' && status.state === 'stopped' && status.clusterUnlocked;
-  if (!isIdle || member.details === null) return false;
-
-  const { lines } = await context.readLog(member.details);
-  const last = lines.findLast(({ text }) => text.includes(waitingMessage) || text.includes('is not accessible'));
-  return last?.text.includes(waitingMessage) === true;
-}
-
-/** Whether the initialize key has a system identifier. The value is empty while a member runs initdb. */
-async function isInitialisedInEtcd(
-  { platform, details }: ExaminedMember,
-  scope: string,
-  { coordinators: [etcd] }: CauseContext,
-): Promise<boolean> {
-  if (etcd === undefined || details === null) return false;
-
-  const { env, file } = await readMemberConfig(platform, details, patroniDiscovery);
-  const namespace = env.PATRONI_NAMESPACE ?? stringAtPath(file, 'namespace') ?? 'service';
-  const key = `/${namespace}/${scope}/initialize`.replace(/\/+/g, '/');
-  const gateway = openEtcdGateway(etcd.access);
-  try {
-    const { kvs } = await gateway.call('/v3/kv/range', etcdKeyRange(key), doctorQueryTimeoutMs);
-    return fromBase64(recordOrEmpty(arrayOrEmpty(kvs)[0]).value) !== '';
-  } finally {
-    gateway.close();
-  }
-}

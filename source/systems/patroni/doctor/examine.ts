@@ -15,6 +15,7 @@ import { parsePatroniStatus } from '../probes/probe.ts';
 import type { PatroniFacts } from '../types.ts';
 import { patroniChecks } from './checks.ts';
 import { nonStreamingReplicas } from './checks-streams.ts';
+import { emptyCandidatesSearch } from './empty-candidates.ts';
 import { emptyClusterSearch } from './empty-cluster.ts';
 import { etcdApiSearch } from './etcd-api.ts';
 import { etcdAddressSearch, leaderAddressSearch, sharedNameSearch } from './identity.ts';
@@ -120,7 +121,14 @@ async function tryPatronictl(platform: Platform, id: string): Promise<PatroniFac
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
   checks: patroniChecks,
-  causeSearches: [sharedNameSearch, emptyClusterSearch, etcdApiSearch, etcdAddressSearch, leaderAddressSearch],
+  causeSearches: [
+    sharedNameSearch,
+    emptyClusterSearch,
+    emptyCandidatesSearch,
+    etcdApiSearch,
+    etcdAddressSearch,
+    leaderAddressSearch,
+  ],
   verdictCheckId: 'patroni.writes',
   brokenReplicas: nonStreamingReplicas,
   read: (member, { members, readFailures }) =>

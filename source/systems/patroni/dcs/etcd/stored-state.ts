@@ -39,7 +39,7 @@ export const patroniRestartRequirements: ColdStartRequirements = {
   },
 };
 
-type PatroniStoredState = {
+export type PatroniStoredState = {
   /** The members that `/sync` allows to lead: the leader first, then the standbys that have every acknowledged write. */
   readonly sync: readonly string[];
   /** Whether quorum commit was used, in which case no single standby is known to have all writes. */

@@ -1,0 +1,68 @@
+/**
+ * In synchronous mode, Patroni promotes only the members that its sync key names, also if they have lost their data.
+ * With a commit quorum, a standby needs the vote of another one (patroni/ha.py, is_healthiest_node).
+ */
+
+import { formatList } from '../../../base/format.ts';
+import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
+import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
+import { type PatroniStoredState, parsePatroniStoredState } from '../dcs/etcd/stored-state.ts';
+import { hasNofailoverTag } from '../failover-candidates.ts';
+import { buildPatroniNodes, type PatroniNode } from '../leader.ts';
+import { formatPatronictl } from '../patronictl.ts';
+import { findStatus, isWaitingWithoutData, readClusterKey } from './empty-members.ts';
+
+export const emptyCandidatesSearch: CauseSearch = {
+  what: 'whether the members that Patroni may promote have data',
+  explains: ['patroni.no-leader', 'patroni.no-candidate', 'patroni.postgres-refused', 'patroni.member-unhealthy'],
+  async find(context) {
+    const { running, memberNames, snapshot } = context;
+    const areWaiting = await Promise.all(running.map((member) => isWaitingWithoutData(member, context)));
+    const empty = running.filter((_, index) => areWaiting[index]);
+    const nodes = buildPatroniNodes(snapshot).filter(({ name }) => memberNames.includes(name));
+    const survivors = nodes.filter(isRunningReplica);
+    const [candidate] = survivors
+      .filter(({ status }) => status !== null && !hasNofailoverTag(status))
+      .toSorted((a, b) => findWalEnd(b) - findWalEnd(a));
+    const [first] = empty;
+    if (first === undefined || !candidate?.status) return [];
+
+    const sync = await readClusterKey('sync', first, context);
+    const stored = parsePatroniStoredState({ sync, leader: '', history: '' });
+    const emptyNames = empty.map((member) => findStatus(member, context)?.name ?? '');
+    if (!isElectionImpossible(stored, emptyNames)) return [];
+
+    const members = empty.map(({ access }) => access.member.name);
+    const failover = formatPatronictl(
+      ['failover', '--force', '--candidate', candidate.status.name],
+      candidate,
+      snapshot.engine,
+    );
+    const areAllKnown = survivors.length + empty.length === nodes.length;
+    const subject = `${formatList(members)} ${members.length === 1 ? 'has' : 'have'}`;
+    return [
+      {
+        code: 'patroni.candidates-empty',
+        members,
+        text: `${subject} no data, and synchronous mode keeps Patroni from promoting another member`,
+        evidence: [`the sync key in etcd names ${formatList(stored.sync)}`],
+        ...patroniRiskyFixes.promoteSurvivor.advise({ candidate: candidate.name, failover, areAllKnown }),
+      },
+    ];
+  },
+};
+
+/** `empty` has Patroni's names of the members without data. */
+export function isElectionImpossible({ sync, quorum }: PatroniStoredState, empty: readonly string[]): boolean {
+  // Patroni compares these names without regard to case (patroni/dcs/__init__.py, SyncState.matches).
+  const isEmpty = (name: string): boolean => empty.some((other) => other.toLowerCase() === name.toLowerCase());
+  const [leader, ...standbys] = sync;
+  if (leader === undefined || !isEmpty(leader)) return false;
+  const holders = standbys.filter((name) => !isEmpty(name));
+  return holders.length < (quorum ? 2 : 1);
+}
+
+const isRunningReplica = ({ presence, status }: PatroniNode): boolean =>
+  presence === 'current' && status?.role === 'replica' && status.state === 'running';
+
+const findWalEnd = ({ status }: PatroniNode): number => Math.max(status?.receivedLsn ?? 0, status?.replayedLsn ?? 0);
