@@ -8,6 +8,12 @@ import { MemberPollers, type OpenMemberProbe } from '../../source/monitor/member
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
 
+async function countSurvivors(references: readonly WeakRef<object>[]): Promise<number> {
+  await setImmediate(); // a WeakRef keeps its target until the end of the current job
+  collectGarbage();
+  return references.filter((reference) => reference.deref() !== undefined).length;
+}
+
 const accessAt = (port: number): MemberAccess => ({
   member: { name: 'redis1', system: 'redis', container: 'redis1', aliases: [] },
   endpoint: { via: 'published', host: '127.0.0.1', port },
@@ -41,9 +47,8 @@ test('a member that keeps getting new addresses holds only its current connectio
     );
   }
 
-  await setImmediate(); // a WeakRef keeps its target until the end of the current job
-  collectGarbage();
   expect(probes).toHaveLength(20);
-  expect(probes.filter((probe) => probe.deref() !== undefined)).toHaveLength(1);
+  // V8 may hold an object for a moment longer, for example while it compiles a function in the background.
+  await expect.poll(() => countSurvivors(probes)).toBe(1);
   pollers.close();
 });
