@@ -225,6 +225,10 @@ const daemon = (script: string) => {
   return { run: createSubprocessRunner(env), env, systemd: false, root, log: () => {} };
 };
 
+/** The shell creates the file before it writes to it. An empty text would be the PID 0, which stands for our own group. */
+const readPids = (path: string): number[] =>
+  existsSync(path) ? (readFileSync(path, 'utf8').match(/\d+/g) ?? []).map(Number) : [];
+
 test('dockerd is spawned directly and awaited', async () => {
   const mark = join(root, 'started');
   await startDockerd({ ...daemon(`touch ${mark}`), isResponding: async () => existsSync(mark) });
@@ -233,7 +237,7 @@ test('dockerd is spawned directly and awaited', async () => {
 
 test('a dockerd that holds the ports of a stale container is restarted exactly once', async () => {
   const started = join(root, 'started');
-  const pids = () => (existsSync(started) ? readFileSync(started, 'utf8').trim().split('\n').map(Number) : []);
+  const pids = () => readPids(started);
   const options = daemon(`echo "msg=\\"Removing stale endpoint x\\""; echo $$ >> ${started}; exec sleep 60`);
   await startDockerd({ ...options, isResponding: async () => pids().some(isProcessRunning) });
   const [first = 0, second = 0, ...more] = pids();
@@ -246,7 +250,7 @@ test('the restart times out if dockerd does not exit', async () => {
   const options = daemon(
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
   );
-  const isResponding = async () => existsSync(started);
+  const isResponding = async () => readPids(started).length > 0;
   await expect(startDockerd({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
     errorWith('no-engine.start-failed', /exit.* 1 s/),
   );
