@@ -40,7 +40,8 @@ export function openScreen({ program, project }: Stack): Screen {
 
 const causePage = /Cause and fix/;
 const choice = /^[ │]+› \S/m;
-const refusal = /cannot run now|Type \S+ and press Enter/;
+/** A dialog whose every other choice loses data selects "cancel". */
+const refusal = /cannot run now|Type \S+ and press Enter|› cancel/;
 const ended = /[✔✖] (Done|Failed) after/;
 const changed = /The stack has changed/;
 
