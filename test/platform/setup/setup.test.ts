@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/process/run.ts';
@@ -250,7 +250,8 @@ test('the restart times out if dockerd does not exit', async () => {
   const options = daemon(
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
   );
-  const isResponding = async () => readPids(started).length > 0;
+  // The short limit is for the exit, so the start must not count against it.
+  const isResponding = () => vi.waitUntil(() => readPids(started).length > 0, 10_000);
   await expect(startDockerd({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
     errorWith('no-engine.start-failed', /exit.* 1 s/),
   );
