@@ -302,6 +302,7 @@ test('test/ has the folders of source/, and a few that support the tests', () =>
     'fixtures',
     'golden',
     'helpers',
+    'mutation',
     'package',
     'scenes',
     'setup',

@@ -1,0 +1,61 @@
+/** The code that decides, and the unit tests that must notice a change to it. */
+
+export type Part = {
+  /** Patterns below `source/`. */
+  readonly sources: readonly string[];
+  /** Files below `test/`. They may use only what `test-api.ts` offers. */
+  readonly tests: readonly string[];
+};
+
+const maskingTests = [
+  'base/log-redactor.test.ts',
+  'evidence/differences.test.ts',
+  'evidence/errors/classify.test.ts',
+  'evidence/errors/occurrences.test.ts',
+  'sessions/redact.test.ts',
+  'trust/masks.test.ts',
+];
+
+export const parts: Readonly<Record<string, Part>> = {
+  ledger: {
+    sources: ['ledger/{tally,outages}.ts'],
+    tests: ['ledger/tally.test.ts', 'drills/measure/periods.test.ts'],
+  },
+  rows: {
+    sources: ['rehearsal/rows/judge.ts'],
+    tests: ['rehearsal/rows/numbers.test.ts', 'rehearsal/rows/repetition.test.ts', 'rehearsal/trace/compare.test.ts'],
+  },
+  services: {
+    sources: ['stack/services/state.ts'],
+    tests: ['stack/services/state.test.ts', 'actions/jobs/kinds.test.ts'],
+  },
+  drills: {
+    sources: ['drills/judge/*.ts'],
+    tests: [
+      'drills/judge/judge.test.ts',
+      'drills/judge/judge-properties.test.ts',
+      'drills/judge/trial.test.ts',
+      'drills/measure/judge.test.ts',
+    ],
+  },
+  guard: {
+    sources: ['guard/*.ts'],
+    tests: [
+      'guard/failed-reads.test.ts',
+      'guard/guard.test.ts',
+      'guard/places.test.ts',
+      'guard/start-order.test.ts',
+      'guard/storage.test.ts',
+      'guard/table.test.ts',
+      'guard/wipe.test.ts',
+    ],
+  },
+  masking: {
+    sources: ['base/redact/!(variable-secrets).ts'],
+    tests: maskingTests,
+  },
+  secrets: {
+    sources: ['base/redact/variable-secrets.ts', 'trust/decide.ts'],
+    tests: [...maskingTests, 'trust/decide.test.ts'],
+  },
+};

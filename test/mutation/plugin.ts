@@ -1,0 +1,188 @@
+/**
+ * The plugins that Stryker loads: the exclusions, and a test runner. Stryker's runner for Vitest starts a worker and
+ * imports everything again for each mutant, which takes about a second. This one keeps the tests loaded.
+ */
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { createViteServer } from 'vitest/node';
+import { findExclusionReason } from './exclusions.ts';
+import { parts } from './parts.ts';
+import type * as TestApi from './test-api.ts';
+
+/** What the instrumented code reads and writes (`INSTRUMENTER_CONSTANTS` in @stryker-mutator/api). */
+type Instrumentation = {
+  activeMutant?: string | undefined;
+  currentTestId?: string | undefined;
+  hitCount?: number;
+  hitLimit?: number | undefined;
+  mutantCoverage?: unknown;
+};
+
+type MutantRunOptions = {
+  readonly activeMutant: { readonly id: string };
+  /** A static mutant takes effect while its module is loaded. */
+  readonly mutantActivation: 'static' | 'runtime';
+  readonly sandboxFileName: string;
+  readonly testFilter?: readonly string[];
+  readonly hitLimit?: number;
+};
+
+type Failure = { readonly test: LoadedTest | null; readonly message: string };
+type LoadedTest = TestApi.CollectedTest & { readonly id: string };
+
+/** Stryker starts its runners in the sandbox. */
+const toPath = (file: string): string => join(process.cwd(), 'test', file);
+const testApiPath = toPath('mutation/test-api.ts');
+
+const instrumentation: Instrumentation = {};
+Object.assign(globalThis, { __stryker__: instrumentation });
+
+/** Returns the message of the step's error; null if it succeeds. */
+async function attempt(step: () => Promise<void>): Promise<string | null> {
+  try {
+    await step();
+    return null;
+  } catch (error) {
+    return String(error);
+  }
+}
+
+/** Vite loads the sandbox's files, as it does for Vitest. */
+async function createModuleRunner(): Promise<ModuleRunner> {
+  const transform = (code: string, file: string): string | null =>
+    file !== testApiPath && code.includes("from 'vitest'")
+      ? code.replace("from 'vitest'", `from '${testApiPath}'`)
+      : null;
+  const server = await createViteServer({
+    configFile: false,
+    logLevel: 'error',
+    server: { middlewareMode: true, hmr: false, ws: false, watch: null },
+    optimizeDeps: { noDiscovery: true },
+    plugins: [{ name: 'test-api', enforce: 'pre', transform }],
+  });
+  const { ssr } = server.environments;
+  if (!('runner' in ssr)) throw new Error('Vite has no module runner');
+  return ssr.runner as ModuleRunner;
+}
+
+type ModuleRunner = {
+  import(file: string): Promise<unknown>;
+  readonly evaluatedModules: {
+    getModuleById(id: string): { readonly importers: ReadonlySet<string> } | undefined;
+    invalidateModule(module: object): void;
+  };
+};
+
+class TestRunner {
+  readonly #files = parts[process.env.PAWS_TEST_PART ?? '']?.tests ?? [];
+  readonly #modules = createModuleRunner();
+  /** The source files that were loaded with a mutant. */
+  readonly #staleFiles = new Set<string>();
+  readonly #durationsMs = new Map<string, number>();
+  #tests: readonly LoadedTest[] = [];
+
+  capabilities() {
+    return { reloadEnvironment: true };
+  }
+
+  async init(): Promise<void> {
+    // A mutant may slip past a test's fakes, and must not reach a server of this machine.
+    Socket.prototype.connect = () => {
+      throw new Error('a mutation test must not open a connection');
+    };
+    const modules = await this.#modules;
+    await modules.import(toPath('setup/fixed-load.ts'));
+    await modules.import(toPath('setup/fixed-seed.ts'));
+    // Neither a stack trace nor a smaller counterexample is of use here, and both take time.
+    Error.stackTraceLimit = 0;
+    fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
+    await this.#load();
+  }
+
+  async dryRun() {
+    const tests = [];
+    for (const { id, name, run } of this.#tests) {
+      const startedAt = performance.now();
+      instrumentation.currentTestId = id;
+      const failureMessage = await attempt(run);
+      const status = failureMessage === null ? 0 : 1;
+      tests.push({ id, name: `${id} ${name}`, status, failureMessage, timeSpentMs: performance.now() - startedAt });
+    }
+    instrumentation.currentTestId = undefined;
+    return { status: 'complete', tests, mutantCoverage: instrumentation.mutantCoverage };
+  }
+
+  async mutantRun(options: MutantRunOptions) {
+    let failure = await this.#findFailure(options);
+    // If the test also fails without the mutant, an earlier mutant may have damaged a cache or a fixture.
+    const isInDoubt = failure?.test && options.mutantActivation === 'runtime' && (await attempt(failure.test.run));
+    if (isInDoubt) {
+      this.#staleFiles.add(options.sandboxFileName);
+      failure = await this.#findFailure(options);
+    }
+
+    const nrOfTests = options.testFilter?.length ?? this.#tests.length;
+    if (failure === null) return { status: 'survived', nrOfTests };
+    const killedBy = failure.test === null ? [] : [failure.test.id];
+    return { status: 'killed', killedBy, failureMessage: failure.message, nrOfTests };
+  }
+
+  async #findFailure(options: MutantRunOptions): Promise<Failure | null> {
+    const { activeMutant, mutantActivation, sandboxFileName, testFilter, hitLimit } = options;
+    const isStatic = mutantActivation === 'static';
+    if (!isStatic && this.#staleFiles.size > 0) await this.#load();
+
+    Object.assign(instrumentation, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
+    try {
+      if (isStatic) {
+        this.#staleFiles.add(sandboxFileName);
+        const message = await attempt(() => this.#load());
+        this.#staleFiles.add(sandboxFileName);
+        if (message !== null) return { test: null, message };
+      }
+      const selected = new Set(testFilter ?? this.#tests.map(({ id }) => id));
+      return await this.#runUntilFailure(this.#tests.filter(({ id }) => selected.has(id)));
+    } finally {
+      instrumentation.activeMutant = undefined;
+    }
+  }
+
+  /** Runs the quickest tests first. */
+  async #runUntilFailure(tests: readonly LoadedTest[]): Promise<Failure | null> {
+    const readDuration = ({ id }: LoadedTest): number => this.#durationsMs.get(id) ?? 0;
+    for (const test of tests.toSorted((a, b) => readDuration(a) - readDuration(b))) {
+      const startedAt = performance.now();
+      const message = await attempt(test.run);
+      this.#durationsMs.set(test.id, performance.now() - startedAt);
+      if (message !== null) return { test, message };
+    }
+    return null;
+  }
+
+  /** Loads the test files, the stale files, and every module between them. */
+  async #load(): Promise<void> {
+    const modules = await this.#modules;
+    const { collectTests } = (await modules.import(testApiPath)) as typeof TestApi;
+    const staleIds = new Set([...this.#staleFiles, ...this.#files.map(toPath)]);
+    for (const id of staleIds) {
+      const module = modules.evaluatedModules.getModuleById(id);
+      if (module === undefined) continue;
+      for (const importer of module.importers) staleIds.add(importer);
+      modules.evaluatedModules.invalidateModule(module);
+    }
+
+    const tests: LoadedTest[] = [];
+    for (const file of this.#files) {
+      const collected = await collectTests(() => modules.import(toPath(file)));
+      tests.push(...collected.map((test, index) => ({ ...test, id: `${file}#${index}` })));
+    }
+    this.#tests = tests;
+    this.#staleFiles.clear();
+  }
+}
+
+export const strykerPlugins = [
+  { kind: 'TestRunner', name: 'loaded-tests', factory: () => new TestRunner() },
+  { kind: 'Ignore', name: 'exclusions', factory: () => ({ shouldIgnore: findExclusionReason }) },
+];
