@@ -7,6 +7,9 @@ export type Part = {
   readonly tests: readonly string[];
 };
 
+/** These tests take seconds to show that a search is fast. They are left out, and so kill no mutant. */
+export const speedTests = /300,000 characters|linear time|is bounded/;
+
 const maskingTests = [
   'base/log-redactor.test.ts',
   'evidence/differences.test.ts',
@@ -19,7 +22,12 @@ const maskingTests = [
 export const parts: Readonly<Record<string, Part>> = {
   ledger: {
     sources: ['ledger/{tally,outages}.ts'],
-    tests: ['ledger/tally.test.ts', 'drills/measure/periods.test.ts'],
+    tests: [
+      'ledger/outages.test.ts',
+      'ledger/tally.test.ts',
+      'ledger/tally-availability.test.ts',
+      'drills/measure/periods.test.ts',
+    ],
   },
   rows: {
     sources: ['rehearsal/rows/judge.ts'],

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { createViteServer } from 'vitest/node';
 import { findExclusionReason } from './exclusions.ts';
-import { parts } from './parts.ts';
+import { parts, speedTests } from './parts.ts';
 import type * as TestApi from './test-api.ts';
 
 /** What the instrumented code reads and writes (`INSTRUMENTER_CONSTANTS` in @stryker-mutator/api). */
@@ -80,6 +80,7 @@ class TestRunner {
   /** The source files that were loaded with a mutant. */
   readonly #staleFiles = new Set<string>();
   readonly #durationsMs = new Map<string, number>();
+  readonly #kills = new Map<string, number>();
   #tests: readonly LoadedTest[] = [];
 
   capabilities() {
@@ -148,14 +149,17 @@ class TestRunner {
     }
   }
 
-  /** Runs the quickest tests first. */
+  /** Begins with the tests that have killed most mutants for their time. */
   async #runUntilFailure(tests: readonly LoadedTest[]): Promise<Failure | null> {
-    const readDuration = ({ id }: LoadedTest): number => this.#durationsMs.get(id) ?? 0;
-    for (const test of tests.toSorted((a, b) => readDuration(a) - readDuration(b))) {
+    const estimateCost = ({ id }: LoadedTest): number =>
+      (this.#durationsMs.get(id) ?? 0) / (1 + 10 * (this.#kills.get(id) ?? 0));
+    for (const test of tests.toSorted((a, b) => estimateCost(a) - estimateCost(b))) {
       const startedAt = performance.now();
       const message = await attempt(test.run);
       this.#durationsMs.set(test.id, performance.now() - startedAt);
-      if (message !== null) return { test, message };
+      if (message === null) continue;
+      this.#kills.set(test.id, (this.#kills.get(test.id) ?? 0) + 1);
+      return { test, message };
     }
     return null;
   }
@@ -177,7 +181,7 @@ class TestRunner {
       const collected = await collectTests(() => modules.import(toPath(file)));
       tests.push(...collected.map((test, index) => ({ ...test, id: `${file}#${index}` })));
     }
-    this.#tests = tests;
+    this.#tests = tests.filter(({ name }) => !speedTests.test(name));
     this.#staleFiles.clear();
   }
 }

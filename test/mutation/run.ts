@@ -44,12 +44,13 @@ async function runStryker(name: string, part: Part, workDir: string): Promise<Re
     disableTypeChecks: false,
     // A timeout counts as a kill, so a busy machine must not cause one. Stryker ends endless loops by counting.
     timeoutMS: 30_000,
-    reporters: process.stdout.isTTY ? ['json', 'progress'] : ['json'],
+    reporters: ['json', process.stdout.isTTY ? 'progress' : 'progress-append-only'],
     jsonReporter: { fileName: reportPath },
     logLevel: 'error',
   };
   writeFileSync(configPath, JSON.stringify(config));
-  const env = { PAWS_TEST_PART: name, PAWS_TOP_STRICT: '1', TMPDIR: workDir };
+  // Property tests run again for each mutant, so they try fewer inputs.
+  const env = { PAWS_TEST_PART: name, PAWS_TEST_RUNS: '20', PAWS_TOP_STRICT: '1', TMPDIR: workDir };
   const { failed } = await execa(strykerPath, ['run', configPath], { cwd: root, env, stdio: 'inherit', reject: false });
   if (failed) process.exit(1);
   return JSON.parse(readFileSync(reportPath, 'utf8'));

@@ -60,7 +60,7 @@ test('a plan keeps its estimates, and its values are redacted if those of its st
   expect(redactPlan(plan, "select * from v where password = 'hush'")).toBe(plan.replace('hush', '…'));
 });
 
-const seeded = { seed: 20_240_607, numRuns: 500 };
+const seeded = { seed: 20_240_607, numRuns: Number(process.env.PAWS_TEST_RUNS ?? 500) };
 const awkward = ["'", '"', '\\', '$', '$$', '--', '/*', '*/', '\n', ' ', ';', '(', ')', 'e', '1'];
 /** `§` occurs in secrets only. */
 const secret = fc.array(fc.constantFrom(...awkward, '§'), { maxLength: 10 }).map((parts) => `§${parts.join('')}§`);

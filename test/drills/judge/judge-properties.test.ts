@@ -108,7 +108,7 @@ const evidence: fc.Arbitrary<DrillEvidence> = fc
     }),
   );
 
-const runs = { numRuns: 1_000 };
+const runs = { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 1_000) };
 const verdictOf = (input: DrillEvidence) => judgeDrill(input).verdict;
 
 test('the generated drills have every verdict', () => {

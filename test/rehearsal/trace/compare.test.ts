@@ -9,7 +9,9 @@ import { transaction } from '../../ui/trace/statements.ts';
 import { cases, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
 
 const lines = readFileSync(recordingsPath, 'utf8').trim().split('\n');
-const load = (name: string): Recording => lines.map((line) => JSON.parse(line)).find((found) => found.name === name);
+const linesByName = new Map(lines.map((line) => [JSON.parse(line).name, line]));
+/** Returns a copy, which the test may change. */
+const load = (name: string): Recording => JSON.parse(linesByName.get(name) ?? '');
 
 function loadStatements(name: string): Recording {
   const recording = load(name);
