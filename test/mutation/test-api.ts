@@ -2,7 +2,7 @@
  * Stands in for `vitest` while `plugin.ts` loads a test file. It collects the tests, so that they can run again for each
  * mutant. The assertions and the spies are Vitest's own. Fake timers, `vi.mock` and `expect.poll` are not available.
  */
-import { expect } from 'vitest';
+import { chai } from 'vitest';
 
 export { expect, vi } from 'vitest';
 
@@ -54,11 +54,9 @@ export function afterAll(): void {}
 
 const normalizeSpaces = (text: string): string => text.trim().replaceAll(/\s+/g, ' ');
 
-expect.extend({
-  // Snapshot files pin wording, so they kill no mutant.
-  toMatchSnapshot: () => ({ pass: true, message: () => '' }),
-  toMatchInlineSnapshot: (received: string, snapshot: string) => ({
-    pass: normalizeSpaces(`"${received}"`) === normalizeSpaces(snapshot),
-    message: () => 'the text differs from its inline snapshot',
-  }),
+// Snapshot files pin wording, so they kill no mutant.
+chai.Assertion.addMethod('toMatchSnapshot', () => {});
+chai.Assertion.addMethod('toMatchInlineSnapshot', function (this: object, snapshot: string) {
+  const received = `"${chai.util.flag(this, 'object')}"`;
+  chai.assert.equal(normalizeSpaces(received), normalizeSpaces(snapshot));
 });
