@@ -228,3 +228,17 @@ test.each<Partial<Trial>>([{ isCoveredByRead: true }, { check: { result: 'passed
     ]);
   },
 );
+
+test('a rehearsal is complete unless it ends early or misses writes', () => {
+  const evidence = { fault, measurements: [], apps: [], limits: {} };
+  const whole = judgeDrill({ ...evidence, stopped: false });
+  const stopped = judgeDrill({ ...evidence, stopped: true });
+  expect(whole.rehearsal?.isComplete).toBe(true);
+  expect(stopped).toMatchObject({
+    verdict: 'inconclusive',
+    codes: ['drill.stopped'],
+    rehearsal: { isComplete: false },
+  });
+  expect(stopped.rehearsal?.remarks.slice(1)).toEqual(whole.rehearsal?.remarks);
+  expect(judge({ hasTwoPhaseCommit: true }).rehearsal.isComplete).toBe(false);
+});
