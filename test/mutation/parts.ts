@@ -31,16 +31,24 @@ export const parts: Readonly<Record<string, Part>> = {
   },
   rows: {
     sources: ['rehearsal/rows/judge.ts'],
-    tests: ['rehearsal/rows/numbers.test.ts', 'rehearsal/rows/repetition.test.ts', 'rehearsal/trace/compare.test.ts'],
+    tests: [
+      'rehearsal/rows/judge.test.ts',
+      'rehearsal/rows/numbers.test.ts',
+      'rehearsal/rows/repetition.test.ts',
+      'rehearsal/trace/compare.test.ts',
+    ],
   },
   services: {
-    sources: ['stack/services/state.ts'],
-    tests: ['stack/services/state.test.ts', 'actions/jobs/kinds.test.ts'],
+    sources: ['stack/services/lifecycle.test.ts', 'stack/services/state.ts'],
+    tests: ['stack/services/lifecycle.test.ts', 'stack/services/state.test.ts', 'actions/jobs/kinds.test.ts'],
   },
   drills: {
     sources: ['drills/judge/*.ts'],
     tests: [
+      'drills/judge/coverage.test.ts',
       'drills/judge/judge.test.ts',
+      'drills/judge/rules.test.ts',
+      'drills/judge/trial-outcomes.test.ts',
       'drills/judge/judge-properties.test.ts',
       'drills/judge/trial.test.ts',
       'drills/measure/judge.test.ts',
@@ -64,6 +72,6 @@ export const parts: Readonly<Record<string, Part>> = {
   },
   secrets: {
     sources: ['base/redact/variable-secrets.ts', 'trust/decide.ts'],
-    tests: [...maskingTests, 'trust/decide.test.ts'],
+    tests: [...maskingTests, 'trust/decide.test.ts', 'trust/variable-secrets.test.ts'],
   },
 };
