@@ -58,6 +58,7 @@ test.each<[string, TimedAttempt[], string, number | null]>([
   ['is silent for the last second', serve(0, 5_000), 'down', null],
   ['is silent for less', [...serve(0, 5_000), success(5_001)], 'unsteady', null],
   ['has answered for a second', [...serve(0, 2_000), ...serve(5_000, 6_000)], 'steady', 5_000],
+  ['has answered for a second after an error', [...serve(0, 6_000), error(4_950)], 'steady', 5_000],
   ['has answered for less', [...serve(0, 2_000), ...serve(5_100, 6_000)], 'unsteady', null],
   ['has returned twice', [...serve(0, 1_000), success(2_000), success(3_000), ...serve(4_000, 6_000)], 'steady', 4_000],
   ['fails again', [...serve(0, 1_000), success(2_000), ...serve(3_000, 4_000)], 'down', null],
@@ -91,6 +92,10 @@ test.each<[string, number[], string[]]>([
   ['four of 14, long after others', [1_010, 1_020, 4_010, 4_020, 4_030, 4_040], []],
 ])('the outages if %s attempts in a second are unanswered', (_, times, expected) => {
   expect(listSpans([...serve(0, 6_000), ...times.map(unanswered)])).toEqual(expected);
+});
+
+test('two unanswered attempts are no outage, even among few others', () => {
+  expect(listSpans([success(1_000), unanswered(1_010), unanswered(1_020), ...serve(1_100, 6_000)])).toEqual([]);
 });
 
 test('three unanswered attempts of ten are an outage, whatever our own trouble adds', () => {

@@ -7,7 +7,7 @@ import { judgeDrill, judgeUnmeasured } from '../../../source/drills/judge/judge.
 import { isDecidedBeforeUndo } from '../../../source/drills/judge/late-undo.ts';
 import type { AppReadBack, WorkloadResult } from '../../../source/model/drills/app.ts';
 import type { ClientResult, WriteAvailability } from '../../../source/model/drills/client.ts';
-import type { AppDrillResult } from '../../../source/model/drills/report.ts';
+import type { AppDrillResult, AppLimits } from '../../../source/model/drills/report.ts';
 import type { Fault } from '../../../source/systems/contract/drills/types.ts';
 import { injectedEvidence } from '../../helpers/judge.ts';
 
@@ -219,7 +219,11 @@ function readBack(changes: Partial<AppReadBack>): Partial<AppDrillResult> {
 }
 
 const down = { backMs: null, outageMs: null };
-const maxFailed = (failedPercent: number): Run => ({ limits: { app: { failedPercent } } });
+
+function maxFailed(failedPercent: number): Run {
+  const limits: AppLimits = { failedPercent };
+  return { limits: { app: limits } };
+}
 
 test.each<[string, Partial<AppDrillResult>, Run, string]>([
   ['stays down', down, {}, 'failed app-down'],

@@ -1,6 +1,6 @@
 /** The outcome and the code of one trial, and the order and the groups of several. */
 import { expect, test } from 'vitest';
-import { isFailure, judgeTrial } from '../../../source/drills/judge/trial.ts';
+import { classifyData, isFailure, judgeTrial } from '../../../source/drills/judge/trial.ts';
 import {
   classifyOtherRows,
   groupTrials,
@@ -64,6 +64,12 @@ test.each<[Partial<Trial>, string]>([
   const doubts = judged.doubts.map(({ code }) => `doubt ${code}`);
   expect([judged.trial.outcome, ...failures, ...doubts].join(', ')).toBe(expected);
   expect(isFailure(judged.trial.outcome)).toBe(failures.length > 0);
+});
+
+test('an application that has stopped may still do its missing work, but cannot undo a repetition', () => {
+  const findings = [{ lostIds: ['a'] }, data('dropped'), data('repeated')];
+  const outcomes = findings.map((finding) => classifyData({ ...trial, health: 'exited', ...finding }));
+  expect(outcomes).toEqual(['unread', 'unverified', 'repeated']);
 });
 
 const inColumn = { column: 'state', clean: '1 updated', trial: '0' };

@@ -644,6 +644,156 @@ test.each<Case>([
   ['a number of attempts', omit(() => set('attempts = 1', [], ownCart)), 'dropped; damage missing carts'],
 ])('the rows cannot show a missing update of %s', check);
 
+type Statements = ReturnType<typeof send>;
+
+function withChange(statements: Statements, change: Partial<Statements[number]['changes'][number]>): Statements {
+  return statements.map((sent) => ({ ...sent, changes: sent.changes.map((other) => ({ ...other, ...change })) }));
+}
+
+const countAttempt = (...tables: string[]) => set('attempts = attempts + 1', ['carts', ...tables]);
+const newState = () => cart({ state: 'a' }, { state: 'b' });
+const setTotal = (total: number) => set(`total = ${total}`);
+const setState = () => set("state = 'a'");
+const asKey = (statements: Statements) => withChange(statements, { exactKey: 'carts' });
+const insertMail = () => send('INSERT INTO mail DEFAULT VALUES', ['orders']);
+const setDue = (second: number) =>
+  withChange(set(`due = '2030-01-01 00:00:0${second}'`, ['carts', 'stock'], ownCart), { times: [second] });
+const addFrom = (total: number, amount: number) => cart({ total: String(total) }, { total: String(total + amount) });
+const touchUncounted = () => withChange(touch('users'), { isCounted: false });
+
+test.each<Case>([
+  [
+    'a further column beside a repeated count',
+    {
+      clean: () => request(...order(), countAttempt()),
+      cut: request(...order(), countAttempt(), countAttempt(), newState()),
+    },
+    'repeated; unknown unexpected carts.state; damage repeated carts',
+  ],
+  [
+    "a cache's second row beside a repeated count",
+    {
+      clean: () => request(...order(), countAttempt('cache'), added('cache')),
+      cut: request(...order(), countAttempt('cache'), countAttempt('cache'), added('cache'), added('cache')),
+    },
+    'repeated; harmless repeated cache.* cache; damage repeated carts',
+  ],
+  [
+    'a further column beside a value that is calculated twice',
+    {
+      clean: (index) => request(setTotal(5), ...varyingStep('carts')(index)),
+      cut: request(setTotal(6), read(), setTotal(7), ...varyingStep('carts')(1), newState()),
+    },
+    'repeated; unknown unexpected carts.state; damage repeated carts',
+  ],
+  [
+    'a further row beside a missing function',
+    {
+      clean: () => request(call('carts'), setState(), ...order()),
+      cut: request(setState(), ...order(), added('carts')),
+    },
+    'unknown; unknown unexpected carts.*; unknown missing place_order opaque',
+  ],
+  [
+    'a possible copy beside another value',
+    {
+      clean: () => request(insert('carts'), setState(), setTotal(5), added('carts', { total: '5' })),
+      cut: request(
+        insert('carts'),
+        set("state = 'b'"),
+        setTotal(6),
+        read(),
+        setTotal(7),
+        added('carts', { total: '7' }),
+      ),
+    },
+    'unknown; unknown changed carts.total possible-copy',
+  ],
+  [
+    "the same in a worker's key",
+    {
+      clean: () =>
+        request(fetchJob(), call('carts'), asKey(setState()), asKey(setTotal(5)), added('carts', { total: '5' })),
+      cut: request(
+        fetchJob(),
+        call('carts'),
+        ...[set("state = 'b'"), setTotal(6), read(), setTotal(7)].map(asKey),
+        added('carts', { total: '7' }),
+      ),
+    },
+    'unknown; unknown changed carts.total possible-copy',
+  ],
+  [
+    'a key that is rewritten without a worker',
+    {
+      clean: () => request(call('carts'), asKey(setState()), added('carts', { state: 'a' })),
+      cut: request(call('carts'), asKey(set("state = 'b'")), asKey(set("state = 'c'")), added('carts', { state: 'c' })),
+    },
+    'unknown; unknown changed carts.state',
+  ],
+  [
+    'a repeated insert whose own table cannot be read',
+    {
+      clean: () => request(insertMail(), added('orders'), added('mail')),
+      cut: withUnread(request(insertMail(), insertMail(), added('orders')), 'mail'),
+    },
+    'repeated; damage repeated mail',
+  ],
+  [
+    'a missing update of a new value, which has a trigger',
+    {
+      clean: (index) =>
+        request(insert('carts'), set("state = 'a'", ['carts', 'stock'], ownCart), added('carts', fresh(index))),
+      cut: request(insert('carts'), added('carts', fresh(7))),
+    },
+    'dropped; damage missing carts',
+  ],
+  ['a missing time', omit(() => setDue(1)), 'dropped; damage missing carts'],
+  [
+    'a time that is set back',
+    {
+      clean: (index) => request(setDue(5), ...tick(index)),
+      cut: request(setDue(5), setDue(1), ...tick(1)),
+    },
+    'repeated; damage repeated carts',
+  ],
+  [
+    'three steps of a total that varies',
+    {
+      clean: (index) => request(set('total = total + 5'), addFrom(5 * index, 5)),
+      cut: request(...repeat(3, () => set('total = total + 5')), addFrom(15, 15)),
+    },
+    'repeated; damage repeated carts.total',
+  ],
+  [
+    'a missing row that no write explains',
+    { clean: () => request(read(), added('orders')), cut: request(read()) },
+    'dropped; damage missing orders.*',
+  ],
+  [
+    'a failed request whose insert only sometimes leaves a row',
+    failed(
+      (index) => request(insert('mail'), ...order(), ...repeat(index, () => added('mail'))),
+      request(insert('mail')),
+    ),
+    'partial; damage missing orders.*',
+  ],
+  [
+    'a failed request whose write has no count of rows',
+    failed(() => request(touchUncounted(), ...order()), request(touchUncounted())),
+    'partial; damage missing orders.*',
+  ],
+  [
+    'a failed request whose job is its only write',
+    failed(() => request(insert('jobs'), send('DELETE FROM jobs', ['jobs']), added('jobs')), request(insert('jobs'))),
+    'partial; damage missing jobs.*',
+  ],
+])('nothing hides %s', check);
+
+test('one clean request does not tell which values of a statement are usual', () => {
+  expect(judge({ clean: () => withoutRows(payOnce()), cut: withoutRows(pay('open')), samples: 1 })).toBe('all');
+});
+
 test('whole rows come before columns, and both before statements', () => {
   const clean = () =>
     request(set('total = total + 5'), step(5), touch('users'), ...order(), insert('mail'), added('mail'));
