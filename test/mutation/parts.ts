@@ -12,6 +12,8 @@ export const speedTests = /300,000 characters|linear time|is bounded/;
 
 const maskingTests = [
   'base/log-redactor.test.ts',
+  'base/redact-sql.test.ts',
+  'base/redact-text.test.ts',
   'evidence/differences.test.ts',
   'evidence/errors/classify.test.ts',
   'evidence/errors/occurrences.test.ts',
@@ -57,12 +59,16 @@ export const parts: Readonly<Record<string, Part>> = {
   guard: {
     sources: ['guard/*.ts'],
     tests: [
+      'guard/decisions.test.ts',
+      'guard/directories.test.ts',
       'guard/failed-reads.test.ts',
+      'guard/fate.test.ts',
       'guard/guard.test.ts',
       'guard/places.test.ts',
+      'guard/reading.test.ts',
       'guard/start-order.test.ts',
+      'guard/starts.test.ts',
       'guard/storage.test.ts',
-      'guard/table.test.ts',
       'guard/wipe.test.ts',
     ],
   },

@@ -4,6 +4,7 @@
  */
 import { Socket } from 'node:net';
 import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
 import fc from 'fast-check';
 import { createViteServer } from 'vitest/node';
 import { findExclusionReason } from './exclusions.ts';
@@ -63,11 +64,21 @@ async function createModuleRunner(): Promise<ModuleRunner> {
   });
   const { ssr } = server.environments;
   if (!('runner' in ssr)) throw new Error('Vite has no module runner');
-  return ssr.runner as ModuleRunner;
+  const runner = ssr.runner as ModuleRunner;
+  runner.evaluator.runInlinedModule = evaluateModule;
+  return runner;
+}
+
+/** Vite's own evaluator seals a module's exports, on which a test could then not spy. */
+async function evaluateModule(context: Readonly<Record<string, unknown>>, code: string): Promise<void> {
+  await runInThisContext(`async (${Object.keys(context).join()}) => {'use strict';${code}\n}`)(
+    ...Object.values(context),
+  );
 }
 
 type ModuleRunner = {
   import(file: string): Promise<unknown>;
+  readonly evaluator: { runInlinedModule: typeof evaluateModule };
   readonly evaluatedModules: {
     getModuleById(id: string): { readonly importers: ReadonlySet<string> } | undefined;
     invalidateModule(module: object): void;
@@ -81,6 +92,7 @@ class TestRunner {
   readonly #staleFiles = new Set<string>();
   readonly #durationsMs = new Map<string, number>();
   readonly #kills = new Map<string, number>();
+  readonly #reloadableTests = new Set<string>();
   #tests: readonly LoadedTest[] = [];
 
   capabilities() {
@@ -116,17 +128,30 @@ class TestRunner {
 
   async mutantRun(options: MutantRunOptions) {
     let failure = await this.#findFailure(options);
-    // If the test also fails without the mutant, an earlier mutant may have damaged a cache or a fixture.
-    const isInDoubt = failure?.test && options.mutantActivation === 'runtime' && (await attempt(failure.test.run));
-    if (isInDoubt) {
+    // A test that cannot run twice, or after a reload, would seem to kill every mutant.
+    if (failure?.test && !(await this.#passesWithoutMutant(failure.test.id, options))) {
+      // An earlier mutant may have damaged a cache or a fixture.
       this.#staleFiles.add(options.sandboxFileName);
-      failure = await this.#findFailure(options);
+      await this.#load();
+      if (!(await this.#passes(failure.test.id)))
+        return { status: 'error', errorMessage: `${failure.test.id} also fails without the mutant` };
+      this.#reloadableTests.add(failure.test.id);
+      if (options.mutantActivation === 'runtime') failure = await this.#findFailure(options);
     }
 
     const nrOfTests = options.testFilter?.length ?? this.#tests.length;
     if (failure === null) return { status: 'survived', nrOfTests };
     const killedBy = failure.test === null ? [] : [failure.test.id];
     return { status: 'killed', killedBy, failureMessage: failure.message, nrOfTests };
+  }
+
+  /** A static mutant is still loaded, so only an earlier reload can tell. */
+  async #passesWithoutMutant(id: string, { mutantActivation }: MutantRunOptions): Promise<boolean> {
+    return mutantActivation === 'static' ? this.#reloadableTests.has(id) : this.#passes(id);
+  }
+
+  async #passes(id: string): Promise<boolean> {
+    return (await this.#runUntilFailure(this.#tests.filter((test) => test.id === id))) === null;
   }
 
   async #findFailure(options: MutantRunOptions): Promise<Failure | null> {

@@ -1,6 +1,7 @@
 /**
  * Stands in for `vitest` while `plugin.ts` loads a test file. It collects the tests, so that they can run again for each
- * mutant. The assertions and the spies are Vitest's own. Fake timers, `vi.mock` and `expect.poll` are not available.
+ * mutant. The assertions and the spies are Vitest's own. There is no `describe`, `vi.mock` or `expect.poll`, and
+ * there are no fake timers or inline snapshots.
  */
 import { chai } from 'vitest';
 
@@ -45,18 +46,11 @@ test.each = (rows: readonly unknown[]) => (name: string, body: (...values: unkno
   for (const row of rows) test(name, () => (isTable && Array.isArray(row) ? body(...row) : body(row)));
 };
 
-export const describe = (_name: string, declare: Step): unknown => declare();
 export const afterEach = (step: Step): unknown => afterEachSteps.push(step);
 export const onTestFinished = (step: Step): unknown => finishSteps.push(step);
 
 /** The tests run again later. Their temporary files are removed with the sandbox, which holds `TMPDIR`. */
 export function afterAll(): void {}
 
-const normalizeSpaces = (text: string): string => text.trim().replaceAll(/\s+/g, ' ');
-
 // Snapshot files pin wording, so they kill no mutant.
 chai.Assertion.addMethod('toMatchSnapshot', () => {});
-chai.Assertion.addMethod('toMatchInlineSnapshot', function (this: object, snapshot: string) {
-  const received = `"${chai.util.flag(this, 'object')}"`;
-  chai.assert.equal(normalizeSpaces(received), normalizeSpaces(snapshot));
-});
