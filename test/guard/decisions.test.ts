@@ -5,6 +5,7 @@ import type { ContainerChange, ContainerData, DataFate, MemberData, StackChange 
 import type { StackState } from '../../source/model/view.ts';
 import { etcdDataRules } from '../../source/systems/etcd/data.ts';
 import { postgresDataRules } from '../../source/systems/postgres/data.ts';
+import { redisDataRules } from '../../source/systems/redis/data.ts';
 import { systems } from '../../source/systems/systems.ts';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -106,6 +107,14 @@ test.each<[string, Record<string, Member>, Change[], Partial<StackChange>, strin
     {},
     'safe',
   ],
+  [
+    'a stop of a container with --rm',
+    { a: { isRemovedOnStop: true } },
+    [{ ...a, disruption: 'stop' }],
+    {},
+    'data-loss',
+  ],
+  ['a restart of such a container', { a: { isRemovedOnStop: true } }, [a], {}, 'safe'],
   ['a restart of an unknown container', { a: {} }, [{ container: 'gone' }], {}, 'safe'],
 ])('%s', (_, members, changes, more, expected) => {
   tolerate(1);
@@ -123,6 +132,24 @@ test('a leader that steps down without its data still needs a replica that answe
   vi.spyOn(systems.patroni, 'canLose').mockReturnValue(1);
   expect(summarize(ask({ a: volatile, b: {} }, [a], {}, 'patroni'))).toBe('warning');
   expect(summarize(ask({ a: volatile, b: silent }, [a], {}, 'patroni'))).toBe('data-loss');
+});
+
+test.each<[string, DataFate, Partial<ContainerChange>, string]>([
+  ['keeps its files', { ...lost, keepsFiles: true }, {}, 'warning'],
+  ['loses them', lost, {}, 'data-loss'],
+  ['gets another volume', kept, { remounts: [{ path: '/data', from: 'a', to: 'b' }] }, 'data-loss'],
+  ['is removed', lost, { disruption: 'remove' }, 'warning'],
+])('a replica that needs its files to rejoin, and %s', (_, fate, change, expected) => {
+  vi.spyOn(postgresDataRules, 'refills').mockImplementation((_report, keepsFiles) => (keepsFiles ? 'yes' : 'no'));
+  expect(summarize(ask({ a: {}, b: { fate } }, [{ ...b, ...change }]))).toBe(expected);
+});
+
+test('a replica may become the leader if any of several sources is changed', () => {
+  vi.spyOn(redisDataRules, 'sources').mockReturnValue(['a', 'c']);
+  vi.spyOn(redisDataRules, 'copies').mockReturnValue(['b']);
+  const members = { a: {}, b: volatile, c: silent };
+  expect(summarize(ask(members, [b], {}, 'redis'))).toBe('warning');
+  expect(summarize(ask(members, [a, b], {}, 'redis'))).toBe('data-loss');
 });
 
 test('a doubt names its member, and a fix is marked', () => {

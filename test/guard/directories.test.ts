@@ -40,16 +40,19 @@ test.each(stores)('the program %s and the image %s keep their data in %s', (prog
   expect(findDataDirectory(start('', {}, `example/${image}:1.2`))).toBe(directory);
 });
 
-test.each([...stores, ['minio', 'minio', ''] as const])('only the whole names %s and %s are those of a server', (program, image) => {
-  const isServer = (command: string, name: string): boolean => needsOwnDirectory(start(command, {}, name));
-  expect([isServer(program, 'own'), isServer('', image)]).toEqual([true, true]);
-  expect([isServer(`x${program}`, 'own'), isServer(`${program}x`, 'own'), isServer('', `x${image}`)]).toEqual([
-    false,
-    false,
-    false,
-  ]);
-  expect(isServer('', `${image}x`)).toBe(program === 'sqlservr');
-});
+test.each([...stores, ['minio', 'minio', ''] as const])(
+  'only the whole names %s and %s are those of a server',
+  (program, image) => {
+    const isServer = (command: string, name: string): boolean => needsOwnDirectory(start(command, {}, name));
+    expect([isServer(program, 'own'), isServer('', image)]).toEqual([true, true]);
+    expect([isServer(`x${program}`, 'own'), isServer(`${program}x`, 'own'), isServer('', `x${image}`)]).toEqual([
+      false,
+      false,
+      false,
+    ]);
+    expect(isServer('', `${image}x`)).toBe(program === 'sqlservr');
+  },
+);
 
 test.each<[string, Variables, string | null]>([
   ['mysqld --datadir=/a', {}, '/a'],
@@ -188,6 +191,12 @@ test("a server's setup has an absolute directory, and the included stack has non
   expect(await readDataSetup({ ...redis, workingDirectory: '/srv' }, read)).toMatchObject({ directory: '/srv/files' });
   expect(await readDataSetup({ ...redis, origin: { ...redis.origin, isShipped: true } }, read)).toBeNull();
   expect(await readDataSetup(start('app'), read)).toBeNull();
+});
+
+test("before an image is pulled, a command that has only options is taken for the server's", async () => {
+  const read = async () => null;
+  const setup = await readDataSetup(start('--dir /files'), read, start('redis-server'));
+  expect(setup).toMatchObject({ directory: '/files' });
 });
 
 const onVolume = toMemberData({ directories: ['/data'] }, { areas: [], isRemovedOnStop: false, unit: '' });

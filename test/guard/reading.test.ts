@@ -93,6 +93,7 @@ test.each<[string, Situation, number]>([
   ['an empty, lasting folder', { details: app, platform: { ...withAreas([]), ...isAlwaysEmpty } }, 1],
   ['a folder that cannot be read', { details: app, platform: { ...withAreas(['remove']), isFolderEmpty: refuse } }, 1],
   ['a platform that reads no folders', { details: app, platform: withAreas(['remove']) }, 1],
+  ['an application that is labelled as one', { details: { ...app, labels: { 'paws-top.system': 'backend' } } }, 1],
   ['a member that only discovery has found', { details: app, access: [accessOf('redis', 'db')] }, 0],
 ])('the number of other stores with %s', async (_, situation, count) => {
   expect((await read(situation))?.stores).toHaveLength(count);

@@ -51,8 +51,8 @@ function createFolder(): string {
 
 /** The lines are a second apart, and the first is at 1 s. */
 function toLog(lines: readonly string[]) {
-  const text = lines.map((line, index) => `${new Date(1_000 * (index + 1)).toISOString()} ${line}\n`).join('');
-  return { stream: Readable.from([Buffer.from(text)]), framed: false };
+  const chunks = lines.map((line, index) => Buffer.from(`${new Date(1_000 * (index + 1)).toISOString()} ${line}\n`));
+  return { stream: Readable.from(chunks), framed: false };
 }
 
 test('a removal moves the leader first, and only the removal of everything is a take-down', () => {
@@ -287,6 +287,15 @@ test("a member's log is reduced to the matching lines and the last one", async (
   expect(await read(async () => toLog(['a', 'role 1']))).toEqual(['role 1']);
   expect(await read(() => Promise.reject(unsupported))).toEqual([]);
   await expect(read(() => Promise.reject(timeout))).rejects.toBe(timeout);
+});
+
+test('enough of a data file is read to judge it', async () => {
+  const readEntry = vi.fn(async (_id: string, _path: string, _maxBytes: number) => null);
+  const parts = { openFiles: async () => ({ readEntry }) };
+  await describeMember(redis(), parts).readFiles(['/sentinel.conf']);
+  await checkContainerStart(toPlatform(parts), redis({}, { argv: ['redis-server', '--appendonly', 'yes'] }));
+  const limits = readEntry.mock.calls.map(([, , maxBytes]) => maxBytes);
+  expect(new Set(limits)).toEqual(new Set([256 * 2 ** 10, 8 * 2 ** 20]));
 });
 
 function mockOrder(order: OrderStart): void {

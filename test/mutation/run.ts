@@ -50,7 +50,13 @@ async function runStryker(name: string, part: Part, workDir: string): Promise<Re
   };
   writeFileSync(configPath, JSON.stringify(config));
   // Property tests run again for each mutant, so they try fewer inputs.
-  const env = { PAWS_TEST_PART: name, PAWS_TEST_RUNS: '20', PAWS_TOP_STRICT: '1', TMPDIR: workDir, XDG_STATE_HOME: workDir };
+  const env = {
+    PAWS_TEST_PART: name,
+    PAWS_TEST_RUNS: '20',
+    PAWS_TOP_STRICT: '1',
+    TMPDIR: workDir,
+    XDG_STATE_HOME: workDir,
+  };
   const { failed } = await execa(strykerPath, ['run', configPath], { cwd: root, env, stdio: 'inherit', reject: false });
   if (failed) process.exit(1);
   return JSON.parse(readFileSync(reportPath, 'utf8'));
