@@ -171,7 +171,11 @@ test.each<[string, Record<string, Member>, string]>([
   ['two intact members', { a: volatile, b: {}, c: {} }, 'warning'],
   ['one intact member', { a: volatile, b: {}, c: { ...silent, ...volatile } }, 'data-loss'],
   ['a member that was not inspected', { a: volatile, b: {}, c: { ...silent, isUninspected: true } }, 'data-loss'],
-  ['an intact learner', { a: volatile, b: {}, c: { ...silent, ...volatile }, learner: {} }, 'data-loss'],
+  [
+    'two intact learners',
+    { a: volatile, b: {}, c: { ...silent, ...volatile }, learner1: {}, learner2: {} },
+    'data-loss',
+  ],
   ['its data, and no quorum', { a: {}, b: { ...silent, ...volatile }, c: { ...silent, ...volatile } }, 'safe'],
 ])('the removal of a voter with %s', (_, members, expected) => {
   vi.spyOn(etcdDataRules, 'quorum').mockReturnValue({ voters: ['a', 'b', 'c'], needed: 0 });

@@ -788,6 +788,33 @@ test.each<Case>([
     failed(() => request(insert('jobs'), send('DELETE FROM jobs', ['jobs']), added('jobs')), request(insert('jobs'))),
     'partial; damage missing jobs.*',
   ],
+  [
+    "a cache's new row beside a value that is calculated twice",
+    {
+      clean: (index) => request(set('total = 5', ['carts', 'cache']), ...varyingStep('carts')(index)),
+      cut: request(
+        setTotal(6),
+        read(),
+        set('total = 7', ['carts', 'cache']),
+        ...varyingStep('carts')(1),
+        added('cache'),
+      ),
+    },
+    'repeated; harmless unexpected cache.* cache; damage repeated carts',
+  ],
+  [
+    'a repeated step whose columns are not known to be adjusted',
+    sendTwice(() => withChange(set('total = total + 5'), { adjusted: [] })),
+    'repeated; damage repeated carts',
+  ],
+  [
+    'a repeated insert of a new value, with its attempts',
+    sendTwice(
+      () => withChange(insert('carts'), { columns: ['attempts', 'state'] }),
+      (index) => [added('carts', fresh(index))],
+    ),
+    'repeated; damage repeated carts',
+  ],
 ])('nothing hides %s', check);
 
 test('one clean request does not tell which values of a statement are usual', () => {
