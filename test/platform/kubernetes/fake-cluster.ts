@@ -10,7 +10,7 @@ import { WebSocketServer } from 'ws';
 import { addressOf, selectTarget } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
 import { connectKubernetes } from '../../../source/platform/kubernetes/kubernetes.ts';
 import type { ContainerStatus, Pod } from '../../../source/platform/kubernetes/objects.ts';
-import { base64, ca, folderWith, kubeconfigOf, listen, reply } from './mock-server.ts';
+import { base64, ca, folderWith, holdPort, kubeconfigOf, listen, reply } from './mock-server.ts';
 
 type State = NonNullable<ContainerStatus['state']>;
 type Result = { readonly output?: string; readonly exitCode?: number };
@@ -166,6 +166,8 @@ export async function startFakeCluster(initial: readonly Pod[]) {
     socket.close();
   });
 
+  // These hooks run in reverse order, so the server has stopped by then.
+  onTestFinished(() => holdPort(port));
   const { port } = await listen(server);
   // Without a CA, each client would load all of the system's.
   const cluster = { server: `http://127.0.0.1:${port}`, 'certificate-authority-data': base64(ca) };

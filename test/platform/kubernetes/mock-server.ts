@@ -60,6 +60,15 @@ export async function listen(server: Server) {
   return { port, sockets, stop, restart: () => start(port) };
 }
 
+/** A platform's watches outlive it by 10 s. While they reconnect, their port must not go to another test's server. */
+export function holdPort(port: number): void {
+  const holder = createServer((socket) => socket.destroy());
+  // Another process may have taken the port in this moment.
+  holder.on('error', () => {});
+  holder.listen(port, '127.0.0.1').unref();
+  setTimeout(() => holder.close(), 30_000).unref();
+}
+
 export type Received = {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
