@@ -15,6 +15,7 @@ import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import {
@@ -50,7 +51,6 @@ import {
   unavailablePostgresProblem,
   type Writability,
 } from './leader.ts';
-import { formatPatronictl } from './patronictl.ts';
 import { buildPatroniRow, findPostgresProblems, isStreamDropped, isStreaming, isSyncRole, sendLagOf } from './rows.ts';
 import type { PatroniProbeResult, PatroniReport, PatroniRow, PatroniSettings } from './types.ts';
 
@@ -552,4 +552,25 @@ function adviseResume(nodes: readonly PatroniNode[], { engine }: Snapshot): stri
   const node = nodes.find(({ presence }) => presence === 'current') ?? nodes[0];
   const { command, isForMember } = formatPatronictl(['resume', '--wait'], node, engine);
   return `When the maintenance is over, use the action "Maintenance off", or run${isForMember ? ' on a member' : ''}:\n${command}`;
+}
+
+/** `isForMember`: the command does not enter a container by itself, so the user must run it on a member. */
+type PatronictlCommand = { readonly command: string; readonly isForMember: boolean };
+
+/** Writes a command for a fix. */
+export function formatPatronictl(
+  args: readonly string[],
+  node: PatroniNode | undefined,
+  engine: Snapshot['engine'],
+): PatronictlCommand {
+  const source = node?.localSettings?.source;
+  const scope = node?.reading.value?.scope;
+  const config = source?.startsWith('/') ? ['-c', source] : [];
+  const call = ['patronictl', ...config, ...args, ...(scope ? [scope] : [])];
+
+  const cli = /^(Docker|Podman)/.exec(engine.version ?? '')?.[1]?.toLowerCase();
+  const container = node?.containerInfo;
+  const canExec = cli !== undefined && container != null && container.host === undefined;
+  const words = canExec ? [cli, 'exec', container.name, ...call] : call;
+  return { command: words.map((word) => quoteForShell(sanitizeLine(word))).join(' '), isForMember: !canExec };
 }

@@ -9,7 +9,7 @@ import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
 import { type PatroniStoredState, parsePatroniStoredState } from '../dcs/etcd/stored-state.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';
 import { buildPatroniNodes, type PatroniNode } from '../leader.ts';
-import { formatPatronictl } from '../patronictl.ts';
+import { formatPatronictl } from '../rules.ts';
 import { findStatus, isWaitingWithoutData, readClusterKey } from './empty-members.ts';
 
 export const emptyCandidatesSearch: CauseSearch = {
