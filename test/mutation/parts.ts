@@ -41,7 +41,7 @@ export const parts: Readonly<Record<string, Part>> = {
     ],
   },
   services: {
-    sources: ['stack/services/lifecycle.test.ts', 'stack/services/state.ts'],
+    sources: ['stack/services/state.ts'],
     tests: ['stack/services/lifecycle.test.ts', 'stack/services/state.test.ts', 'actions/jobs/kinds.test.ts'],
   },
   drills: {
