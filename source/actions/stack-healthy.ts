@@ -7,7 +7,7 @@ import { orderByCause } from '../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../stack/causes/lasting.ts';
 import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
-import { type Diagnosis, describeCause, lastingSummary, toDiagnosis } from './project/diagnosis.ts';
+import { type Diagnosis, describeCause, lastingSummary, scheduleDiagnoses, toDiagnosis } from './project/diagnosis.ts';
 import { OutputError } from './project/progress.ts';
 
 /** Long enough to start the containers, elect a leader, resume replication and outlast Sentinel's 30 s TILT mode. */
@@ -68,17 +68,20 @@ function diagnose(dependencies: ActionDependencies): Diagnosis | null {
 async function failOnLastingCause(dependencies: ActionDependencies, signal: AbortSignal): Promise<never> {
   // An inspection's findings stay in the verdict until the next one, so the first is followed by others.
   let hasInspected = false;
-  for (;;) {
-    await sleep(checkIntervalMs, undefined, { signal });
-    const state = dependencies.stackState();
-    if (state === null) continue;
-    if (!hasInspected && !mayHaveLastingCause(serverProblemsOf(state.report.verdict), state.snapshot)) continue;
-
+  const findLastingCauses = scheduleDiagnoses(async () => {
     // The snapshot may be older than the start of a container.
     await dependencies.refresh();
     await dependencies.inspect?.();
     hasInspected = true;
-    const causes = diagnose(dependencies)?.lastingCauses ?? [];
+    return diagnose(dependencies);
+  });
+  for (;;) {
+    await sleep(checkIntervalMs, undefined, { signal });
+    const state = dependencies.stackState();
+    if (state === null) continue;
+
+    const isSuspect = hasInspected || mayHaveLastingCause(serverProblemsOf(state.report.verdict), state.snapshot);
+    const causes = await findLastingCauses(isSuspect);
     if (causes.length > 0)
       throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
   }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDiagnosis } from '../../source/actions/project/diagnosis.ts';
 import { waitForHealthyServices } from '../../source/actions/project/up/wait.ts';
 import { waitForStackHealthy } from '../../source/actions/stack-healthy.ts';
@@ -112,4 +112,24 @@ test("the screen's start stops at a lasting cause", async () => {
     code: 'precondition.lasting-cause',
     message: expect.stringContaining('patronictl resume'),
   });
+});
+
+test("the screen's start also stops at a cause that only an inspection finds", async () => {
+  let state = stateOf(h.noLeader);
+  let elapsedMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => elapsedMs);
+  onTestFinished(() => clock.mockRestore());
+  const dependencies = {
+    stackState() {
+      elapsedMs += 30_000;
+      return state;
+    },
+    async inspect() {
+      state = stateOf(...afterPowerCut);
+    },
+    refresh: async () => {},
+    waitUntil: () => new Promise(() => {}),
+  };
+  const context = { dependencies: dependencies as unknown as ActionDependencies, signal: new AbortController().signal };
+  await expect(waitForStackHealthy(context, 0)).rejects.toMatchObject({ code: 'precondition.lasting-cause' });
 });

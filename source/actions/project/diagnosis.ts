@@ -44,6 +44,28 @@ export async function diagnoseProject(
   return state === null ? null : toDiagnosis(problemsOf(state.report.verdict), state, supervision);
 }
 
+/** A diagnosis reads logs, so it must not take the processor from a slow start. It never decides by the time. */
+const diagnosisIntervalMs = { suspect: 3_000, otherwise: 20_000 };
+
+/** Returns a function that diagnoses the stack if that is due, and otherwise finds nothing. */
+export function scheduleDiagnoses(
+  diagnose: (() => Promise<Diagnosis | null>) | undefined,
+): (isSuspect?: boolean) => Promise<readonly Finding[]> {
+  const startedAt = performance.now();
+  let diagnosedAt: number | null = null;
+  return async (isSuspect) => {
+    const elapsedMs = performance.now() - (diagnosedAt ?? startedAt);
+    const isDue = isSuspect
+      ? diagnosedAt === null || elapsedMs > diagnosisIntervalMs.suspect
+      : elapsedMs > diagnosisIntervalMs.otherwise;
+    if (!isDue) return [];
+
+    const diagnosis = await diagnose?.();
+    diagnosedAt = performance.now();
+    return diagnosis?.lastingCauses ?? [];
+  };
+}
+
 /** Returns the lines of a cause, its evidence and its fix. */
 export const describeCause = (cause: Finding): readonly string[] => [
   `cause: ${cause.text}`,

@@ -3,11 +3,10 @@
 import { openSync } from 'node:fs';
 import process from 'node:process';
 import { WriteStream } from 'node:tty';
-import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
+import { describeCause, diagnoseProject, lastingSummary, scheduleDiagnoses } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
 import { OutputError, type ProgressReporter } from '../../actions/project/progress.ts';
-import { scheduleDiagnoses } from '../../actions/project/up/wait.ts';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { isInBackground } from '../../base/process/interactive.ts';

@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { compareByName } from '../../../base/topology.ts';
-import { type Finding, problemsOf } from '../../../model/finding.ts';
+import { problemsOf } from '../../../model/finding.ts';
 import { assertValidProjectFiles } from '../../../model/snapshot.ts';
 import type { Monitor } from '../../../monitor/types.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -16,7 +16,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
 import { orderByCause } from '../../../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../../../stack/causes/lasting.ts';
-import { type Diagnosis, describeCause, lastingSummary } from '../diagnosis.ts';
+import { type Diagnosis, describeCause, lastingSummary, scheduleDiagnoses } from '../diagnosis.ts';
 import { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from '../progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing, and `isSuspect` asks for a diagnosis. */
@@ -59,9 +59,6 @@ export type HealthWaitOptions = {
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
 };
-
-/** A diagnosis reads logs, so it must not take the processor from a slow start. It never decides by the time. */
-const diagnosisIntervalMs = { suspect: 3_000, otherwise: 20_000 };
 
 /**
  * Waits until the stack is ready, showing each service's state. On timeout, or once waiting cannot help, prints the
@@ -116,25 +113,6 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     }
     await sleep(intervalMs, undefined, { signal });
   }
-}
-
-/** Returns a function that diagnoses the stack if that is due, and otherwise finds nothing. */
-export function scheduleDiagnoses(
-  diagnose: HealthWaitOptions['diagnose'],
-): (isSuspect?: boolean) => Promise<readonly Finding[]> {
-  const startedAt = performance.now();
-  let diagnosedAt: number | null = null;
-  return async (isSuspect) => {
-    const elapsedMs = performance.now() - (diagnosedAt ?? startedAt);
-    const isDue = isSuspect
-      ? diagnosedAt === null || elapsedMs > diagnosisIntervalMs.suspect
-      : elapsedMs > diagnosisIntervalMs.otherwise;
-    if (!isDue) return [];
-
-    const diagnosis = await diagnose?.();
-    diagnosedAt = performance.now();
-    return diagnosis?.lastingCauses ?? [];
-  };
 }
 
 /** The reasons and the logs are printed only if there is no diagnosis. */
