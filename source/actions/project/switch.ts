@@ -4,6 +4,7 @@ import { formatFullList } from '../../base/format.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { ProjectEngine } from '../../platform/compose/project/config.ts';
+import type { LaunchedService } from '../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { remember } from './apply.ts';
 import { listDepartures } from './departures.ts';
@@ -57,9 +58,10 @@ export async function rememberProfiles(
   engine: ProjectEngine,
   project: ComposeProject,
   profiles: readonly string[],
+  undone: readonly LaunchedService[] = [],
 ): Promise<void> {
   const profilesOff = listConfiguredProfiles(project).filter((name) => !profiles.includes(name));
-  await remember(engine, { project }, await engine.platform.list(project.name), { profiles, profilesOff });
+  await remember(engine, { project }, await engine.platform.list(project.name), { profiles, profilesOff, undone });
 }
 
 /** Its own failure is only logged, so that the error of the start is not lost. */
@@ -73,7 +75,7 @@ async function revert(
   try {
     await rememberProfiles(engine, project, profiles);
     await removeAddedServices({ ...failed, engine }, execution);
-    await rememberProfiles(engine, project, profiles);
+    await rememberProfiles(engine, project, profiles, failed.launch.services);
     await restoreServices({ ...failed, engine }, removed.filter(isAlive), execution);
     execution.onReverted('the profiles are as before');
   } catch (error) {

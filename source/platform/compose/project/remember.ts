@@ -14,6 +14,8 @@ export type LaunchChoice = Pick<LastStart, 'profiles'> & {
   readonly planned?: readonly ResolvedLaunchService[];
   /** The change has failed, so the containers that are missing were not left out on purpose. */
   readonly hasFailed?: boolean;
+  /** The services as they were before a start that has been undone, whose containers must leave no trace. */
+  readonly undone?: readonly LaunchedService[];
 };
 
 /** Saves how the project runs now. `choice` is what the user has just selected. @throws StackError `precondition` */
@@ -48,7 +50,9 @@ export async function rememberLaunch(
 }
 
 function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined): RememberedService | undefined {
-  const { containers, remembered } = service;
+  const { containers } = service;
+  const earlier = choice?.undone?.find(({ declared }) => declared.name === service.declared.name);
+  const { remembered } = earlier?.containers.length === 0 && containers.length === 0 ? earlier : service;
   // Without its details, the service would seem to have been removed.
   if (service.omitted?.length) return remembered;
 
