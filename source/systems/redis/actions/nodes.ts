@@ -70,6 +70,17 @@ export async function readReplicaPriority({ session }: RedisNodeHandle): Promise
 }
 
 /**
+ * The included stack's start script keeps a node's priority at 0 until it has its role, and then sets the configured one.
+ * It marks the node with a label in this setting (compose/redis/start, `label`).
+ */
+export async function mayBeHeldByStartScript(node: RedisNodeHandle): Promise<boolean> {
+  if ((await readReplicaPriority(node)) !== 0) return false;
+  const [reply] = await node.session.send(['config', 'get', 'cluster-announce-hostname']);
+  const label = stringOrEmpty(redisReplyToObject(reply)['cluster-announce-hostname']);
+  return /\.\d{13}\./.test(label);
+}
+
+/**
  * Sets `replica-priority` and rewrites the node's config file, if it has one. The rewrite is needed because a Sentinel
  * saves a temporary priority to that file when it changes the node's role. @throws StackError
  */

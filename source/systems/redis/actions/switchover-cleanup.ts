@@ -15,6 +15,7 @@ import {
   findMonitoredRedisNodes,
   findNodeByAddress,
   isFailoverInProgress,
+  mayBeHeldByStartScript,
   openRedisNodes,
   type RedisNodeHandle,
   type RedisNodeHandles,
@@ -31,10 +32,19 @@ type Priorities = RedisSwitchoverUndo['priorities'];
 export async function createRedisSwitchoverUndo(access: readonly MemberAccess[]): Promise<RedisSwitchoverUndo> {
   const nodes = openRedisNodes(access);
   try {
+    await Promise.all(nodes.redis.map(waitForConfiguredPriority));
     return { op: 'redis-settle', name: 'replica-priority', priorities: await readReplicaPriorities(nodes.redis) };
   } finally {
     nodes.close();
   }
+}
+
+/** The script would overwrite the switchover's priority, and the undo would then restore its 0. A 0 that stays is configured. */
+async function waitForConfiguredPriority(node: RedisNodeHandle): Promise<void> {
+  const isReleased = async (): Promise<boolean> =>
+    !(await mayBeHeldByStartScript(node).catch(fallbackOnStackError(false)));
+  const options = { intervalMs: 200, timeoutMs: 20_000, what: `${node.member.name} has finished its start` };
+  await pollUntilTrue(isReleased, options).catch(fallbackOnStackError(undefined));
 }
 
 export async function readReplicaPriorities(redis: readonly RedisNodeHandle[]): Promise<Priorities> {
