@@ -81,9 +81,9 @@ export function guardAction(action: Action): Action {
   };
 }
 
-/** Capitalises only "a" and "cannot", because any other first word may be a member's name. */
+/** Capitalises only "a", "an" and "cannot", because any other first word may be a member's name. */
 const toSentence = (text: string): string =>
-  `${text.replace(/^(a|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
+  `${text.replace(/^(an?|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
 
 /** Adds the guard's findings to the preview, and lists harmful choices last. `answers[i]` is about `choices[i]`. */
 function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], answers: readonly GuardAnswer[]) {

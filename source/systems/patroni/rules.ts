@@ -27,6 +27,7 @@ import {
 } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
+import type { PatronictlCommand } from '../advice/risky-fixes/patroni.ts';
 import { findWriteState } from '../contract/clusters.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { assessDcs, type DcsAssessment } from './dcs/assess.ts';
@@ -553,9 +554,6 @@ function adviseResume(nodes: readonly PatroniNode[], { engine }: Snapshot): stri
   const { command, isForMember } = formatPatronictl(['resume', '--wait'], node, engine);
   return `When the maintenance is over, use the action "Maintenance off", or run${isForMember ? ' on a member' : ''}:\n${command}`;
 }
-
-/** `isForMember`: the command does not enter a container by itself, so the user must run it on a member. */
-type PatronictlCommand = { readonly command: string; readonly isForMember: boolean };
 
 /** Writes a command for a fix. */
 export function formatPatronictl(

@@ -9,7 +9,8 @@ type Election = {
   readonly areOthersDown: boolean;
 };
 
-type MemberCommand = { readonly command: string; readonly isForMember: boolean };
+/** `isForMember`: the command does not enter a container by itself, so the user must run it on a member. */
+export type PatronictlCommand = { readonly command: string; readonly isForMember: boolean };
 
 export const patroniRiskyFixes = {
   /** For a replica whose log shows that it lacks WAL or has diverged. The action checks that the copy can be made. */
@@ -30,7 +31,7 @@ export const patroniRiskyFixes = {
   }),
 
   /** Every member that Patroni may promote is empty. `failover` names the replica with the most WAL. */
-  promoteSurvivor: defineRiskyFix<{ candidate: string; failover: MemberCommand; areAllKnown: boolean }>({
+  promoteSurvivor: defineRiskyFix<{ candidate: string; failover: PatronictlCommand; areAllKnown: boolean }>({
     precondition: ({ areAllKnown }) => areAllKnown,
     advice: ({ candidate, failover }) =>
       `Bring the volumes back. If they are gone for good, promote ${candidate}${failover.isForMember ? ' with this command on a member' : ''}; the others then copy it.`,

@@ -71,13 +71,15 @@ export async function readReplicaPriority({ session }: RedisNodeHandle): Promise
 
 /**
  * The included stack's start script keeps a node's priority at 0 until it has its role, and then sets the configured one.
- * It marks the node with a label in this setting (compose/redis/start, `label`).
+ * It marks the node with a label in this setting (compose/redis/start, `label`). The label leaves the phase `waiting` just
+ * before the priority changes, so a 0 after that is `possible`: it is about to end, or it is the configured one.
  */
-export async function mayBeHeldByStartScript(node: RedisNodeHandle): Promise<boolean> {
-  if ((await readReplicaPriority(node)) !== 0) return false;
+export async function readPriorityHold(node: RedisNodeHandle): Promise<'none' | 'possible' | 'certain'> {
+  if ((await readReplicaPriority(node)) !== 0) return 'none';
   const [reply] = await node.session.send(['config', 'get', 'cluster-announce-hostname']);
   const label = stringOrEmpty(redisReplyToObject(reply)['cluster-announce-hostname']);
-  return /\.\d{13}\./.test(label);
+  if (!/\.\d{13}\./.test(label)) return 'none';
+  return label.startsWith('waiting.') ? 'certain' : 'possible';
 }
 
 /**

@@ -6,7 +6,7 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import { pollUntilTrue, retryOnce } from '../../../base/wait.ts';
+import { pollUntilTrue, retryOnce, waitUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { RedisSwitchoverUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
@@ -15,11 +15,11 @@ import {
   findMonitoredRedisNodes,
   findNodeByAddress,
   isFailoverInProgress,
-  mayBeHeldByStartScript,
   openRedisNodes,
   type RedisNodeHandle,
   type RedisNodeHandles,
   readMonitoredMasterName,
+  readPriorityHold,
   readReplicaPriority,
   readReplicationStatus,
   readSentinelMasterAddress,
@@ -39,12 +39,17 @@ export async function createRedisSwitchoverUndo(access: readonly MemberAccess[])
   }
 }
 
-/** The script would overwrite the switchover's priority, and the undo would then restore its 0. A 0 that stays is configured. */
+/**
+ * The included stack's start script would overwrite the switchover's priority, and the undo would then restore its 0.
+ * @throws StackError if the node cannot be read, or is still starting
+ */
 async function waitForConfiguredPriority(node: RedisNodeHandle): Promise<void> {
-  const isReleased = async (): Promise<boolean> =>
-    !(await mayBeHeldByStartScript(node).catch(fallbackOnStackError(false)));
-  const options = { intervalMs: 200, timeoutMs: 20_000, what: `${node.member.name} has finished its start` };
-  await pollUntilTrue(isReleased, options).catch(fallbackOnStackError(undefined));
+  const readHold = () => retryOnce(() => readPriorityHold(node));
+  const isReleased = await waitUntil(async () => (await readHold()) === 'none', { intervalMs: 200, timeoutMs: 20_000 });
+  if (isReleased || (await readHold()) !== 'certain') return;
+
+  const message = `cannot switch the Redis master, because ${node.member.name} has not finished its start; read its log, and try again`;
+  throw new StackError('precondition.unhealthy', message);
 }
 
 export async function readReplicaPriorities(redis: readonly RedisNodeHandle[]): Promise<Priorities> {
