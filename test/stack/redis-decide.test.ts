@@ -241,3 +241,21 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Omit<Situation, 'me'>, string
 ])('a node that begins to lead %s', async (_, situation, expected) => {
   expect(await run({ me: 'r1', ...situation }, 'date() { echo 99; }; open_gaps')).toBe(expected);
 });
+
+test.runIf(Number(bashVersion) >= 4).each([
+  ['redis-1', 'redis-1', 'behind'],
+  ['redis-1', 'redis-0', 'safe'],
+  ['redis-2', 'redis-1', 'safe'],
+])('with the names of pods, %s with data from %s beside a gap of redis-1 is %s', async (me, master, expected) => {
+  const situation = {
+    me,
+    nodes: { r1: { ...promoted('r1'), gaps: 'v1_redis-1-redis-0-10-1-100' } },
+    variables: `own_written=20 own_master=${master}`,
+  };
+  expect(await run(situation, 'is_behind_gap r1 && echo behind || echo safe')).toBe(expected);
+});
+
+test.runIf(Number(bashVersion) >= 4)('the gaps of a pod are closed', async () => {
+  const command = 'gaps_without v1_redis-1-redis-0-10-1-100_redis-2-redis-0-10-1-100 redis-0 redis-1';
+  expect(await run({ me: 'r1', nodes: {} }, command)).toBe('v1_redis-2-redis-0-10-1-100');
+});
