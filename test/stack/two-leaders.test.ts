@@ -54,6 +54,7 @@ test.each<[DiscoveryRules, Partial<MemberConfig> & { argv?: string[] }, string[]
   [redisDiscovery, { env: { ...redisReplica, BITNAMI_APP_NAME: 'redis' } }, ['b', 'a']],
   [redisDiscovery, { env: redisReplica }, []],
   [redisDiscovery, { argv: script('redis-server --replicaof $REDIS_MASTER_HOST 1'), env: redisReplica }, ['b', 'a:1']],
+  [redisDiscovery, { argv: script(`redis-server --replicaof \${MASTER:-a} 1`) }, ['b', 'a:1']],
   [redisDiscovery, { env: { REDIS_EXTRA_FLAGS: '--replicaof a 1', BITNAMI_APP_NAME: 'redis' } }, ['b', 'a:1']],
   [redisDiscovery, { env: { VALKEY_EXTRA_FLAGS: '--replicaof a 1', VALKEY_VERSION: '8' } }, ['b', 'a:1']],
   [redisDiscovery, { argv: ['/entrypoint.sh'], env: { REDIS_ARGS: '--replicaof a 1' } }, ['b', 'a:1']],

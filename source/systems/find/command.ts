@@ -157,4 +157,4 @@ function unquote(arg: string, env: Readonly<Record<string, string>>): string {
 
 /** Joins a command's words, and fills in the variables that a shell in it would. */
 export const expandCommand = (argv: readonly string[], env: Readonly<Record<string, string>>): string =>
-  argv.join(' ').replace(/\$\{?(\w+)\}?/g, (variable: string, key: string) => env[key] ?? variable);
+  expand(argv.join(' '), env);
