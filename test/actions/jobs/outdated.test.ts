@@ -21,3 +21,16 @@ test('images are read again when that is due, and a failed read is named', async
   await expect.poll(() => watch.hasChanged(subject, shown)).toBe(true);
   expect(await watch.read(subject)).toEqual({ ids: [], unchecked: expect.stringContaining('no answer') });
 });
+
+test('a reading that ends after a later one does not look like a change', async () => {
+  const slow = Promise.withResolvers<never>();
+  const inspectImage = vi.fn().mockReturnValueOnce(slow.promise).mockResolvedValue({ id: 'sha256:1' });
+  const subject = { platform: { inspectImage } as unknown as Platform, jobs: [job], containers: [job] };
+  const watch = new JobImageWatch();
+  const earlier = watch.read({ ...subject, containers: [] });
+  const shown = await watch.read(subject);
+
+  slow.reject(new StackError('timeout.condition', 'no answer'));
+  await earlier;
+  expect(watch.hasChanged(subject, shown)).toBe(false);
+});

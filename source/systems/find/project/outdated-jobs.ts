@@ -39,11 +39,13 @@ export class JobImageWatch {
     this.#key = key;
     this.#hasThrown = false;
     this.#readAt = Date.now();
-    this.#reading = this.#find(subject).then((result) => {
-      this.#latest = result;
+    const reading = this.#find(subject).then((result) => {
+      // A slow reading may end after the next one.
+      if (this.#reading === reading) this.#latest = result;
       return result;
     });
-    return this.#reading;
+    this.#reading = reading;
+    return reading;
   }
 
   /** Whether a later reading differs from `shown`. Starts the next reading when it is due, and does not wait for it. */
