@@ -105,7 +105,9 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
   const upstream = ['replicaof', 'slaveof']
     .map((name) => optionValue(options, name) ?? directives?.[name])
     .find(Boolean);
-  const master = upstream?.match(/[^\s"']+/)?.[0];
+  const host = upstream?.match(/[^\s"']+/)?.[0];
+  // `replicaof no one` declares a master.
+  const master = host?.toLowerCase() === 'no' ? undefined : host;
   if (server === undefined || directives === null) {
     const showsAppendOnly = files.loads !== files.snapshot;
     return { directory: setting('dir'), ...(showsAppendOnly && files), master, source, isCertain: false };

@@ -97,9 +97,16 @@ function findEntrypointOptions(env: MemberConfig['env'], argv: readonly string[]
   return argv.includes('/entrypoint.sh') ? (env.REDIS_ARGS ?? '') : '';
 }
 
+/** Returns the host that Bitnami's image replicates from. It uses that variable only in replica mode (libredis.sh). */
+export function findBitnamiMaster(env: MemberConfig['env']): string | null {
+  const mode = env.REDIS_REPLICATION_MODE ?? env.VALKEY_REPLICATION_MODE;
+  const host = env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
+  return host && isBitnamiImage(env) && (mode === 'slave' || mode === 'replica') ? host : null;
+}
+
 /**
- * Finds the master that a server is told to replicate from, also in a script that writes its configuration. Bitnami's
- * images use their host variable only in replica mode (libredis.sh). REDIS_PEERS lists the included stack's nodes.
+ * Finds the master that a server is told to replicate from, also in a script that writes its configuration.
+ * REDIS_PEERS lists the included stack's nodes.
  */
 function findDeclaredSet(
   { args, env, file }: MemberConfig,
@@ -112,9 +119,8 @@ function findDeclaredSet(
   const settings = [command, ...args, findEntrypointOptions(env, argv), `replicaof ${inFile ?? ''}`].join(' ');
   const masters = new Set(listAddresses(settings, replicaOfSetting));
 
-  const mode = env.REDIS_REPLICATION_MODE ?? env.VALKEY_REPLICATION_MODE;
-  const host = env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
-  if (host && isBitnamiImage(env) && (mode === 'slave' || mode === 'replica')) masters.add(host);
+  const inVariables = findBitnamiMaster(env);
+  if (inVariables !== null) masters.add(inVariables);
 
   const peerList = command.includes('/etc/paws/') ? (env.REDIS_PEERS ?? '') : '';
   const peers = peerList.split(/[\s,]+/).filter(Boolean);

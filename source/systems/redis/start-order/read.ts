@@ -6,7 +6,7 @@ import type { StoredMember } from '../../contract/actions/start-order.ts';
 import type { DataSetup, ReadDataFiles } from '../../contract/data-rules.ts';
 import { extractCommands } from '../../find/command.ts';
 import { readRedisSetup } from '../data-setup.ts';
-import { sentinelConfigPaths } from '../discovery.ts';
+import { findBitnamiMaster, sentinelConfigPaths } from '../discovery.ts';
 import { withRedisSession } from '../inspection/client-probe.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
 import { type ReplicationPosition, readPosition } from '../snapshot-keys.ts';
@@ -38,10 +38,7 @@ const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb'
 export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
   const { argv, env, origin } = member.startup;
   const setup = await readRedisSetup({ argv: origin.isShipped ? includedCommand : argv, env }, member.readSettings);
-  // Bitnami's images take the master from variables (bitnami/containers, bitnami/redis/README.md).
-  const isReplica = /^(slave|replica)$/.test(env.REDIS_REPLICATION_MODE ?? env.VALKEY_REPLICATION_MODE ?? '');
-  const inVariables = isReplica ? (env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST) : undefined;
-  return { member, setup, master: setup.master ?? inVariables ?? null };
+  return { member, setup, master: setup.master ?? findBitnamiMaster(env) };
 }
 
 async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
@@ -121,7 +118,9 @@ async function askPosition(member: StoredMember): Promise<ReplicationPosition | 
 
 /** Adds the recorded conflicts. Removes the record of one that has ended, because one side's data is gone. */
 async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeFacts[]> {
-  const isReplaced = ({ data, history }: NodeFacts): boolean => data === 'missing' || history?.kind === 'copied';
+  // A node that has not stopped has its data in memory, even without a file.
+  const isReplaced = ({ state, data, history }: NodeFacts): boolean =>
+    (state === 'stopped' && data === 'missing') || history?.kind === 'copied';
   async function addConflict(node: NodeFacts): Promise<NodeFacts> {
     const key = { project: node.project, name: node.container };
     if (!hasSavedConflict(key)) return node;
@@ -185,6 +184,13 @@ function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
   return loads === snapshot ? [snapshot] : [snapshot, ...listLogNames(loads)];
 }
 
+/**
+ * Commands may follow a timestamp (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first of
+ * them selects a database (src/aof.c, feedAppendOnlyFile).
+ */
+const hasCommands = ({ head }: FileEntry): boolean =>
+  head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n');
+
 /** Takes the entries of `listDataNames`. Returns null if the file that the server loads does not exist. */
 async function readStoredData(
   { loads, snapshot }: DataFiles,
@@ -198,13 +204,12 @@ async function readStoredData(
   if (files.length === 0) return null;
 
   // An append-only file has a manifest, a base that may be an RDB file, and commands (redis.io, "Redis persistence").
-  const isCommands = ({ head }: (typeof files)[number]): boolean => head.toString('latin1', 0, 1) === '*';
-  const isManifest = ({ head }: (typeof files)[number]): boolean => head.toString('latin1', 0, 5) === 'file ';
-  const commands = log.filter(isCommands);
+  const isManifest = ({ head }: FileEntry): boolean => head.toString('latin1', 0, 5) === 'file ';
+  const commands = log.filter(hasCommands);
   const loaded = log.length > 0 ? log.filter((file) => !isManifest(file)) : files;
   const modifiedAt = Math.max(...loaded.map((file) => file.modifiedAt), 0);
   return {
-    hasKeys: loaded.some((file) => isCommands(file) || hasData(file)),
+    hasKeys: loaded.some((file) => hasCommands(file) || hasData(file)),
     isAppendOnly: log.length > 0,
     modifiedAt,
     loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),

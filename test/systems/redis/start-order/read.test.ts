@@ -5,6 +5,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import type { StoredMember } from '../../../../source/systems/contract/actions/start-order.ts';
 import { hasSavedConflict, saveConflict } from '../../../../source/systems/redis/start-order/conflicts.ts';
 import { orderRedisStart } from '../../../../source/systems/redis/start-order/order.ts';
+import { readGroup, readNodeSetup } from '../../../../source/systems/redis/start-order/read.ts';
 
 const key = { project: 'shop', name: 'r1' };
 
@@ -69,4 +70,51 @@ test.each([
   const { dangers } = await orderRedisStart([createMember('r1', first), createMember('r2', second)], null);
   expect(dangers).toEqual([]);
   expect(hasSavedConflict(key)).toBe(false);
+});
+
+test('the record stays beside a running master that has not saved its data yet', async () => {
+  const master = createMember('r2', {
+    state: 'running',
+    isStarted: false,
+    run: { startedAt: 0, endedAt: null, isCleanExit: true },
+    readLog: async () => [{ at: 1, text: '1:M 03 Jan 2027 * MASTER MODE enabled' }],
+    readFiles: async (paths) => paths.map(() => null),
+  });
+  const { candidates } = await orderRedisStart([createMember('r1'), master], null);
+  expect(candidates).toEqual(['r2', 'r1']);
+  expect(hasSavedConflict(key)).toBe(true);
+});
+
+const startWith = (args: readonly string[], env = {}): Partial<StoredMember> => ({
+  startup: { argv: ['redis-server', ...args], env, workingDirectory: '/data', origin: {} },
+});
+const replicaVariables = { REDIS_REPLICATION_MODE: 'slave', REDIS_MASTER_HOST: 'r1' };
+
+test.each([
+  ["Bitnami's variables in its image", startWith([], { ...replicaVariables, BITNAMI_APP_NAME: 'redis' }), 'r1'],
+  ["Bitnami's variables in another image", startWith([], replicaVariables), null],
+  ['REPLICAOF NO ONE', startWith(['--replicaof', 'no', 'one']), null],
+  ['the same in one argument', startWith(['--slaveof NO ONE']), null],
+  ['a host that begins like it', startWith(['--replicaof', 'no-1', '6379']), 'no-1'],
+])('the declared master with %s', async (_, more, expected) => {
+  const { master } = await readNodeSetup(createMember('r2', more));
+  expect(master).toBe(expected);
+});
+
+const emptyPreamble = 'REDIS0009\xff01234567';
+const commands = '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n';
+
+test.each([
+  ['only commands', commands, true],
+  ['commands after an empty snapshot', emptyPreamble + commands, true],
+  ['commands after a timestamp', `#TS:1799000000\r\n${commands}`, true],
+  ['only an empty snapshot', emptyPreamble, false],
+])('an append-only file with %s', async (_, text, hasKeys) => {
+  const file = { kind: 'file', head: Buffer.from(text, 'latin1'), isWhole: true, modifiedAt: 1_000 };
+  const member = createMember('r2', {
+    ...startWith(['--appendonly', 'yes']),
+    readFiles: async (paths) => paths.map((path) => (path === '/data/appendonly.aof' ? (file as never) : null)),
+  });
+  const [node] = await readGroup([await readNodeSetup(member)]);
+  expect(node?.data).toMatchObject({ hasKeys, loggedAt: hasKeys ? 1_000 : null });
 });
