@@ -19,7 +19,7 @@ export function readOwnCommandCount(member: string | null, command: string): num
   return selected.reduce((sum, counts) => sum + (counts?.get(command) ?? 0), 0);
 }
 
-export type CommandCounts = ReadonlyMap<string, number>;
+export type CallsByCommand = ReadonlyMap<string, number>;
 
 /** Commands that succeeded. They are subtracted when a start checks whether other clients have written to a node. */
 const successesByContainer = new Map<string, Map<string, number>>();
@@ -31,4 +31,4 @@ export function countOwnSuccess(container: string, command: string): void {
   successesByContainer.set(container, counts);
 }
 
-export const readOwnSuccesses = (container: string): CommandCounts => new Map(successesByContainer.get(container));
+export const readOwnSuccesses = (container: string): CallsByCommand => new Map(successesByContainer.get(container));

@@ -5,13 +5,13 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { RedisNodeHandle } from '../actions/nodes.ts';
 import { probeKeys } from '../heartbeat.ts';
 import { parseInfoReply } from '../probes/client.ts';
-import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
+import { type CallsByCommand, readOwnSuccesses } from '../probes/own-commands.ts';
 
 /** What a stopped node's files held. `logBytes` is the size of its append-only file; null if that is unknown. */
 export type StoredState = { readonly isEmpty: boolean; readonly logBytes: number | null };
 
 /** The state before the node's start. `ownCommands` is what this process had run on it by then. */
-export type Baseline = StoredState & { readonly ownCommands: CommandCounts };
+export type Baseline = StoredState & { readonly ownCommands: CallsByCommand };
 
 type Info = ReadonlyMap<string, string>;
 
@@ -48,7 +48,7 @@ export async function listForeignWrites(
   return isHarmless ? [] : names.map((name) => name.toUpperCase());
 }
 
-function countOwnCalls({ member }: RedisNodeHandle, { ownCommands }: Baseline): CommandCounts {
+function countOwnCalls({ member }: RedisNodeHandle, { ownCommands }: Baseline): CallsByCommand {
   const totals = [...readOwnSuccesses(member.container)];
   return new Map(totals.map(([name, total]) => [name, total - (ownCommands.get(name) ?? 0)]));
 }
@@ -57,7 +57,7 @@ function countOwnCalls({ member }: RedisNodeHandle, { ownCommands }: Baseline): 
  * The statistics include the commands of scripts, but not the replay of an append-only file, or the expiry of keys
  * (src/server.c, call). A Sentinel's hello message is a PUBLISH, which is no write command.
  */
-async function countForeignCalls({ session }: RedisNodeHandle, own: CommandCounts): Promise<CommandCounts> {
+async function countForeignCalls({ session }: RedisNodeHandle, own: CallsByCommand): Promise<CallsByCommand> {
   const [statistics] = await session.send(['info', 'commandstats']);
   const calls = new Map<string, number>();
   for (const [, name = '', total, failures = 0] of String(statistics).matchAll(statisticsLine)) {
@@ -100,7 +100,7 @@ function parseCounter(output: string): number | null {
 }
 
 /** A heartbeat changes one field. A test write sets a key, and deletes it. */
-function countOwnChanges(own: CommandCounts): number {
+function countOwnChanges(own: CallsByCommand): number {
   const sets = own.get('set') ?? 0;
   return (own.get('hset') ?? 0) + sets + Math.min(sets, own.get('del') ?? 0);
 }

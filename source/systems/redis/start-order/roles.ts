@@ -13,7 +13,7 @@ import type { Snapshot } from '../../../model/snapshot.ts';
 import { type StartContext, type StartTask, startTaskTimeoutMs } from '../../contract/actions/start-order.ts';
 import { openRedisNodes, type RedisAddress, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
-import { type CommandCounts, readOwnSuccesses } from '../probes/own-commands.ts';
+import { type CallsByCommand, readOwnSuccesses } from '../probes/own-commands.ts';
 import type { SentinelMaster } from '../sentinel/types.ts';
 import { clearConflict } from './conflicts.ts';
 import type { StoredState } from './foreign-writes.ts';
@@ -54,6 +54,9 @@ const intervalMs = 200;
 const statusOf = (node: Node | null | undefined) => (node?.reading.status === 'ok' ? node.reading.value : null);
 
 const isMasterNode = (node: Node): boolean => statusOf(node)?.role === 'master';
+
+/** Whether the node runs, but its role is unknown for now. */
+const hasMissedPoll = ({ reading }: Node): boolean => reading.status === 'stale' || reading.status === 'failed';
 
 const hasAnswered = (member: Polled | undefined): boolean => member !== undefined && isAnswer(member.reading);
 
@@ -106,6 +109,10 @@ class GroupView {
     const isSilent = (name: string): boolean => !hasAnswered(members.find(({ container }) => container === name));
     return containers.filter((name) => isSilent(name) && !this.hasExited(name));
   }
+
+  /** Unless a Sentinel has named a master, lists the running ones that have not answered, and may still name one. */
+  listAwaitedSentinels = (sentinels: readonly string[]): readonly string[] =>
+    this.opinions.length > 0 ? [] : this.listSilent(this.listRunning(sentinels));
 }
 
 /** One attempt at a task, repeated after each poll. Returns the remaining obstacle, or null when the task is done. */
@@ -116,7 +123,7 @@ export class RoleKeeper {
   readonly #group: StartedGroup;
   #leader: string;
   /** By container: our own commands before the node's start. They are subtracted, as a server counts only those since. */
-  readonly #ownCommands = new Map<string, CommandCounts>();
+  readonly #ownCommands = new Map<string, CallsByCommand>();
 
   constructor(group: StartedGroup) {
     this.#group = group;
@@ -257,8 +264,8 @@ export class RoleKeeper {
     const pending = new Set(returned);
     return this.#createTask('no other Redis node is a master', async (view, context) => {
       if (view.listSilent([this.#leader]).length > 0) return `there is no answer from ${this.#leader}`;
-      const silent = view.listSilent(view.listRunning(this.#group.sentinels));
-      if (view.opinions.length === 0 && silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+      const silent = view.listAwaitedSentinels(this.#group.sentinels);
+      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
 
       const leader = view.find(this.#leader);
       if (leader === undefined || statusOf(leader)?.role !== 'master' || view.opinions[0]?.named !== leader)
@@ -295,12 +302,14 @@ export class RoleKeeper {
   align(sentinels: readonly string[]): StartTask {
     let awaitedOffset: number | null = null;
     return this.#createTask('clients are sent to the Redis master', async (view, context) => {
-      const silent = view.listSilent(sentinels);
-      if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+      const silent = new Set([...view.listSilent(sentinels), ...view.listAwaitedSentinels(this.#group.sentinels)]);
+      if (silent.size > 0) return `there is no answer from ${formatList([...silent])}`;
 
       const leader = view.find(this.#leader);
       const heir = view.opinions[0]?.named ?? view.find(this.#group.declaredMaster ?? '');
-      if (leader === undefined || heir === undefined || heir === leader || !view.follows(heir, leader)) return null;
+      if (leader === undefined || heir === undefined || heir === leader) return null;
+      if (hasMissedPoll(heir)) return `there is no answer from ${heir.name}`;
+      if (!view.follows(heir, leader)) return null;
 
       awaitedOffset ??= statusOf(leader)?.offset ?? null;
       const status = statusOf(heir);
