@@ -79,16 +79,16 @@ export function failureTolerance(
   // The Sentinels replace only the node that they take for the master.
   if (nodes.some((node) => node.name === sentinels.master && node !== liveMaster)) return 0;
 
-  const failoverCandidates = nodes
-    .filter((node) => isInSync(node, liveMaster, nodes))
-    .filter(({ name, status }) => status?.neverMaster !== true && !sentinels.unusableReplicas.includes(name));
+  const inSync = nodes.filter((node) => isInSync(node, liveMaster, nodes));
+  const failoverCandidates = inSync.filter(
+    ({ name, status }) => status?.neverMaster !== true && !sentinels.unusableReplicas.includes(name),
+  );
   // The Sentinels are unaware of obstacles, so they may pick a replica that has one on every attempt.
   const isBlocked = failoverCandidates.some(({ name }) => hasFailoverObstacle(snapshot, 'redis', name));
   if (isBlocked) return 0;
 
   // A replica that cannot log in to the next master is of no use for a second failover.
   const wouldLoseReplica = failoverCandidates.some(({ name }) => hasNote(snapshot, 'redis.masterauth', name));
-  const inSync = nodes.filter((node) => isInSync(node, liveMaster, nodes));
   const spareReplicas = Math.max(0, inSync.length - (liveMaster.status?.minReplicas ?? 0));
   return Math.min(wouldLoseReplica ? 1 : failoverCandidates.length, spareReplicas);
 }
