@@ -33,6 +33,6 @@ function parseListenAddress(text: string): HostAndPort {
   // Matches `[::1]`, `172.17.0.1` or `localhost`, with an optional `:PORT`.
   const [, ipv6, name, port = '0'] = /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d+))?$/i.exec(address) ?? [];
   const host = ipv6 ?? name;
-  if (host !== undefined && Number(port) < 65_535) return { host, port: Number(port) };
+  if (host !== undefined && Number(port) <= 65_535) return { host, port: Number(port) };
   throw invalidValueError('--listen must be HOST, PORT or HOST:PORT, such as 172.17.0.1:15432');
 }

@@ -14,6 +14,8 @@ import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type ListeningRelay, startRelay } from './relay.ts';
 
+const maxPort = 65_535;
+
 type RelayOptions = {
   readonly env: NodeJS.ProcessEnv;
   /** Unless the port is 0, further relays take the following ports. */
@@ -38,9 +40,15 @@ export async function openRelays(
   options: RelayOptions,
 ): Promise<readonly ListeningRelay[]> {
   const { host, port } = options.listenAt;
+  const distinct = new Set(addresses);
+  if (port + distinct.size - 1 > maxPort) {
+    const message = `--listen needs a lower port: ${distinct.size} servers take consecutive ports, and the highest is ${maxPort}`;
+    throw new StackError('usage.invalid-value', message);
+  }
+
   const relays: ListeningRelay[] = [];
   try {
-    for (const text of new Set(addresses)) {
+    for (const text of distinct) {
       const listenAt = { host, port: port === 0 ? 0 : port + relays.length };
       relays.push(await openRelay(text, { ...options, listenAt }));
     }
