@@ -7,6 +7,7 @@ import { isDamaged, type Trial, type WriteComparison, type WriteDifference } fro
 import { systemTitle } from '../systems/systems.ts';
 import type { Expectation } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
+import { compareRepeats, type FaultFinding, selectWorstFinding } from './rows/failure-judge.ts';
 import { allTables, toTableId } from './rows/types.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
 import { recordsActivity } from './trace/expected.ts';
@@ -40,21 +41,17 @@ export function isResent(
   );
 }
 
-type Finding = { readonly id?: string | undefined; readonly data: WriteComparison };
-
-const worstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial', 'unknown'];
-
 /** Returns the worst finding about the requests that were not cut: of their sum, or of one that has failed. */
-function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): Finding | null {
+function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFinding | null {
   if (!path?.expectation.isVisible) return null;
   const requests = run.requests.filter(({ cut }) => cut === null);
   const totals = path.expectation.compareTotals(requests);
   // The sum means nothing if the application is broken. Nor does a surplus, if a health check may write the same.
   const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
-  const ofSum: Finding[] = isReliable ? [{ data: totals }] : [];
-  const findings = [...ofSum, ...path.expectation.compareFailures(requests, apps.length > 1)];
-  const problems = worstFirst.flatMap((result) => findings.filter(({ data }) => data.result === result));
-  return problems[0] ?? ofSum[0] ?? null;
+  const ofSum: FaultFinding[] = isReliable ? [{ data: totals }] : [];
+  if (isReliable && apps.length === 1) ofSum.push({ data: compareRepeats(path.expectation.profile, requests) });
+  const ofFailures = path.expectation.compareFailures(requests, apps.length > 1);
+  return selectWorstFinding([...ofSum, ...ofFailures]) ?? ofSum[0] ?? null;
 }
 
 /** The request that was cut comes first, unless only the others show damage. Returns null if no write is visible. */

@@ -3,7 +3,7 @@
 import { waitUntil } from '../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../model/drills/rehearsal.ts';
 import type { TracedRequest } from './request-log.ts';
-import { compareFailures } from './rows/failure-judge.ts';
+import { compareFailures, type FaultFinding } from './rows/failure-judge.ts';
 import { compareRequest } from './rows/judge.ts';
 import { learnProfile, type Profile } from './rows/profile.ts';
 import { compareRace, listDoubledTables } from './rows/race-judge.ts';
@@ -139,7 +139,7 @@ export class Expectation {
   }
 
   /** Judges each failed one of these requests. `hasOtherTraffic`: a health check may make the same writes. */
-  compareFailures(requests: readonly TracedRequest[], hasOtherTraffic: boolean): ReturnType<typeof compareFailures> {
+  compareFailures(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultFinding[] {
     const observed = requests.map(({ id, statements, rows, isAcknowledged, isOverlapped }) => ({
       id,
       statements,

@@ -55,6 +55,8 @@ export type Shop = {
   readonly insertsOnNewConnection?: boolean;
   /** It inserts a job with the order's id, in place of the update of the stock. */
   readonly addsJob?: boolean;
+  /** It first sets a cart's state on a new connection, and does so again in each retry. */
+  readonly setsCart?: boolean;
 };
 
 const queryTimeoutMs = 1_000;
@@ -97,6 +99,12 @@ function simulateShop(shop: Shop) {
 
   async function tryToStore(id: string): Promise<boolean> {
     const owner = process;
+    if (shop.setsCart) {
+      const apart = server.connect();
+      const answer = await server.send(apart, { text: `UPDATE carts SET state = 'paid' WHERE ref = '${id}'`, rows: 1 });
+      server.close(apart);
+      if (answer !== 'ok') return false;
+    }
     const connection = pool.pop() ?? server.connect();
     let answer: Answer = 'ok';
     for (const query of listQueries(id)) {

@@ -107,6 +107,28 @@ describe.each(['demotion', 'blackhole'])('a request that fails in a %s', (kind) 
   });
 });
 
+describe.each(['answer-lost', 'demotion'])(
+  'an update that is repeated after %s, in rows that cannot be read',
+  (kind) => {
+    const shop = { setsCart: true, isIdempotent: true, retryMs: 100 };
+
+    test('is inconclusive, and the report says how to decide it', async () => {
+      const { verdict, codes, trials } = await rehearseSimulatedShop(shop, { only: [kind] });
+      expect({ verdict, code: codes?.[0] }).toEqual({ verdict: 'inconclusive', code: 'drill.app-loss-unknown' });
+      expect(trials[0]).toMatchObject({
+        outcome: 'unverified',
+        data: { differences: [{ kind: 'repeated', weight: 'unknown', target: 'carts' }] },
+        fixes: [expect.stringContaining('--app-verify')],
+      });
+    });
+
+    test.each([{ verify: 'check' }, { accepted: ['carts'] }])('passes with %o', async (settings) => {
+      const { verdict, why } = await rehearseSimulatedShop(shop, { ...settings, only: [kind] });
+      expect(verdict, why).toBe('passed');
+    });
+  },
+);
+
 test('a longer timeout finds a later retry', async () => {
   const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });
   expect(result.outcomes).toEqual(['insert:answer-lost repeated']);

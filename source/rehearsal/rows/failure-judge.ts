@@ -1,10 +1,12 @@
-/** Decides which writes belong to the requests that failed during a fault, and judges them with judge.ts. It is pure. */
+/** Judges what the sum of a fault's requests cannot show: the failed requests, and repetitions. It is pure. */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { decideResult, toDifference } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
-import { isInDoubt, isStored, listStoredWrites, listWrites } from '../trace/stored.ts';
+import { judgeRewrite } from '../trace/rewrites.ts';
+import { isInDoubt, isStored, listStoredWrites, listWrites, type RequestTrace } from '../trace/stored.ts';
 import { compareRequest } from './judge.ts';
 import type { Profile } from './profile.ts';
+import { mayFireTrigger } from './reach.ts';
 import type { ObservedRequest } from './types.ts';
 
 export type FaultRequest = ObservedRequest & {
@@ -13,7 +15,12 @@ export type FaultRequest = ObservedRequest & {
   readonly isAlone: boolean;
 };
 
+/** A finding without an `id` concerns the sum of the requests. */
+export type FaultFinding = { readonly id?: string | undefined; readonly data: WriteComparison };
+
 const unattributed = { weight: 'unknown', reason: 'unattributed' } as const;
+
+const hasWorker = ({ writes }: Profile): boolean => writes.some(({ example }) => example.statement.deliversJob);
 
 const mayHaveStored = (request: ObservedRequest): boolean =>
   listWrites(request).some((write) => isStored(write) || isInDoubt(write));
@@ -41,9 +48,8 @@ function compareTraceable(profile: Profile, { id = '', statements, rows }: Obser
  */
 function listUnattributed(profile: Profile, requests: readonly FaultRequest[]): WriteDifference[] {
   const stored = Map.groupBy(requests.flatMap(listStoredWrites), ({ key }) => key);
-  const hasWorker = profile.writes.some(({ example }) => example.statement.deliversJob);
   // A queue's own scripts run once for each attempt, or for each batch.
-  const isQueueScript = ({ example }: ExpectedWrite): boolean => hasWorker && example.action === 'opaque';
+  const isQueueScript = ({ example }: ExpectedWrite): boolean => hasWorker(profile) && example.action === 'opaque';
   const judged = profile.writes.filter((write) => write.isJudged && write.isRequired && !isQueueScript(write));
   const countRequests = ({ example: { key } }: ExpectedWrite): number =>
     (stored.get(key)?.length ?? 0) / judged.filter(({ example }) => example.key === key).length;
@@ -63,11 +69,8 @@ function listUnattributed(profile: Profile, requests: readonly FaultRequest[]): 
   return differences;
 }
 
-/** Lists the findings about the failed ones among all `requests` of a fault. One without an `id` concerns their sum. */
-export function compareFailures(
-  profile: Profile,
-  requests: readonly FaultRequest[],
-): { readonly id?: string | undefined; readonly data: WriteComparison }[] {
+/** Lists the findings about the failed ones among all `requests` of a fault. */
+export function compareFailures(profile: Profile, requests: readonly FaultRequest[]): FaultFinding[] {
   const failed = requests.filter(({ isAcknowledged }) => !isAcknowledged);
   const findings = failed.filter(mayHaveStored).map((request) => ({
     id: request.id,
@@ -76,4 +79,50 @@ export function compareFailures(
   if (failed.every(({ isAlone }) => isAlone)) return findings;
   const differences = listUnattributed(profile, requests);
   return [...findings, { data: { result: decideResult(differences, false, false), committed: [], differences } }];
+}
+
+/** Whether the requests have run a write more often than usual, and nothing shows that this did no harm. */
+function hasUnprovenRepeat(profile: Profile, expected: ExpectedWrite, requests: readonly RequestTrace[]): boolean {
+  const { key, action } = expected.example;
+  const usualCount = profile.writes.filter(({ example }) => example.key === key).length;
+  const listRuns = (request: RequestTrace) => listStoredWrites(request).filter((write) => write.key === key);
+  if (requests.flatMap(listRuns).length <= requests.length * usualCount) return false;
+  if (action === 'opaque') return true;
+
+  return requests.some((request) => {
+    const runs = listRuns(request);
+    const usual = runs.slice(0, usualCount);
+    const repeats = runs.slice(usualCount);
+    const areSame = repeats.every((run) =>
+      usual.some((first) => judgeRewrite(first, run, expected, request) === 'same'),
+    );
+    return !areSame || mayFireTrigger(profile, repeats);
+  });
+}
+
+/** Judges repeated calls, and repeated writes that set values. `compareTotals` judges those that add or adjust. */
+export function compareRepeats(profile: Profile, requests: readonly RequestTrace[]): WriteComparison {
+  const differences = new Map<string, WriteDifference>();
+  for (const expected of profile.writes.filter(({ isJudged, isRegular }) => isJudged && isRegular)) {
+    const { example } = expected;
+    if (example.action !== 'set' && example.action !== 'opaque') continue;
+    // A queue runs its scripts, and rewrites the key of its job, in each attempt.
+    if (hasWorker(profile) && (example.action === 'opaque' || example.exactKey !== undefined)) continue;
+    if (hasUnprovenRepeat(profile, expected, requests))
+      differences.set(example.key, toDifference(example, 'repeated', { weight: 'unknown', reason: 'opaque' }));
+  }
+  return { result: differences.size > 0 ? 'unknown' : 'all', committed: [], differences: [...differences.values()] };
+}
+
+const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial'];
+
+/** Returns the worst damage, or else all doubts as one finding, because a read may settle some but not the others. */
+export function selectWorstFinding(findings: readonly FaultFinding[]): FaultFinding | undefined {
+  const [damage] = damageWorstFirst.flatMap((result) => findings.filter(({ data }) => data.result === result));
+  const doubts = findings.filter(({ data }) => data.result === 'unknown');
+  const [first] = doubts;
+  if (damage !== undefined || first === undefined) return damage;
+  const differences = doubts.flatMap(({ data }) => data.differences);
+  const distinct = new Map(differences.map((difference) => [JSON.stringify(difference), difference]));
+  return { ...first, data: { ...first.data, differences: [...distinct.values()] } };
 }

@@ -32,18 +32,13 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
+import { isTarget, listTables, mayFireTrigger, reaches } from './reach.ts';
 import { addsAgain, addsOtherKind, mayRecordAttempt, repeatsEffect } from './repetition.ts';
 import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
 type Judgement = Pick<WriteDifference, 'kind' | 'weight' | 'reason'>;
 
-const listTables = ({ statement }: Write): readonly string[] => statement.tables ?? [];
-const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
-  tableId === toTableId({ server: statement.server, table: target }) || tableId.endsWith(`.${target}`);
-/** The target counts too, because a row that is added and removed between two readings links its statement to no table. */
-const reaches = (write: Write, tableId: string): boolean =>
-  listTables(write).includes(tableId) || isTarget(write, tableId);
 /** Whether the write is a call with unknown effects and no row count, such as a function or a script. */
 const isCall = ({ action, isCounted }: Write): boolean => action === 'opaque' && !isCounted;
 /** Whether the write adjusts only counts of attempts. An optimistic lock's version alone does not qualify. */
@@ -273,6 +268,7 @@ class Comparison {
     const { difference, write, expected } = finding;
     const { kind, weight } = difference;
     const runs = (expected && this.#matching.runs.get(expected)) ?? [];
+    const isRead = this.#isRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
     const shown = [...this.#rowDifferences]
       .filter(([tableId]) => reaches(write, tableId))
       .flatMap(([, found]) => found);
@@ -292,8 +288,8 @@ class Comparison {
         (other) =>
           other.weight === 'damage' || (other.weight === weight && other.kind === kind) || explainsRepetition(other),
       ),
-      mayHideEffect: this.#mayHideEffect(write, runs),
-      isRead: this.#isRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId)),
+      mayHideEffect: this.#mayHideEffect(finding, runs, isRead),
+      isRead,
       isExact: listTables(write).every(isExact),
       restsOnIgnoredCell: this.#restsOnIgnoredCell(finding, runs),
       mayDeliverJob: this.#hasWorker && isCall(write),
@@ -305,8 +301,9 @@ class Comparison {
   }
 
   /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
-  #mayHideEffect(write: Write, runs: readonly Write[]): boolean {
+  #mayHideEffect({ write, expected }: StatementFinding, runs: readonly Write[], isRead: boolean): boolean {
     if (write.exactKey !== undefined || this.#request.rows === undefined) return false;
+    if (!isRead && expected?.isJudged && mayFireTrigger(this.#profile, runs)) return true;
     return [write, ...runs].flatMap(listTables).some((tableId) => {
       const table = this.#profile.tables.get(tableId);
       if (this.#change.findExcuse(tableId) !== null) return false;

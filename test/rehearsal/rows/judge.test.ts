@@ -625,6 +625,53 @@ test.each<Case>([
   ],
 ])('the rows are the usual ones after sending twice %s', check);
 
+/** Sends `state = 'paid'` twice. The cart's table cannot be read in the cut request. */
+function sendTwiceUnread(change: (index: number) => ReturnType<typeof added>[], tables = ['carts']): Scenario {
+  const pay = () => set("state = 'paid'", tables);
+  return {
+    clean: (index) => request(...order(), pay(), ...change(index)),
+    cut: withUnread(request(...order(), pay(), pay()), 'carts'),
+  };
+}
+
+function neverRead(table: string, create: () => ReturnType<typeof send>): Scenario {
+  return {
+    clean: () => withUnread(request(create()), table),
+    cut: withUnread(request(create(), create()), table),
+  };
+}
+
+const asKey = (statements: Statements) => withChange(statements, { exactKey: 'carts' });
+const cache = () => updated('cache', { sold: '0' }, { sold: '1' });
+const payCart = () => [cart({ state: 'open' }, { state: 'paid' })];
+const unproven = 'unknown; unknown repeated carts opaque';
+const sameResult = 'all; harmless repeated carts same-result';
+
+test.each<Case>([
+  ['its table is never read', neverRead('carts', () => set("state = 'paid'")), unproven],
+  ['its server is never read', neverRead('*', () => set("state = 'paid'", [])), unproven],
+  ['the readings are of another database', sendTwice(() => set("state = 'paid'", [])), unproven],
+  ['its table is accepted', { ...neverRead('carts', () => set("state = 'paid'")), accepted: ['carts'] }, sameResult],
+  ['it sets a Redis key', neverRead('*', () => asKey(set("state = 'paid'", []))), sameResult],
+  ['clean requests change only its column', sendTwiceUnread(payCart), sameResult],
+  [
+    'clean requests add a row with a key and a time',
+    sendTwiceUnread((index) => [added('carts', { id: `${index + 1}`, state: 'paid', at: '2030-01-01 00:00:00' })]),
+    sameResult,
+  ],
+  ['clean requests raise another column', sendTwiceUnread(() => [...payCart(), step(1)]), unproven],
+  [
+    'clean requests add a row with a default',
+    sendTwiceUnread(() => [added('carts', { state: 'paid', edits: '0' })]),
+    unproven,
+  ],
+  [
+    'it reaches a cache',
+    sendTwiceUnread(() => [...payCart(), cache()], ['carts', 'cache']),
+    'all; harmless missing cache.sold cache; harmless repeated carts same-result',
+  ],
+])('a value is set twice in rows that cannot be read, and %s', check);
+
 const omit = (create: () => ReturnType<typeof send>): Scenario => ({
   clean: (index) =>
     request(
@@ -654,7 +701,6 @@ const countAttempt = (...tables: string[]) => set('attempts = attempts + 1', ['c
 const newState = () => cart({ state: 'a' }, { state: 'b' });
 const setTotal = (total: number) => set(`total = ${total}`);
 const setState = () => set("state = 'a'");
-const asKey = (statements: Statements) => withChange(statements, { exactKey: 'carts' });
 const insertMail = () => send('INSERT INTO mail DEFAULT VALUES', ['orders']);
 const setDue = (second: number) =>
   withChange(set(`due = '2030-01-01 00:00:0${second}'`, ['carts', 'stock'], ownCart), { times: [second] });

@@ -125,6 +125,21 @@ test("nor does it if the first clean request's reading has failed too", () => {
   expect(judgeRecording(recording)).toMatch(/^unknown/);
 });
 
+test.each(cases.filter(([, , , expected]) => expected.startsWith('repeated')))(
+  'if no reading succeeds, a repetition does not pass: %s',
+  (name) => {
+    const recording = load(name);
+    for (const { rows, statements } of [...recording.clean, recording.cut]) {
+      rows?.changes.splice(0);
+      for (const statement of statements) {
+        statement.tables = [];
+        rows?.unread.push({ server: statement.server, system: statement.system, table: '*', why: 'lock timeout' });
+      }
+    }
+    expect(judgeRecording(recording)).toMatch(/^(repeated|unknown)/);
+  },
+);
+
 test('the rows of one table do not clear a function that also reaches an unreadable one', () => {
   const send = (calls: number): Recording['cut'] => {
     const texts: string[] = Array(calls).fill('SELECT place_order()');

@@ -1,0 +1,36 @@
+/** Tells which tables and columns a write can change, as far as the readings have shown. It is pure. */
+import { timeValue } from '../../systems/contract/relay/effects.ts';
+import type { Write } from '../trace/stored.ts';
+import type { Profile } from './profile.ts';
+import { toTableId } from './types.ts';
+
+export const listTables = ({ statement }: Write): readonly string[] => statement.tables ?? [];
+export const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
+  tableId === toTableId({ server: statement.server, table: target }) || tableId.endsWith(`.${target}`);
+/** The target counts too, because a row that is added and removed between two readings links its statement to no table. */
+export const reaches = (write: Write, tableId: string): boolean =>
+  listTables(write).includes(tableId) || isTarget(write, tableId);
+
+/**
+ * Whether these runs of a write may have fired a trigger, for a request whose own rows cannot tell. That is ruled out
+ * if a reading has followed each run, and clean requests change no data in its reach but what their statements set.
+ */
+export function mayFireTrigger(profile: Profile, runs: readonly Write[]): boolean {
+  function hasOtherEffect(run: Write, tableId: string): boolean {
+    const table = profile.tables.get(tableId);
+    if (table === undefined) return true;
+    if (!isTarget(run, tableId)) return table.purpose === 'data';
+    const writers = profile.writes.filter(({ example }) => isTarget(example, tableId));
+    const assigned = writers.flatMap(({ example }) => example.columns);
+    const others = [...table.measures.values()].filter(({ column }) => column !== null && !assigned.includes(column));
+    // A trigger may count up from a constant default, but not from a generated key or a time.
+    return others.some(
+      ({ quantity, value }) => quantity === 'updated' || (quantity === 'initial' && value !== timeValue),
+    );
+  }
+
+  return runs.some((run) => {
+    if (run.exactKey !== undefined) return false;
+    return listTables(run).length === 0 || listTables(run).some((tableId) => hasOtherEffect(run, tableId));
+  });
+}

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import type { WriteComparison, WriteDifference } from '../../../source/model/drills/rehearsal.ts';
+import { compareRepeats, selectWorstFinding } from '../../../source/rehearsal/rows/failure-judge.ts';
+import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
+import { request, send, updated } from './requests.ts';
+
+const paid = () => updated('carts', { state: 'open' }, { state: 'paid' });
+const sold = () => updated('stock', { sold: '0' }, { sold: '1' });
+const pay = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts']);
+const payWithTrigger = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts', 'stock']);
+const call = () => send('SELECT place_order()', ['carts']);
+const poll = () => send('DELETE FROM jobs RETURNING *', [], { deliversJob: true });
+
+test.each([
+  ['an update without a trigger', () => request(pay(), paid()), pay, 'all'],
+  ['an update with a trigger', () => request(payWithTrigger(), paid(), sold()), payWithTrigger, 'unknown'],
+  ['an update whose trigger fires only then', () => request(pay(), paid()), payWithTrigger, 'unknown'],
+  [
+    'an update with another value',
+    () => request(pay(), paid()),
+    () => send("UPDATE carts SET state = 'sent' WHERE id = 1", ['carts']),
+    'unknown',
+  ],
+  ['a call', () => request(call(), paid()), call, 'unknown'],
+  ["a worker's call", () => request(poll(), call(), paid()), call, 'all'],
+])('a request of a fault repeats %s', (_, clean, repeat, result) => {
+  const profile = learnProfile([clean(), clean(), clean()]);
+  const repeated = request(clean().statements as ReturnType<typeof send>, repeat());
+  expect(compareRepeats(profile, [clean(), clean()]).result).toBe('all');
+  expect(compareRepeats(profile, [clean(), repeated]).result).toBe(result);
+});
+
+test('the doubt about one request does not hide that about the others, but damage does', () => {
+  const write = { kind: 'missing', weight: 'unknown', system: 'postgres', target: 'stock', statement: '' } as const;
+  const opaque: WriteDifference = { ...write, reason: 'opaque' };
+  const unattributed: WriteDifference = { ...write, reason: 'unattributed' };
+  const toData = (result: WriteComparison['result'], ...differences: WriteDifference[]): WriteComparison => ({
+    result,
+    committed: [],
+    differences,
+  });
+  const doubts = [
+    { id: 'a', data: toData('unknown', opaque) },
+    { id: 'b', data: toData('unknown', opaque) },
+    { data: toData('unknown', unattributed) },
+  ];
+  expect(selectWorstFinding(doubts)).toEqual({ id: 'a', data: toData('unknown', opaque, unattributed) });
+  expect(selectWorstFinding([...doubts, { id: 'c', data: toData('partial') }])?.id).toBe('c');
+  expect(selectWorstFinding([{ data: toData('all') }])).toBeUndefined();
+});
