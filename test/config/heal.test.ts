@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { StackError, toProblem } from '../../source/base/errors.ts';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../source/commands/hosts.ts';
@@ -70,6 +71,25 @@ test('heal reads the project file that the fault was injected with, from any dir
   enter('empty');
   await journal().recordFailure(entry, 'timeout');
   expect([await heal(shipped), await heal({})]).toEqual(['mine', 'mine']);
+});
+
+/** An engine that lists one container of `project`, and cannot inspect it. */
+async function connectWithUninspected(project: string) {
+  const error = new StackError('timeout', 'the engine did not answer');
+  const { container, labels, origin, networks } = details('redis1');
+  const listed = { container: { ...container, project }, labels, origin, networks, failure: toProblem(error) };
+  return { ...(await fakeEngine([]).connect()), listAll: async () => [listed], inspect: () => Promise.reject(error) };
+}
+
+const testWrites: UndoStep = { op: 'clean-ledger', name: 'test writes', system: 'redis', run: 'r1' };
+
+test.for([undo, testWrites])('$name stays in the journal while a member cannot be inspected', async (step) => {
+  enter('empty');
+  const { applyUndo } = createHealDependencies({});
+  await expect(applyUndo(step, entry, await connectWithUninspected('paws'))).rejects.toMatchObject({
+    code: 'precondition.container-not-inspected',
+  });
+  expect(await applyUndo(step, entry, await connectWithUninspected('other'))).toContain('skipped');
 });
 
 test('if that file has become invalid, only the included stack is healed without it', async () => {

@@ -6,29 +6,44 @@ import type { HealOptions } from '../../journal/heal.ts';
 import { createUndoHandler } from '../../journal/undo-dispatcher.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { Platform } from '../../platform/platform.ts';
-import type { JournalEntry } from '../../systems/contract/drills/types.ts';
+import type { ContainerDetails, UninspectedContainer } from '../../platform/container.ts';
+import { createDetailsNeededError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
+import { isInspected, type Platform } from '../../platform/platform.ts';
+import type { JournalEntry, UndoStep } from '../../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 
 /** Returns the dependencies for undoing faults. They connect only when used. */
 export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions, 'connect' | 'applyUndo'> {
   return {
     connect: (host) => connectPlatform({ host, env }),
-    applyUndo: (undo, entry, platform) =>
-      withSslFlags(entry, () => {
-        const handleUndo = createUndoHandler(() => discoverMembers(entry, platform));
-        return handleUndo(undo, entry, platform);
-      }),
+    applyUndo: (undo, entry, platform) => withSslFlags(entry, () => applyUndo(undo, entry, platform)),
   };
+}
+
+/**
+ * A step that works through members takes one that it does not find for removed. So if a container of the stack cannot
+ * be inspected, the step is applied to the others, and then fails, which keeps its entry. @throws StackError
+ */
+async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform): Promise<string | null> {
+  const scope = entry.containers ?? entry.project;
+  let uninspected: readonly UninspectedContainer[] = [];
+  const handleUndo = createUndoHandler(async () => {
+    const listed = await listAllContainersOn(platform, scope);
+    uninspected = selectUninspected(listed, scope).filter(({ origin }) => !origin.isOneOff);
+    return discoverMembers(entry, platform, listed.filter(isInspected));
+  });
+
+  const description = await handleUndo(undo, entry, platform);
+  if (uninspected.length > 0) throw createDetailsNeededError(uninspected);
+  return description;
 }
 
 /** Discovers members with the entry's own project file, because the one in the current directory may be unrelated. */
 async function discoverMembers(
   { project, folder, containers: plainContainers }: JournalEntry,
   platform: Platform,
+  all: readonly ContainerDetails[],
 ): Promise<readonly MemberAccess[]> {
-  // Skip containers that cannot be inspected, so that the faults of the other members are still undone.
-  const all = await platform.list([]);
   try {
     const { access } = await runStackDiscovery(platform, all, { project, plainContainers, folder: folder ?? null });
     return access;
