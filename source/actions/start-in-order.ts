@@ -1,12 +1,13 @@
 /** Starts or unpauses existing containers without a project's plan, in the order that their data calls for. */
+import { StackError } from '../base/errors.ts';
 import { displayName } from '../base/replicas.ts';
 import { describeStarts } from '../guard/ignored-data.ts';
 import { describeStoredMember, orderStart } from '../guard/start-order.ts';
 import type { StackChange } from '../model/guard.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
-import { anyOrder, type StartContext, type StartOrder } from '../systems/contract/actions/start-order.ts';
-import type { ActionDependencies } from '../systems/contract/actions/types.ts';
+import { anyOrder, type StartOrder } from '../systems/contract/actions/start-order.ts';
+import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 
 export type ResumingVerb = 'start' | 'unpause';
 
@@ -37,9 +38,17 @@ export async function describeReturn(
 }
 
 /** Waits only between the stages: an etcd or Patroni member that starts alone waits for its peers. @throws StackError */
-export async function startInOrder(context: StartContext, verb: ResumingVerb, names: readonly string[]): Promise<void> {
-  const { dependencies, log, signal } = context;
-  const { stages } = await orderContainers(dependencies, names);
+export async function startInOrder(
+  context: ActionRunContext,
+  verb: ResumingVerb,
+  names: readonly string[],
+): Promise<void> {
+  const { dependencies, log, signal, acceptedDangers = [] } = context;
+  const { stages, dangers } = await orderContainers(dependencies, names);
+  // The guard has judged an earlier reading. If this one has failed, it has no stages, and all would start at once.
+  const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
+  if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
+
   const rows = dependencies.stackState()?.report.containers ?? [];
   async function resume(containers: readonly string[]): Promise<void> {
     for (const name of containers) {
