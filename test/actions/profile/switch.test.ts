@@ -99,10 +99,12 @@ async function openProject(existing: readonly string[]) {
     compose: async () => ({ project, containers: await platform.list(), files: 'given' }),
   };
 
-  async function switchTo(profile: string): Promise<readonly string[]> {
+  async function switchTo(profile: string, stoppedAfterPlan?: string): Promise<readonly string[]> {
     const steps: string[] = [];
+    const change = await prepareProfileChange(dependencies, profile);
+    if (stoppedAfterPlan !== undefined) fake.put(toContainer(stoppedAfterPlan, 'exited'));
     await runProfileChange({
-      ...(await prepareProfileChange(dependencies, profile)),
+      ...change,
       dependencies,
       signal: new AbortController().signal,
       log: () => {},
@@ -133,6 +135,12 @@ test('the service that is in the way goes before the start, and the others after
   const { events, switchTo } = await openProject(['one', 'helper']);
   expect(await switchTo('b')).toEqual(['remove one', 'start two', 'remove helper', 'await']);
   expect(events).toEqual(['remove one', 'create two', 'remove helper']);
+});
+
+test('a service that stops after the plan is no longer in the way, and is removed with the others', async () => {
+  const { events, switchTo } = await openProject(['one', 'helper']);
+  await switchTo('b', 'one');
+  expect(events).toEqual(['create two', 'remove one', 'remove helper']);
 });
 
 test('after a failed start, the services and the profiles are as before', async () => {

@@ -12,10 +12,12 @@ import { rememberJobAnswers } from '../../jobs/answers.ts';
 import { loadSystemOperations } from '../../operable-systems.ts';
 import { waitForOkVerdict } from '../../stack-healthy.ts';
 import { isCovered } from '../changes.ts';
+import { selectDeparting } from '../departures.ts';
 import { type AppliedChange, createOutdatedError, type Execution, waitForChange } from '../execute.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import { removeServiceContainers } from '../remove-services.ts';
 import { executeSwitch, rememberProfiles } from '../switch.ts';
+import type { Departure } from '../types.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';
 import type { PreparedProfileChange } from './plan.ts';
@@ -40,7 +42,7 @@ const convergeMs = 20_000;
  * the members of a cluster change. @throws StackError, or the signal's reason when aborted
  */
 export async function runProfileChange(options: ProfileChangeOptions): Promise<void> {
-  const { dependencies, plan, start, departures, log, signal } = options;
+  const { dependencies, plan, start, log, signal } = options;
   if (plan.missing.length > 0) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));
   const { engine } = dependencies;
   const [{ project }, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
@@ -55,7 +57,7 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   const release = await toExecution(options).lock();
   try {
     const started = start?.plan.changes.length ? await runStartStep(options, start) : [];
-    const containers = departures.filter(({ makesWay }) => !makesWay);
+    const containers = await listRemainingDepartures(options);
     if (containers.length > 0) {
       if (plan.changesMembers) await moveLeaders(options);
       await recordMemoryUsage();
@@ -84,6 +86,15 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   } finally {
     await release();
   }
+}
+
+/** A container that was to make way remains if it has stopped since the plan, because its port was then free. */
+async function listRemainingDepartures({
+  dependencies,
+  departures,
+}: ProfileChangeOptions): Promise<readonly Departure[]> {
+  const existing = await dependencies.containers();
+  return departures.filter((departure) => !departure.makesWay || selectDeparting([departure], existing).length > 0);
 }
 
 function changesCluster({ dependencies, plan }: ProfileChangeOptions, project: ComposeProject): boolean {
