@@ -92,7 +92,7 @@ export async function healJournals(options: HealOptions): Promise<number> {
 
         const work = async () => {
           const context = { ...options, journal, isOfStack, begunAt, engines, collectError };
-          removedCount += await healJournal({ ...context, lastUndo: { at: null } });
+          removedCount += await healJournal({ ...context, lastUndo: { at: null }, cleaned: new Set() });
         };
 
         const waitMs = options.noWait === true ? lockWaitMs.short : lockWaitMs.normal;
@@ -122,6 +122,8 @@ type HealContext = HealOptions & {
   readonly engines: EnginePool;
   /** When this run last undid a fault of the stack, in epoch ms. */
   readonly lastUndo: { at: number | null };
+  /** The steps that have removed their test writes. They are not repeated while another waits for its server. */
+  readonly cleaned: Set<UndoStep>;
   /** Records an error and returns its message. */
   readonly collectError: (error: unknown, what: string | null) => string;
 };
@@ -159,7 +161,7 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<Ent
   const { engines, applyUndo, print, collectError } = options;
   let failure: string | null = null;
   let isPending = false;
-  for (const undo of entry.undo) {
+  for (const undo of entry.undo.filter((step) => !options.cleaned.has(step))) {
     try {
       // A command needs no platform, whose members file or engine may be unavailable.
       const description =
@@ -170,7 +172,8 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<Ent
         isPending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
         continue;
       }
-      if (undo.op !== 'clean-ledger') options.lastUndo.at = options.now();
+      if (undo.op === 'clean-ledger') options.cleaned.add(undo);
+      else options.lastUndo.at = options.now();
       options.onChange?.();
       print(description, entry);
     } catch (error) {

@@ -130,17 +130,17 @@ test('the ledgers of a dead process are removed', async () => {
 });
 
 /** A dead drill's test writes and its fault. Their server refuses the first `refusals` connections, 25 s apart. */
-function journalOfKilledServer(refusals: number) {
+function journalOfKilledServer(refusals: number, otherLedgers: readonly UndoStep[] = []) {
   let time = 1_000_000;
   let attempts = 0;
   const entries = [
-    entryWith({ id: 'writes', createdAt: 1, undo: [ledger] }),
+    entryWith({ id: 'writes', createdAt: 1, undo: [...otherLedgers, ledger] }),
     entryWith({ id: 'fault', createdAt: 2, undo: [start('redis1')] }),
   ];
   return journalOf(entries, {
     now: () => time,
     async applyUndo({ op, name }) {
-      if (op === 'start' || ++attempts > refusals) return `${name}: ${op}`;
+      if (name !== ledger.name || ++attempts > refusals) return `${name}: ${op}`;
       time += 25_000;
       throw new StackError('refused', 'connection refused');
     },
@@ -151,6 +151,12 @@ test('healing waits for a server that it has started before it removes the test 
   const { heal, left } = await journalOfKilledServer(1);
   expect(await heal()).toBe(2);
   expect(await left()).toEqual([]);
+});
+
+test('the test writes of another server are removed only once meanwhile', async () => {
+  const { heal, logged } = await journalOfKilledServer(1, [{ ...ledger, name: 'ledger of patroni' }]);
+  await heal();
+  expect(logged).toEqual(['redis1: start', 'ledger of patroni: clean-ledger', 'ledger of redis: clean-ledger']);
 });
 
 test('test writes stay in the journal if their server does not recover', async () => {
