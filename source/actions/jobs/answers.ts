@@ -1,4 +1,5 @@
 /** The user's and the team's answers to the question of when a finished job runs again. */
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
@@ -7,7 +8,6 @@ import { type JobAnswers, jobAnswers } from '../../base/jobs.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
 import { isJsonObject, objectWith, type Validator } from '../../base/validators.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { readTextOrNull } from '../../platform/address.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
@@ -30,18 +30,17 @@ const isStored = objectWith({
 
 const pathOf = (env: NodeJS.ProcessEnv, { name }: Project): string => join(stackStateDir(env, name), 'jobs.json');
 
-/** Returns null if the file cannot be understood. */
+/** Returns null if the file cannot be read or understood. */
 function readStored(path: string): AnswersByFolder | null {
-  const text = readTextOrNull(path);
-  if (text === null) return {};
+  if (!existsSync(path)) return {};
 
   try {
-    const stored = JSON.parse(text);
+    const stored = JSON.parse(readFileSync(path, 'utf8'));
     if (isStored(stored)) return stored.folders;
   } catch (error) {
-    logIgnoredError('parse the answers about jobs', error);
+    logIgnoredError('read the answers about jobs', error);
   }
-  warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top; remove it to keep new answers`);
+  warnOnce(`${path} is ignored: it is unreadable, damaged or from a newer paws-top; remove it to keep new answers`);
   return null;
 }
 

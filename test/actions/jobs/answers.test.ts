@@ -1,8 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readJobAnswers, rememberJobAnswers } from '../../../source/actions/jobs/answers.ts';
+import { redirectWarnings } from '../../../source/base/warnings.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
 
@@ -43,4 +44,14 @@ test("a newer version's answers are neither used nor overwritten", async () => {
   await writePrivateFile(path, text);
   await rememberJobAnswers(env, project, { migrate: 'always' });
   expect([await readJobAnswers(env, project), readFileSync(path, 'utf8')]).toEqual([{}, text]);
+});
+
+test('answers that cannot be read are reported, instead of being taken for none', async () => {
+  const { env, project } = createShop();
+  const path = join(stackStateDir(env, 'shop'), 'jobs.json');
+  mkdirSync(path, { recursive: true });
+  const warnings: string[] = [];
+  redirectWarnings((text) => warnings.push(text));
+  await readJobAnswers(env, project);
+  expect(warnings).toContainEqual(expect.stringContaining(path));
 });
