@@ -37,7 +37,10 @@ export const describeDoubt = (name: string, why: string): StartRisks => ({
   doubts: [{ name: sanitizeLine(name), why: sanitizeLine(why) }],
 });
 
-/** Only a loss that the files confirm is a danger. Unreadable files and uncertain settings give a warning. */
+/**
+ * A loss that the files confirm is a danger, and so is a log that the engine fails to send. Unreadable files and
+ * uncertain settings give a warning.
+ */
 export async function checkStart(start: Start): Promise<StartRisks> {
   const { name, startup, readSettings, readData } = start;
   const find = findSystemRules(startup)?.findIgnoredData;

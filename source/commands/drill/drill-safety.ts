@@ -1,10 +1,11 @@
-/** Returns the kinds of damage that the user has allowed a fault to cause. */
+/** The safeguards that the commands which inject faults share. */
 import process from 'node:process';
 import { shellExitCodes } from '../../base/errors.ts';
 import { setCancellableTimeout } from '../../base/wait.ts';
 import type { Harm } from '../../model/guard.ts';
 import type { Flags } from '../flags.ts';
 
+/** Returns the kinds of damage that the user has allowed a fault to cause. */
 export function listAllowedHarms({ allowDataLoss, allowSplitBrain }: Flags): readonly Harm[] {
   const allowed: Harm[] = [];
   if (allowDataLoss) allowed.push('data-loss');
