@@ -6,6 +6,7 @@
 
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
+import type { WipeCheck } from '../guard/wipe.ts';
 import type { GuardAnswer, Harm, StackChange } from '../model/guard.ts';
 import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/contract/actions/types.ts';
@@ -38,19 +39,19 @@ export function guardAction(action: Action): Action {
     return planned.map((stackChanges) => guardChanges(stackChanges, stackState, storage));
   }
 
-  async function findRefusal(context: ActionContext, choice: string): Promise<string | null> {
-    if (action.danger !== 'destroys') return null;
+  async function checkCopies(context: ActionContext, choice: string): Promise<WipeCheck> {
+    if (action.danger !== 'destroys') return { refusal: null, warnings: [] };
 
     const stackChanges = (await changes?.(context, choice)) ?? [];
     const { dependencies, stackState } = context;
-    const [{ findWipeRefusal }, containers, all] = await Promise.all([
+    const [{ checkWipes }, containers, all] = await Promise.all([
       import('../guard/wipe.ts'),
       dependencies.containers(),
       dependencies.access(),
     ]);
     // Another system in the same container keeps its data.
     const access = all.filter(({ member }) => member.system === action.system);
-    return findWipeRefusal(stackChanges, {
+    return checkWipes(stackChanges, {
       platform: dependencies.platform,
       containers,
       access,
@@ -65,16 +66,16 @@ export function guardAction(action: Action): Action {
       if (preview.refused !== null) return preview;
       const choices = preview.choices.filter(({ id, input }) => id !== cancelChoice.id && input === undefined);
       const ids = choices.map(({ id }) => id);
-      const refusal = await findRefusal(context, ids[0] ?? '');
+      const { refusal, warnings } = await checkCopies(context, ids[0] ?? '');
       if (refusal !== null) return refusedPreview(refusal);
-      return addAnswers(preview, choices, await askGuard(context, ids));
+      return addAnswers(preview, choices, await askGuard(context, ids), warnings);
     },
     async run(context) {
       if (context.choice === cancelChoice.id) return cancelledMessage;
       const [choice = '', ...allowed] = context.choice.split('+');
       const [answer] = await askGuard(context, [choice]);
       const refused = answer?.dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`));
-      const refusal = refused?.text ?? (await findRefusal(context, choice));
+      const refusal = refused?.text ?? (await checkCopies(context, choice)).refusal;
       if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
       return action.run({ ...context, choice, acceptedDangers: answer?.dangers.map(({ text }) => text) ?? [] });
     },
@@ -86,7 +87,12 @@ const toSentence = (text: string): string =>
   `${text.replace(/^(an?|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
 
 /** Adds the guard's findings to the preview, and lists harmful choices last. `answers[i]` is about `choices[i]`. */
-function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], answers: readonly GuardAnswer[]) {
+function addAnswers(
+  preview: ActionPreview,
+  choices: readonly ActionChoice[],
+  answers: readonly GuardAnswer[],
+  copyWarnings: readonly string[],
+) {
   const safe: ActionChoice[] = [];
   const harmful: ActionChoice[] = [];
   const dangers: string[] = [];
@@ -106,7 +112,7 @@ function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], an
     dangers.push(...answer.dangers.map(({ text }) => (isAnySafe ? `With "${choice.label}", ${text}` : text)));
   }
 
-  const warnings = answers.flatMap((answer) => answer.warnings);
+  const warnings = [...answers.flatMap((answer) => answer.warnings), ...copyWarnings];
   const effects = [...new Set([...dangers.map(toSentence), ...preview.effects, ...warnings.map(toSentence)])];
   const losses = [...dangers.map(toSentence), ...(preview.losses ?? []), ...warnings.map(toSentence)];
   const warned = losses.length === 0 ? { ...preview, effects } : { ...preview, effects, losses };

@@ -17,11 +17,15 @@ type Stack = {
   readonly report: Report;
 };
 
-/** Returns why the changes must not be made, or null. @throws StackError */
-export async function findWipeRefusal(stackChanges: readonly StackChange[], stack: Stack): Promise<string | null> {
+/** `refusal` says why the changes must not be made. Otherwise, `warnings` say what could not be checked. */
+export type WipeCheck = { readonly refusal: string | null; readonly warnings: readonly string[] };
+
+/** @throws StackError */
+export async function checkWipes(stackChanges: readonly StackChange[], stack: Stack): Promise<WipeCheck> {
   const wipes = stackChanges.flatMap(({ containers }) => containers).filter(({ disruption }) => disruption === 'wipe');
   const wiped = stack.access.filter(({ member }) => wipes.some(({ container }) => container === storageKeyOf(member)));
 
+  const warnings: string[] = [];
   for (const access of wiped) {
     const { system, name, container } = access.member;
     const source = findSource(access, stack);
@@ -29,13 +33,19 @@ export async function findWipeRefusal(stackChanges: readonly StackChange[], stac
 
     const details = stack.containers.find((candidate) => candidate.container.name === container) ?? null;
     const member = { platform: stack.platform, access, details };
-    const obstacle = await dataRulesBySystem.get(system)?.findCopyObstacle?.(member, source);
-    if (obstacle == null) continue;
+    const check = await dataRulesBySystem.get(system)?.checkCopy?.(member, source);
+    if (check === undefined) continue;
+    if ('unknowns' in check) {
+      warnings.push(
+        ...check.unknowns.map((what) => sanitizeLine(`${name} may be left empty: it is unknown whether ${what}`)),
+      );
+      continue;
+    }
 
     const problem = `${name} could not copy its data from ${source.member.name} again, and would be left empty`;
-    return sanitizeLine(`${problem}: ${obstacle}; correct that first`);
+    return { refusal: sanitizeLine(`${problem}: ${check.obstacle}; correct that first`), warnings: [] };
   }
-  return null;
+  return { refusal: null, warnings };
 }
 
 function findSource({ member: { system, name } }: MemberAccess, { report, access }: Stack): MemberAccess | undefined {

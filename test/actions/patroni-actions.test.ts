@@ -169,6 +169,17 @@ test('a reinitialised replica is recognised without replication_state, which Pat
   expect(await findAction('patroni.reinitialise').run(running)).toMatch(/^patroni3 .*streaming/);
 });
 
+test("the confirmation of a reinitialisation warns if the replica's disk space cannot be read", async () => {
+  const { access } = await fakePatroni({});
+  const fake = fakeActionDependencies(healthySnapshot(), {
+    access: access.map((entry) => ({ ...entry, postgres: null })),
+  });
+  const target = { ...serviceTarget('patroni3'), container: 'patroni3' };
+  const preview = await findAction('patroni.reinitialise').preview(fake.runContext([target]));
+  expect(preview.refused).toBeNull();
+  expect(preview.losses).toContainEqual(expect.stringMatching(/^patroni3 .*unknown.*room/));
+});
+
 test('the leader is never reinitialised', () => {
   const { stackState } = fakeActionDependencies(healthySnapshot()).runContext([]);
   const { unavailable } = findAction('patroni.reinitialise');

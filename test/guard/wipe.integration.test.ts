@@ -79,6 +79,8 @@ test('a replica is reinitialised only if it could copy the leader again', async 
       await expect(action?.run(context)).rejects.toMatchObject({ code: 'precondition.action-refused' });
       await stack.compose('exec', '-T', leader, 'sh', '-c', undo);
     }
-    expect((await action?.preview(context))?.refused).toBeNull();
+    const preview = await action?.preview(context);
+    expect(preview?.refused).toBeNull();
+    expect(preview?.effects.join()).not.toMatch(/unknown whether/);
   }, project);
 });

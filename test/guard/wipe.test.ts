@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { dataRulesBySystem } from '../../source/guard/rules.ts';
-import { findWipeRefusal } from '../../source/guard/wipe.ts';
+import { checkWipes } from '../../source/guard/wipe.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -21,11 +21,11 @@ test.each([
   );
   const rules = dataRulesBySystem.get('patroni');
   if (rules === undefined) throw new Error('Patroni has no data rules');
-  const check = vi.spyOn(rules, 'findCopyObstacle').mockResolvedValue(obstacle);
+  const check = vi.spyOn(rules, 'checkCopy').mockResolvedValue(obstacle === null ? { unknowns: [] } : { obstacle });
   onTestFinished(() => check.mockRestore());
 
   const stack = { platform: await fakeEngine([]).connect(), containers: [], access, report };
-  const refusal = await findWipeRefusal([{ containers: [{ container: replica, disruption }] }], stack);
+  const { refusal } = await checkWipes([{ containers: [{ container: replica, disruption }] }], stack);
   expect(refusal).toEqual(isRefused ? expect.stringMatching(`${replica}.*${leader}.*${obstacle}`) : null);
 });
 
@@ -44,11 +44,14 @@ test('only a wiped member whose leader is known is examined, with its own contai
   const containers = [other, replica].map((name) => containerWith({ container: { name } }));
   const rules = dataRulesBySystem.get('patroni');
   if (rules === undefined) throw new Error('Patroni has no data rules');
-  const check = vi.spyOn(rules, 'findCopyObstacle').mockResolvedValue(null);
+  const check = vi.spyOn(rules, 'checkCopy').mockResolvedValue({ unknowns: [] });
   onTestFinished(() => check.mockRestore());
 
   const platform = await fakeEngine([]).connect();
   const wipes = [replica, 'unlisted', 'etcd1'].map((container) => ({ container, disruption: 'wipe' }) as const);
-  expect(await findWipeRefusal([{ containers: wipes }], { platform, containers, access, report })).toBeNull();
+  expect(await checkWipes([{ containers: wipes }], { platform, containers, access, report })).toEqual({
+    refusal: null,
+    warnings: [],
+  });
   expect(check.mock.calls).toEqual([[{ platform, access: wiped, details: containers[1] }, source]]);
 });

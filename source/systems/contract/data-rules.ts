@@ -8,6 +8,9 @@ import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import type { OrderStart } from './actions/start-order.ts';
 
+/** Why a copy would fail, or else what could not be checked. Each of `unknowns` completes "it is unknown whether". */
+export type CopyCheck = { readonly obstacle: string } | { readonly unknowns: readonly string[] };
+
 /** What the guard against data loss needs to know about a system that stores data. `Report` is one cluster's report. */
 export type DataRules<Report = never> = {
   /** Asks the running server if it can, and else reads the configuration. @throws StackError */
@@ -40,8 +43,8 @@ export type DataRules<Report = never> = {
   ask?(access: MemberAccess): Promise<DataLocation | null>;
   /** Whether a member that starts without its data copies it from its peers. */
   refills(report: Report, keepsFiles: boolean): 'yes' | 'no' | 'unknown';
-  /** Asks the servers why a member could not copy its data from `source` now; null if nothing shows that. @throws StackError */
-  findCopyObstacle?(member: ExaminedMember, source: MemberAccess): Promise<string | null>;
+  /** Asks the servers whether a member could copy its data from `source` now. @throws StackError */
+  checkCopy?(member: ExaminedMember, source: MemberAccess): Promise<CopyCheck>;
   /** The members that the others copy from. The default is the system's leader. */
   sources?(report: Report): readonly string[];
   /** The members that are known to copy from a source. The default is all other members. */

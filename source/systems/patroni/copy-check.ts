@@ -4,18 +4,19 @@ import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '
 import type { MemberAccess } from '../../model/access.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import { listPrograms, readCurrentConfig } from '../clients/read-prerequisites.ts';
+import type { CopyCheck } from '../contract/data-rules.ts';
 import { stringAtPath, stringsAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
 import { loadBaseBackupCheck } from '../postgres/index.ts';
 import { fetchPatroniJson } from './actions/rest.ts';
 import { patroniDiscovery } from './discovery.ts';
 
-/** Returns why the copy would fail, or null. `directory` is the replica's data directory, if known. @throws StackError */
-export async function findCopyObstacle(
+/** `directory` is the replica's data directory, if known. @throws StackError */
+export async function checkCopy(
   replica: ExaminedMember,
   leader: MemberAccess,
   directory: string | null,
-): Promise<string | null> {
+): Promise<CopyCheck> {
   const [config, cluster, dynamic] = await Promise.all([
     readCurrentConfig(replica, patroniDiscovery),
     fetchPatroniJson(replica.access, '/cluster'),
@@ -23,14 +24,19 @@ export async function findCopyObstacle(
   ]);
   const section = { ...recordOrEmpty(dynamic.postgresql), ...recordOrEmpty(config?.file?.postgresql) };
   const methods = stringsAtPath(section, 'create_replica_methods');
-  if (methods.length > 0 && !methods.includes('basebackup')) return findMissingPrograms(replica, section, methods);
+  if (methods.length > 0 && !methods.includes('basebackup')) {
+    const obstacle = await findMissingPrograms(replica, section, methods);
+    return obstacle === null
+      ? { unknowns: ['create_replica_methods can make the copy, and the disk has room for it'] }
+      : { obstacle };
+  }
 
   const { name, aliases } = replica.access.member;
   const members = arrayOrEmpty(cluster.members).map(recordOrEmpty);
   const source = members.find(({ role }) => role === 'leader' || role === 'standby_leader');
   const target = members.find((member) => member.name === name || aliases.includes(String(member.name).toLowerCase()));
-  const { findBaseBackupObstacle } = await loadBaseBackupCheck();
-  return findBaseBackupObstacle({
+  const { checkBaseBackup } = await loadBaseBackupCheck();
+  return checkBaseBackup({
     standby: replica,
     directory,
     primary: leader,

@@ -36,10 +36,10 @@ export const patroniDataRules: DataRules<PatroniReport> = {
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // Patroni refills an empty data directory from the leader, except in maintenance mode.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),
-  async findCopyObstacle(replica, leader) {
-    const { findCopyObstacle } = await import('./copy-check.ts');
+  async checkCopy(replica, leader) {
+    const { checkCopy } = await import('./copy-check.ts');
     const directory = replica.details && (await readPatroniDataDirectory(replica.platform, replica.details));
-    return findCopyObstacle(replica, leader, directory);
+    return checkCopy(replica, leader, directory);
   },
   emptyLeaderStepsDown: true,
 };

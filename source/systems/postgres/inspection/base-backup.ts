@@ -5,6 +5,7 @@ import { clip, formatBytes } from '../../../base/format.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ExaminedMember } from '../../clients/connection.ts';
+import type { CopyCheck } from '../../contract/data-rules.ts';
 import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { findSourceAddress } from '../../contract/diagnosis/links.ts';
 import type { PostgresClient } from '../client.ts';
@@ -28,28 +29,44 @@ export type BaseBackup = {
   readonly hasDefaultOptions: boolean;
 };
 
-/** Returns null if nothing shows that the backup would fail. */
-export async function findBaseBackupObstacle(given: BaseBackup): Promise<string | null> {
+export async function checkBaseBackup(given: BaseBackup): Promise<CopyCheck> {
   const login = given.conninfo.user ? {} : await readPrimaryConninfo(given.standby.access);
   const backup = { ...given, conninfo: { ...login, ...given.conninfo } };
   const attempt = await connectFromStandby(backup);
-  if (attempt.outcome === 'failed') return attempt.error;
+  if (attempt.outcome === 'failed') return { obstacle: attempt.error };
 
-  const check = (client: PostgresClient) => checkCatalogs(client, backup, attempt);
-  const obstacle = await withMonitoringClient(backup.primary, probeTimeoutMs, check).catch(fallbackOnStackError(null));
-  return obstacle ?? findLackOfSpace(backup);
+  const catalogs = await checkPrimary(backup, attempt);
+  if ('obstacle' in catalogs) return catalogs;
+  const space = await checkSpace(backup);
+  if ('obstacle' in space) return space;
+  const route = attempt.outcome === 'not-tried' ? [`it can connect to ${backup.primary.member.name}`] : [];
+  return { unknowns: [...route, ...catalogs.unknowns, ...space.unknowns] };
 }
 
-/** Reports a disk that is too small for the copy. Only the default tablespace is measured, so the size is a lower bound. */
-async function findLackOfSpace({ standby, directory, primary }: BaseBackup): Promise<string | null> {
+function checkPrimary(backup: BaseBackup, attempt: Attempt): Promise<CopyCheck> {
+  async function check(client: PostgresClient): Promise<CopyCheck> {
+    const obstacle = await checkCatalogs(client, backup, attempt);
+    return obstacle === null ? { unknowns: [] } : { obstacle };
+  }
+
+  const unread = { unknowns: [`${backup.primary.member.name} would accept the replication login`] };
+  return withMonitoringClient(backup.primary, probeTimeoutMs, check).catch(fallbackOnStackError(unread));
+}
+
+/** Only the default tablespace is measured, so the copy's size is a lower bound. */
+async function checkSpace({ standby, directory, primary }: BaseBackup): Promise<CopyCheck> {
+  const unread = { unknowns: ['the disk has room for the copy'] };
   const roomBytes = directory === null ? null : await readRoomBytes(standby, directory);
-  if (roomBytes === null) return null;
+  if (roomBytes === null) return unread;
 
   const sql = "select pg_tablespace_size('pg_default')::float8 as bytes";
   const rows = await queryPostgresOnce(primary, sql, []).catch(fallbackOnStackError(null));
   const neededBytes = numberOrNull(rows?.[0]?.bytes);
-  if (neededBytes === null || neededBytes <= roomBytes) return null;
-  return `the copy needs ${formatBytes(neededBytes)}, and its disk has room for ${formatBytes(roomBytes)}`;
+  if (neededBytes === null) return unread;
+  if (neededBytes <= roomBytes) return { unknowns: [] };
+  return {
+    obstacle: `the copy needs ${formatBytes(neededBytes)}, and its disk has room for ${formatBytes(roomBytes)}`,
+  };
 }
 
 /** Prints the free space and the directory's size. It prefers the apparent size, because the file system may compress. */
