@@ -28,7 +28,7 @@ export const patroniDiscovery: DiscoveryRules = {
   ],
   cluster({ env, file }) {
     const scope = env.PATRONI_SCOPE ?? stringAtPath(file, 'scope') ?? env.SCOPE ?? null;
-    const group = env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
+    const group = readCitusGroup({ env, file });
     const name = scope === null || group === null ? scope : `${scope}/${group}`;
     const store = configuredDcs({ env, file });
     return { name, ...(store && { store }) };
@@ -113,6 +113,11 @@ export const patroniDiscovery: DiscoveryRules = {
     database: 'postgres',
   }),
 };
+
+/** Each group of a Citus cluster has its own leader, and its own keys below the scope (patroni/dcs/__init__.py, client_path). */
+export function readCitusGroup({ env, file }: Pick<MemberConfig, 'env' | 'file'>): string | null {
+  return env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
+}
 
 const toLogin = (username?: string | null, password?: string | null): Credentials | null =>
   username == null || password == null ? null : { username, password };

@@ -6,7 +6,7 @@ import { etcdKeyRange, fromBase64, openEtcdGateway } from '../../clients/etcd-ap
 import { doctorQueryTimeoutMs } from '../../clients/read-failures.ts';
 import type { CauseContext } from '../../contract/diagnosis/cause-search.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
-import { patroniDiscovery } from '../discovery.ts';
+import { patroniDiscovery, readCitusGroup } from '../discovery.ts';
 import type { PatroniProbeResult } from '../types.ts';
 
 export const waitingMessage = 'waiting for leader to bootstrap';
@@ -35,7 +35,9 @@ export async function readClusterKey(name: string, member: ExaminedMember, conte
 
   const { env, file } = await readMemberConfig(platform, details, patroniDiscovery);
   const namespace = env.PATRONI_NAMESPACE ?? stringAtPath(file, 'namespace') ?? 'service';
-  const key = `/${namespace}/${findStatus(member, context)?.scope ?? ''}/${name}`.replace(/\/+/g, '/');
+  const scope = findStatus(member, context)?.scope ?? '';
+  const group = readCitusGroup({ env, file }) ?? '';
+  const key = `/${namespace}/${scope}/${group}/${name}`.replace(/\/+/g, '/');
   const gateway = openEtcdGateway(etcd.access);
   try {
     const { kvs } = await gateway.call('/v3/kv/range', etcdKeyRange(key), doctorQueryTimeoutMs);
