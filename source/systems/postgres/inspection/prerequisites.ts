@@ -76,8 +76,10 @@ export const readServerPrerequisites: PrerequisiteReader = async (target, { snap
     };
   });
 
-  // Open a new connection: its TLS handshake records the certificate that the server presents now.
-  if (hasTls && session != null) await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
+  // A new connection shows the certificate that the server presents now, and that a standby still accepts logins. The
+  // primary's logins are tested by `inspectLeader`.
+  const needsLogin = hasTls || value.inRecovery;
+  if (needsLogin && session != null) await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
   return prerequisites;
 };
 

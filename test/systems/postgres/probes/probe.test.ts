@@ -6,8 +6,9 @@ import {
   parsePostgresStatus,
   updateTransactionRate,
 } from '../../../../source/systems/postgres/probes/status-query.ts';
-import { accessTo, startServer } from '../../fake-server.ts';
+import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
+import { startRefusingServer } from '../refusing-server.ts';
 
 const read = (situation: string) => fixture<PostgresStatusRow>('postgres', situation);
 
@@ -114,20 +115,6 @@ test('does not mistake a busy database with many sessions for a delayed flush', 
   expect(updateTransactionRate(state, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
 });
 
-/** Starts a server that rejects the startup message with an error, as Postgres does. */
-const refuse = async (code: string, text: string) => {
-  const fields = Buffer.from(`SFATAL\0VFATAL\0C${code}\0M${text}\0\0`);
-  const length = Buffer.alloc(4);
-  length.writeInt32BE(fields.length + 4);
-  return startServer((socket) => {
-    // The client first requests TLS.
-    socket.once('data', () => {
-      socket.write('N');
-      socket.once('data', () => socket.end(Buffer.concat([Buffer.from('E'), length, fields])));
-    });
-  });
-};
-
 test.each([
   ['28P01', 'password authentication failed for user "postgres"', 'unauthorized'],
   ['28000', 'no pg_hba.conf entry for host', 'unauthorized'],
@@ -135,14 +122,14 @@ test.each([
   ['53300', 'sorry, too many clients already', 'rejected'],
   ['3D000', 'database "nothing" does not exist', 'rejected'],
 ] as const)('classifies SQLSTATE %s (%s) as %s', async (code, text, kind) => {
-  const server = await refuse(code, text);
+  const server = await startRefusingServer(code, text);
   const probe = openPostgresProbe(accessTo(server.port, 'patroni'), 1000);
   await expect(probe.query()).rejects.toMatchObject({ kind, message: expect.stringContaining(text) });
   probe.close();
 });
 
 test('names the setting for a server without the database postgres', async () => {
-  const server = await refuse('3D000', 'database "postgres" does not exist');
+  const server = await startRefusingServer('3D000', 'database "postgres" does not exist');
   const probe = openPostgresProbe(accessTo(server.port, 'patroni'), 1000);
   await expect(probe.query()).rejects.toThrow('services.NAME.postgres.database');
   probe.close();
