@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { orderStart } from '../../source/guard/start-order.ts';
+import type { StackState } from '../../source/model/view.ts';
 import type { Platform } from '../../source/platform/platform.ts';
-import type { StoredMember } from '../../source/systems/contract/actions/start-order.ts';
+import type { StartContext, StoredMember } from '../../source/systems/contract/actions/start-order.ts';
 
 function member(name: string, more: Partial<StoredMember> = {}): StoredMember {
   const env = { ETCD_INITIAL_CLUSTER: 'etcd1=a,etcd2=b,etcd3=c', PGDATA: '/data' };
@@ -86,4 +87,42 @@ test('without its store, Patroni starts from the primary of the latest timeline'
 test('a member whose files cannot be read makes the start a danger', async () => {
   const unread = member('etcd1', { isEmpty: () => Promise.reject(new StackError('timeout', 'no answer')) });
   expect(await order(unread, member('etcd2'), member('etcd3'))).toMatchObject({ stages: [], dangers: 1 });
+});
+
+function withConfigFile(stored: StoredMember, text: string | null): StoredMember {
+  return { ...stored, startup: { ...stored.startup, argv: ['patroni', '/db.yml'] }, readSettings: async () => text };
+}
+
+test.each([
+  ['scope', 'scope: a', 'scope: b'],
+  ['Citus group', 'scope: a\ncitus: { group: 0 }', 'scope: a\ncitus: { group: 1 }'],
+])('Patroni clusters whose files differ in the %s each start from their own newest member', async (_, a, b) => {
+  const { stages } = await order(
+    ...lostStore,
+    withConfigFile(withControlFile('patroni1', 5, 'primary'), a),
+    withConfigFile(withControlFile('patroni2', 5, 'standby'), a),
+    withConfigFile(withControlFile('patroni3', 1, 'primary'), b),
+    withConfigFile(lost('patroni4'), b),
+  );
+  expect(stages).toEqual(['patroni1 patroni3', 'patroni2 patroni4']);
+});
+
+test('a Patroni member whose file names no cluster still waits for the others', async () => {
+  const holder = withConfigFile(withControlFile('patroni1', 1, 'primary'), 'scope: a');
+  const { stages } = await order(...lostStore, holder, withConfigFile(lost('patroni2'), null));
+  expect(stages).toEqual(['patroni1', 'patroni2']);
+});
+
+test("an empty Patroni member waits for its own cluster's leader", async () => {
+  const members = [...lostStore, withControlFile('patroni1', 1, 'primary'), lost('patroni2')];
+  const { stages } = await orderStart({} as Platform, () => members);
+  const withLeaders = (...leaders: readonly string[]) => ({
+    snapshot: { patroni: leaders.map((name) => ({ name, container: name })) },
+    report: { patroni: { leader: leaders[0] }, clusters: leaders.map((leader) => ({ system: 'patroni', leader })) },
+  });
+  const states = [withLeaders('other'), withLeaders('other', 'patroni1')] as unknown as readonly StackState[];
+  const waitUntil = vi.fn(async (isReady: (state: StackState) => boolean) => states.map(isReady));
+
+  await stages[0]?.task?.run({ dependencies: { refresh: async () => {}, waitUntil } } as unknown as StartContext);
+  expect(waitUntil).toHaveResolvedWith([false, true]);
 });

@@ -5,6 +5,7 @@
  */
 import { posix } from 'node:path';
 import { formatList } from '../../base/format.ts';
+import type { StackState } from '../../model/view.ts';
 import {
   anyOrder,
   describeEmptyMember,
@@ -18,6 +19,10 @@ import {
   startTaskTimeoutMs,
 } from '../contract/actions/start-order.ts';
 import type { DataRules } from '../contract/data-rules.ts';
+import { configWithoutFiles } from '../find/config.ts';
+import type { MemberConfig } from '../find/discovery-types.ts';
+import { patroniDiscovery } from './discovery.ts';
+import { readPatroniConfig } from './discovery-files.ts';
 
 /** Read from PostgreSQL's global/pg_control. `isPrimary` is true unless the server last ran as a standby. */
 type ControlData = { readonly timeline: number; readonly isPrimary: boolean };
@@ -59,13 +64,36 @@ export const createPatroniOrder =
 
     const isStoreLost = await areAllEmpty(members.filter(({ system }) => system === 'etcd'));
     const active = all.filter(({ state, isStarted }) => isStarted || state === 'running');
-    const clusters = Map.groupBy(active, ({ startup }) => startup.env.PATRONI_SCOPE);
-    const orders = [...clusters.values()].map(async (cluster) => {
-      if (isStoreLost) return orderWithoutStore(await Promise.all(cluster.map((member) => readNode(member, rules))));
-      return describeMissingVolumes(cluster);
+    if (!isStoreLost) return mergeStartOrders(groupByVariables(active).map(describeMissingVolumes));
+
+    const orders = (await groupByConfiguration(active)).map(async (cluster) => {
+      const nodes = await Promise.all(cluster.map((member) => readNode(member, rules)));
+      return orderWithoutStore(nodes);
     });
     return mergeStartOrders(await Promise.all(orders));
   };
+
+type Cluster = readonly StoredMember[];
+
+const nameCluster = ({ startup }: StoredMember, file: MemberConfig['file']): string | null =>
+  patroniDiscovery.cluster?.({ args: [], env: startup.env, file }).name ?? null;
+
+const groupByVariables = (members: readonly StoredMember[]): readonly Cluster[] => [
+  ...Map.groupBy(members, (member) => nameCluster(member, null)).values(),
+];
+
+/** Also reads the members' files. If one names no cluster, they are ignored, so that no member is parted from its peers. */
+async function groupByConfiguration(members: readonly StoredMember[]): Promise<readonly Cluster[]> {
+  const names = await Promise.all(members.map(readClusterName));
+  if (names.includes(null)) return groupByVariables(members);
+  return [...Map.groupBy(members, (_, index) => names[index]).values()];
+}
+
+async function readClusterName(member: StoredMember): Promise<string | null> {
+  const { startup, readSettings } = member;
+  if (startup.origin.isShipped) return null;
+  return nameCluster(member, await readPatroniConfig(configWithoutFiles(startup, patroniDiscovery), readSettings));
+}
 
 /** Checks one member at a time, because each check starts a container, and the first member usually has data. */
 async function areAllEmpty(members: readonly StoredMember[]): Promise<boolean> {
@@ -74,7 +102,7 @@ async function areAllEmpty(members: readonly StoredMember[]): Promise<boolean> {
 }
 
 /** Announces the members that have no volume. That is not reported as data loss, because a new member has no volume either. */
-function describeMissingVolumes(cluster: readonly StoredMember[]): StartOrder {
+function describeMissingVolumes(cluster: Cluster): StartOrder {
   const empty = cluster.filter(({ missingVolume }) => missingVolume !== null);
   if (empty.length === cluster.length) return anyOrder;
   return { ...anyOrder, effects: empty.map((member) => `${describeEmptyMember(member)}. It copies the leader.`) };
@@ -85,13 +113,14 @@ export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
   if (holders.length === 0 || nodes.length < 2) return anyOrder;
 
   const first = findNewestNodes(holders).map(({ member }) => member);
-  const later = nodes.map(({ member }) => member).filter((member) => !first.includes(member));
+  const cluster = nodes.map(({ member }) => member);
+  const later = cluster.filter((member) => !first.includes(member));
   const names = formatList(first.map(({ name }) => name));
   const empty = nodes.filter(({ data }) => data === 'missing').map(({ member }) => member);
   const { effects, losses } = describeEmptyMembers(empty, 'It starts last, and copies the leader.');
   // Wait for a leader before starting the rest, except in the shipped stack: its members compare their data themselves,
   // and a standby waits until all have started.
-  const task = first.every(({ startup }) => startup.origin.isShipped) ? undefined : waitForLeader(first);
+  const task = first.every(({ startup }) => startup.origin.isShipped) ? undefined : waitForLeader(first, cluster);
   return {
     ...anyOrder,
     stages: [{ containers: listStartedContainers(first), task }, { containers: listStartedContainers(later) }],
@@ -114,13 +143,20 @@ function findNewestNodes(holders: readonly StoredNode[]): readonly StoredNode[] 
   return primaries.length > 0 ? primaries : latest;
 }
 
-function waitForLeader(members: readonly StoredMember[]): StartTask {
-  const what = `${members.map(({ name }) => name).join(' or ')} leads Patroni`;
+/** Whether one of these members leads. `report.patroni` alone may describe another cluster of the stack. */
+function hasLeader(cluster: Cluster, { report, snapshot }: StackState): boolean {
+  const reports = [report.patroni, ...(report.clusters ?? []).filter((entry) => entry.system === 'patroni')];
+  const leaders = (snapshot.patroni ?? []).filter(({ name }) => reports.some((entry) => entry?.leader === name));
+  return leaders.some((leader) => cluster.some(({ container }) => container === leader.container));
+}
+
+function waitForLeader(first: readonly StoredMember[], cluster: Cluster): StartTask {
+  const what = `${first.map(({ name }) => name).join(' or ')} leads Patroni`;
   return {
     what,
     async run({ dependencies, signal }) {
       await dependencies.refresh();
-      await dependencies.waitUntil(({ report }) => report.patroni?.leader != null, {
+      await dependencies.waitUntil((state) => hasLeader(cluster, state), {
         timeoutMs: startTaskTimeoutMs,
         what,
         signal,
