@@ -261,7 +261,8 @@ export function requireZeroExitCode(result: SubprocessResult, what: string): Sub
 export const queryTimeoutMs = 20_000;
 
 /** Matches Docker's and Podman's errors for a missing object, or for an invalid name, as an unset variable can cause. */
-const missingObjectError = /no such |not found|not known|failed to find|reference format|repository name/i;
+const missingObjectError =
+  /no such (?:image|container|network|object)|not found|not known|failed to find|reference format|repository name/i;
 
 /**
  * Returns the output of an `inspect` command, which fails if an object is missing, but still prints the others.
@@ -270,11 +271,16 @@ const missingObjectError = /no such |not found|not known|failed to find|referenc
 export function inspectExisting(cli: RunSubprocess, args: readonly string[]): Promise<string> {
   return retryOnce(async () => {
     const result = await cli(args, { timeoutMs: queryTimeoutMs });
-    const errors = result.stderr.split('\n').filter((line) => /error|\bEOF\b|cannot connect/i.test(line));
-    const hasFailed =
-      result.exitCode === shellExitCodes.timedOut || errors.some((line) => !missingObjectError.test(line));
-    return (hasFailed ? requireZeroExitCode(result, args.slice(0, 2).join(' ')) : result).stdout;
+    if (!lacksOnlyObjects(result)) requireZeroExitCode(result, args.slice(0, 2).join(' '));
+    return result.stdout;
   });
+}
+
+/** Whether the command reports a missing object, and no other error. */
+function lacksOnlyObjects({ exitCode, stderr }: SubprocessResult): boolean {
+  if (exitCode === shellExitCodes.timedOut || !missingObjectError.test(stderr)) return false;
+  const errors = stderr.split('\n').filter((line) => /error|\bEOF\b|(?:cannot|to) connect/i.test(line));
+  return errors.every((line) => missingObjectError.test(line));
 }
 
 /** Reports a timeout as such, so that it is not mistaken for an invalid file. @throws StackError `timeout` */

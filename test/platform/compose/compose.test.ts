@@ -6,6 +6,7 @@ import type { RunSubprocess, SubprocessOptions } from '../../../source/base/proc
 import {
   createComposeRunner,
   findCompose,
+  inspectExisting,
   loadComposeProject,
   parseComposeProgressLine,
   requireZeroExitCode,
@@ -227,4 +228,27 @@ test("one container that looks like the included stack's does not decide a proje
   const shipped = containerWith({ labels: { 'paws-top.system': 'redis', 'paws-top.context': 'x' } });
   expect(pickComposeContainer([shipped, custom, custom])).toBe(custom);
   expect(pickComposeContainer([custom, shipped, shipped])).toBe(shipped);
+});
+
+const inspectWith = (exitCode: number, stderr: string): Promise<string> =>
+  inspectExisting(async () => ({ exitCode, stdout: '[]', stderr }), ['image', 'inspect', 'a', 'b']);
+
+test.each([
+  'Error response from daemon: No such image: a:latest',
+  'Error: No such container: a',
+  'Error response from daemon: network a not found',
+  'Emulate Docker CLI using podman.\nError: inspecting object: a: image not known',
+])('an inspection returns the other objects after: %s', async (stderr) => {
+  expect(await inspectWith(1, stderr)).toBe('[]');
+});
+
+test.each([
+  [1, 'failed to connect to the docker API at unix:///run/docker.sock: connect: no such file or directory'],
+  [1, 'permission denied while trying to connect to the Docker daemon socket'],
+  [1, 'error during connect: dial tcp: lookup engine: no such host'],
+  [1, 'Error: No such image: a\nError response from daemon: out of memory'],
+  [124, 'Error: No such image: a'],
+  [137, ''],
+])('an inspection that exits with %i is not taken for missing objects: %s', async (exitCode, stderr) => {
+  await expect(inspectWith(exitCode, stderr)).rejects.toMatchObject({ code: 'rejected.command-failed' });
 });
