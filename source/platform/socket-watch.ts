@@ -67,8 +67,8 @@ export class SocketWatch {
 
   /**
    * Reads the listening ports, but may stop once it has found all published ones. The first call waits until each
-   * connection queue has moved or stalled, because there may be no second call. @throws StackError if the sockets
-   * cannot be read
+   * connection queue has moved or stalled, because there may be no second call.
+   * @throws StackError if the sockets cannot be read
    */
   async read(
     platform: Platform,

@@ -14,8 +14,8 @@ const resolvedVariables = [...Object.values({ ...loginVariables, ...securityVari
 
 /**
  * Returns the arguments and environment for the program. The options go into a connection string rather than variables,
- * so that an older libpq refuses an option that it does not know instead of ignoring it. @throws StackError if the
- * member has no address
+ * so that an older libpq refuses an option that it does not know instead of ignoring it.
+ * @throws StackError if the member has no address
  */
 export async function prepareLibpqClient({ access, env, folder }: LocalClientContext): Promise<LocalClientSetup> {
   if (!access.postgres?.endpoint) throw noEndpointError(access.member.name);

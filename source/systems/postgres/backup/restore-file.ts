@@ -81,8 +81,8 @@ async function scanOnce(
 }
 
 /**
- * Scans a dump up to its end or first problem. For an archive, it only detects the format. @throws StackError
- * `precondition` on a read error or interruption
+ * Scans a dump up to its end or first problem. For an archive, it only detects the format.
+ * @throws StackError `precondition` on a read error or interruption
  */
 export const scanDumpFile = (path: string, signal?: AbortSignal): Promise<ScannedDump> =>
   scanOnce('file', path, readDumpChunks(path), signal);

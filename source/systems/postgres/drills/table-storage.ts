@@ -21,7 +21,7 @@ function quoteTableName(name: string): string {
   return parts.map((part) => (part.startsWith('"') ? part : quoteIdentifier(foldCase(part)))).join('.');
 }
 
-/** Checks that the table has a key (or DELETE fails if it is published) and is logged (or a crash empties it). */
+/** Checks that the table has a key, without which a published table refuses DELETE, and is logged, so that it survives a crash. */
 const tableSql = `select relpersistence = 'p' and exists (
     select from pg_catalog.pg_index join pg_catalog.pg_attribute on attrelid = indrelid and attnum = indkey[0]
     where indrelid = c.oid and indisprimary and indnatts = 1 and attname = 'id'
