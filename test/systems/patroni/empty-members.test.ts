@@ -8,13 +8,13 @@ import { containerWith } from '../../platform/containers.ts';
 import { accessTo } from '../fake-server.ts';
 
 test.each([
-  [{}, '/service/shop/sync'],
-  [{ PATRONI_CITUS_GROUP: '0' }, '/service/shop/0/sync'],
-  [{ PATRONI_CONFIGURATION: 'citus: { group: 2 }', PATRONI_NAMESPACE: '/db/' }, '/db/shop/2/sync'],
-])('a member with the variables %j has the key %s', async (env, key) => {
+  [{}, '', '/service/shop/sync'],
+  [{ PATRONI_CITUS_GROUP: '0' }, '', '/service/shop/0/sync'],
+  [{ PATRONI_NAMESPACE: '/db/' }, 'citus: { group: 2 }', '/db/shop/2/sync'],
+])('a member with the variables %j and the file %j has the key %s', async (env, file, key) => {
   const etcd = await startHttp(() => ({ body: {} }));
-  const details = containerWith({ argv: ['patroni'], env, pid: null });
-  const platform = { ...(await fakeEngine([details]).connect()), readFile: async () => null };
+  const details = containerWith({ argv: ['patroni', '/db.yml'], env, pid: null });
+  const platform = { ...(await fakeEngine([details]).connect()), readFile: async () => file };
   const member = { platform, access: accessTo(etcd.port, 'patroni'), details };
   const snapshot = { patroni: [{ name: 'patroni1', reading: { status: 'ok', value: { scope: 'shop' } } }] };
 
