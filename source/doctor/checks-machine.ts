@@ -125,7 +125,7 @@ export const machineChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.ports',
     area: 'machine',
-    what: 'the ports of stopped services are free',
+    what: 'the TCP ports of stopped services are free',
     why: 'A service cannot start while another process listens on a port that it publishes.',
     fix: 'Choose another port in ./.env; ss -ltnp shows which process holds this one.',
     customStackFix: 'Publish another port in the compose file; ss -ltnp shows which process holds this one.',

@@ -7,6 +7,7 @@ import type { RunSubprocess } from '../../source/base/process/run.ts';
 import { readMachineFacts } from '../../source/doctor/doctor-facts.ts';
 import type { ComposeProject } from '../../source/platform/compose/compose.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
+import { listPortsToPublish } from '../../source/platform/compose/preflight.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { findDriftedContainers } from '../../source/platform/docker/deploy/drift.ts';
 import { readEngineFacts } from '../../source/platform/docker/diagnostics.ts';
@@ -220,6 +221,19 @@ test('a port that is published for both TCP and UDP does not conflict with itsel
   await new Promise((resolve) => server.close(resolve));
   expect((await read()).portsHeld).toEqual([]);
 });
+
+test.for(["'127.0.0.1:2:53/udp'", '{ published: 2, target: 53, protocol: udp }'])(
+  'the UDP port %s does not conflict with a TCP port of the same number',
+  async (port) => {
+    const project = projectOf(`services: { dns: { ports: [${port}] } }`);
+    const other = { ...composeContainer('other', 'aaa'), ports: [{ port: 80, hostIp: '127.0.0.1', hostPort: 2 }] };
+    const { engine } = await readFactsWith({ project, all: [other] });
+    expect(engine.portsHeld).toEqual([]);
+    expect(
+      listPortsToPublish({ project, services: project.file.services, containers: [], hasLocalPorts: true }),
+    ).toEqual([]);
+  },
+);
 
 test('a restarting container’s own port is not reported as a conflict', async () => {
   const ours = projectOf("services: { redis1: { ports: ['127.0.0.1:2:6379'] } }");

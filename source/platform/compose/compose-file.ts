@@ -6,6 +6,8 @@ export type PublishedPort = {
   readonly port: number;
   /** The variable that sets the host port, if the file uses one. */
   readonly variable: string | null;
+  /** Set for UDP and SCTP. Such a port does not conflict with a TCP port, and is not tested. */
+  readonly isNotTcp?: true;
 };
 
 export type ServiceDependency = {

@@ -117,11 +117,14 @@ function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] 
     ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
   const hostPort = Number(interpolateVariables(published, variables));
-  const containerPort = Number(interpolateVariables(target, variables).split('/')[0]);
+  const [targetNumber, suffix] = interpolateVariables(target, variables).split('/');
+  const containerPort = Number(targetNumber);
   if (!Number.isInteger(hostPort) || hostPort <= 0 || !Number.isInteger(containerPort)) return [];
 
   const variable = parseSingleVariableName(published);
-  return [{ hostIp: interpolateVariables(hostIp, variables), hostPort, port: containerPort, variable }];
+  const parsed = { hostIp: interpolateVariables(hostIp, variables), hostPort, port: containerPort, variable };
+  const protocol = isRecord(port) ? interpolateVariables(String(port.protocol ?? ''), variables) : suffix;
+  return [protocol && protocol.toLowerCase() !== 'tcp' ? { ...parsed, isNotTcp: true } : parsed];
 }
 
 /** Splits at the colons outside `${…}` and `[…]`. */

@@ -59,11 +59,11 @@ export const publishesOnThisMachine = ({ local, machine }: Platform): boolean =>
 export type PortCheckInput = Pick<PreflightInput, 'project' | 'services' | 'containers' | 'hasLocalPorts'>;
 type ServicePort = PublishedPort & { readonly service: string };
 
-/** Returns the services' ports, except those that the project's containers already hold. */
+/** Returns the services' TCP ports, except those that the project's containers already hold. */
 export function listPortsToPublish({ project, services, containers }: PortCheckInput): readonly ServicePort[] {
   const ours = containers.filter(({ container }) => container.project === project.name);
   const wanted = services.flatMap((service) => service.ports.map((port) => ({ ...port, service: service.name })));
-  return wanted.filter(({ hostPort }) => findContainerPublishingPort(ours, hostPort) === null);
+  return wanted.filter(({ hostPort, isNotTcp }) => !isNotTcp && findContainerPublishingPort(ours, hostPort) === null);
 }
 
 export function describePortInUse(
@@ -111,8 +111,8 @@ const activeStates: ReadonlySet<string> = new Set(['running', 'paused', 'restart
 let lastPortTest: Promise<unknown> = Promise.resolve();
 
 /**
- * Tests whether a port is free by briefly listening on it, which is the most reliable check. Tests run one at a time,
- * because two tests of the same port (as for TCP and UDP) would each see the other as a listener.
+ * Tests whether a TCP port is free by briefly listening on it, which is the most reliable check. Tests run one at a time,
+ * because two tests of the same port (as for IPv4 and IPv6) would each see the other as a listener.
  */
 export function isPortFree(host: string, port: number): Promise<boolean> {
   const test = lastPortTest.then(() => tryToListen(host, port));

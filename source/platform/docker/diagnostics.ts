@@ -120,7 +120,7 @@ async function readDiskSpace(folder: string | null): Promise<{ freeBytes: number
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
 }
 
-/** Finds ports that a stopped service needs but another process holds. Without a stack, checks all services. */
+/** Finds TCP ports that a stopped service needs but another process holds. Without a stack, checks all services. */
 async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<EngineFacts['portsHeld']> {
   const { platform: engine, project, profile, all, containers } = dependencies;
   if (project === null) return [];
@@ -132,7 +132,8 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
   const holding = new Set(active.map(({ container }) => container.service));
   const wanted = services
     .filter(({ name }) => !holding.has(name))
-    .flatMap(({ name, ports }) => ports.map((port) => ({ ...port, service: name })));
+    .flatMap(({ name, ports }) => ports.map((port) => ({ ...port, service: name })))
+    .filter(({ isNotTcp }) => !isNotTcp);
   const held = wanted.map(async ({ hostPort, hostIp, service, variable }) => {
     // A container that is yet to be created gets a free port, unless the user has set one.
     const isAdjustable = variable !== null && project.addresses?.defaults[variable] !== undefined;
@@ -143,7 +144,7 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
     if (!publishesOnThisMachine(engine) || (await isPortFree(hostIp, hostPort))) return [];
     return [{ port: hostPort, service, heldBy: findProcessListeningOn(hostPort) }];
   });
-  // A service may publish one port twice, as for TCP and UDP.
+  // A service may publish one port twice, as for IPv4 and IPv6.
   const conflicts = (await Promise.all(held)).flat();
   return [...new Map(conflicts.map((conflict) => [`${conflict.service} ${conflict.port}`, conflict])).values()];
 }
