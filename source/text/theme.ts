@@ -13,8 +13,8 @@ export const serviceColours = {
   teal: '38;5;30',
   violet: '38;5;99',
   steel: '38;5;67',
-  // The normal blue is too dark on black.
-  blue: '94',
+  // The terminal's own blues, 34 and 94, are too dark on black in some palettes.
+  blue: '38;5;69',
 } as const;
 export type ServiceColour = keyof typeof serviceColours;
 

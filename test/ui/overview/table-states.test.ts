@@ -60,15 +60,28 @@ test('a selected row keeps only the colour of its failure', () => {
   expect(painted).toBe(theme.paint.inverse(`${theme.paint.bad('web')} up`));
 });
 
-test("no service's colour has more red or green than blue", () => {
-  for (const code of Object.values(serviceColours).filter((code) => !['36', '94'].includes(code))) {
-    // The 256 colours have a cube of 6 × 6 × 6, which begins at 16.
-    const [red = 0, green = 0, blue = 0] = [...(Number(code.split(';')[2]) - 16).toString(6).padStart(3, '0')].map(
-      Number,
-    );
-    expect(red, code).toBeLessThan(blue);
-    expect(green, code).toBeLessThanOrEqual(blue);
-  }
+/** The terminal chooses the shade of its own cyan. The other colours lie in a cube of 6 × 6 × 6, which begins at 16. */
+const fixedColours = Object.values(serviceColours).filter((code) => code !== '36');
+
+function toRgb(code: string): readonly number[] {
+  expect(code).toMatch(/^38;5;/);
+  const steps = [...(Number(code.split(';')[2]) - 16).toString(6).padStart(3, '0')].map(Number);
+  return steps.map((step) => (step === 0 ? 0 : 55 + 40 * step));
+}
+
+test.for(fixedColours)("the services' colour %s has no more red or green than blue", (code) => {
+  const [red = 0, green = 0, blue = 0] = toRgb(code);
+  expect(red).toBeLessThan(blue);
+  expect(green).toBeLessThanOrEqual(blue);
+});
+
+// The formulas are WCAG 2's "relative luminance" and "contrast ratio".
+test.for(fixedColours)("the services' colour %s is readable on black and on white", (code) => {
+  const toLinear = (value: number): number => (value === 0 ? 0 : ((value / 255 + 0.055) / 1.055) ** 2.4);
+  const [red = 0, green = 0, blue = 0] = toRgb(code).map(toLinear);
+  const luminance = 0.2126 * red + 0.7152 * green + 0.0722 * blue;
+  expect((luminance + 0.05) / 0.05).toBeGreaterThan(4.5);
+  expect(1.05 / (luminance + 0.05)).toBeGreaterThan(3);
 });
 
 const listFacts = (id: string, snapshot: Snapshot): readonly string[] =>
