@@ -167,6 +167,9 @@ function createDiscovery(
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
   const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected) => {
+    // A project that appears while we watch is starting. Without its files, that start would open incidents.
+    const awaitsStack = latest !== null && !hasFoundStack;
+    const skipSlowCompose = isContinuous && !awaitsStack;
     latest = { platform, details };
     const { runStackDiscovery } = await import('../systems/find/stack-discovery.ts');
     if (followsProject && watch === undefined) {
@@ -176,7 +179,7 @@ function createDiscovery(
 
     // Stay with the stack that was found first, unless a Compose file has been chosen on the screen.
     const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
-    const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose: isContinuous, watch };
+    const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose, watch };
     const discovered = await runStackDiscovery(platform, details, { ...options, uninspected });
     await maskPasswordsOf(discovered.topology, details);
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
