@@ -119,10 +119,10 @@ class StackMonitor {
   #fingerprint = '';
   #cancelAging = () => {};
   #isStarted = false;
-  /** The suspensions whose first poll has not ended yet. Nothing is published while there is one. */
-  #suspensionCount = 0;
-  /** The suspensions after which no whole inspection has run yet. */
-  #recheckCount = 0;
+  /** Counts the suspensions whose first poll has not ended yet. Nothing is published while there is one. */
+  #unpolledSuspensions = 0;
+  /** Counts the suspensions after which no whole inspection has run yet. */
+  #uninspectedSuspensions = 0;
   /** True once every member has been polled. From then on, each state change is logged as an event. */
   #isSettled = false;
   #watch: PlatformWatcher | null = null;
@@ -242,7 +242,7 @@ class StackMonitor {
     if (this.#watch === null) return () => {};
 
     const suspendedAt = this.#options.now();
-    this.#suspensionCount += 1;
+    this.#unpolledSuspensions += 1;
     this.#scheduler.stop();
     this.#heartbeat.pause();
     this.#members.close();
@@ -251,25 +251,23 @@ class StackMonitor {
   }
 
   async #resume(suspendedAt: number): Promise<void> {
-    this.#recheckCount += 1;
-    const duration = formatElapsed(this.#options.now() - suspendedAt);
-    const text = `paws-top was suspended for ${duration}; the events of that time may be missing or late`;
+    if (this.#watch === null) return; // already stopped
+
+    this.#uninspectedSuspensions += 1;
+    const durationMs = this.#options.now() - suspendedAt;
     // A discovery may have opened pollers just before the process stopped.
     this.#members.close();
     this.#members.update(this.#discovery.stack?.access ?? []);
     await this.refresh({}).catch(ignoreError('poll after a suspension')); // the verdict names an internal error
-    this.#suspensionCount -= 1;
-    const at = this.#options.now();
-    // The test writes begin anew, so the log must not take their next failure for one that it already has.
-    const implies = systemNames.map((system) => ({ topic: `${system}.writable`, value: null }));
-    this.addEvent({ at, source: 'paws-top', subject: null, level: 'info', code: 'monitor.suspended', text, implies });
-    if (this.#suspensionCount === 0 && this.#watch !== null) this.#scheduler.start();
+    this.#unpolledSuspensions -= 1;
+    this.addEvent(createSuspensionEvent(this.#options.now(), durationMs));
+    if (this.#unpolledSuspensions === 0 && this.#watch !== null) this.#scheduler.start();
 
     const inspect = () => this.inspector.inspect().catch(ignoreError('inspect after a suspension'));
     // The first call may only wait for an inspection that the suspension has interrupted.
     await inspect();
     await inspect();
-    this.#recheckCount -= 1;
+    this.#uninspectedSuspensions -= 1;
     this.#publish([]);
   }
 
@@ -342,7 +340,7 @@ class StackMonitor {
     this.#members.seenLinks.archive ??= (await this.#options.loadLinkArchive?.()) ?? null;
   }
 
-  /** The stop of a project's only running container is not told from that of a server. */
+  /** Whether every running container was asked to stop. If only one runs, that looks the same as one server's stop. */
   #isProjectStopping(): boolean {
     const { project, containers = [] } = this.#discovery.stack?.topology ?? {};
     if (this.#startAndStop === null || project === undefined) return false;
@@ -392,7 +390,7 @@ class StackMonitor {
    */
   #publish(events: readonly ContainerEvent[], kind: PollKind = 'full'): void {
     if (this.#watch === null) return; // already stopped
-    if (this.#suspensionCount > 0) return;
+    if (this.#unpolledSuspensions > 0) return;
     const at = this.#options.now();
     if (this.#supervisor.run(assessTask, () => this.#assessAndPublish(events, kind, at)) === null)
       this.#publishUnassessed(at);
@@ -442,7 +440,9 @@ class StackMonitor {
   }
 
   #awaitsInspection({ evidence }: Snapshot): boolean {
-    return this.#options.inspector?.isContinuous === true && (evidence === undefined || this.#recheckCount > 0);
+    return (
+      this.#options.inspector?.isContinuous === true && (evidence === undefined || this.#uninspectedSuspensions > 0)
+    );
   }
 
   /** Logs what changed since the previous report, and passes the new one to the parts that depend on it. */
@@ -590,6 +590,13 @@ class StackMonitor {
     this.#scheduler.startFastPolling(trigger);
     this.#pushes.checkNow();
   }
+}
+
+function createSuspensionEvent(at: number, durationMs: number): EventInput {
+  const text = `paws-top was suspended for ${formatElapsed(durationMs)}; the events of that time may be missing or late`;
+  // The test writes begin anew, so the log must not take their next failure for one that it already has.
+  const implies = systemNames.map((system) => ({ topic: `${system}.writable`, value: null }));
+  return { at, source: 'paws-top', subject: null, level: 'info', code: 'monitor.suspended', text, implies };
 }
 
 /** Returns an inspector that loads the real one when it is first needed, so that it does not delay the first frame. */

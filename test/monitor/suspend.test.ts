@@ -84,3 +84,16 @@ test('after a suspension, the clients count as unchecked until a new inspection 
   await vi.advanceTimersByTimeAsync(1_000);
   expect(monitor.store.get()?.awaitsInspection).toBe(false);
 });
+
+test('a monitor that is stopped during a suspension does not connect again', async () => {
+  const engine = fakeEngine(names.map((name) => details(name)));
+  monitor = watch(engine, answer);
+  monitor.start();
+  await vi.advanceTimersByTimeAsync(1_000);
+
+  const resume = monitor.suspend();
+  await monitor.stop();
+  resume();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(engine.calls.connect).toBe(1);
+});
