@@ -207,7 +207,7 @@ export class OutcomeWatch {
     return { ...finding, evidence, fix: `${cause.fix}\nThen repeat the request.` };
   }
 
-  /** Lists the errors that were logged with a client's last failed request. A closed session may have been its own. */
+  /** Lists the errors that were logged with a client's last failed request, except those known to be another's. */
   #listOwnErrors(log: ClassifiedLog): readonly OutcomeInput[] {
     const errors = this.#collector.listLastErrors(log).map((group) => this.#describe(group, group.origin.client));
     return errors.filter(({ client }) => client === null || client === log.name);
@@ -226,8 +226,11 @@ export class OutcomeWatch {
 
     const errors = this.#listOwnErrors(log);
     const logged = errors.filter(({ group }) => group.origin.side === 'client');
-    if (logged.some(({ group: { last } }) => last.protocol !== null && last.protocol !== 'postgres'))
-      return [...this.#commands.values()].some(({ series }) => hasCommandRecovered(series.history, failure.at));
+    const ofRedis = logged.find(({ group: { last } }) => last.protocol !== null && last.protocol !== 'postgres');
+    if (ofRedis !== undefined)
+      return [...this.#commands.values()].some(({ series }) =>
+        hasCommandRecovered(series.history, ofRedis.group.last, failure.at),
+      );
     const isLogged = ({ group }: OutcomeInput): boolean => logged.some((own) => isSameError(group, own.group));
     return errors.some((error) => (error.client === log.name || isLogged(error)) && hasEnded(error));
   }
@@ -342,11 +345,12 @@ export class OutcomeWatch {
         ({ member }) => member.name === name && inspections.get(member.system)?.countCommands,
       );
       const count = access && inspections.get(access.member.system)?.countCommands;
-      const server = findContainer(container, context);
-      if (access === undefined || count === undefined || server === undefined) return;
-      if (total < (hasFailingClient ? 1 : minCommandFailures)) return;
+      if (access === undefined || count === undefined || total < (hasFailingClient ? 1 : minCommandFailures)) return;
 
-      const watched = this.#commands.get(name) ?? { series: new SavedCounters(server, name), total: 0 };
+      // Without a container, nothing would show whether saved counters are from the server's present run.
+      const server = findContainer(container, context);
+      const createSeries = (): CommandSeries => (server === undefined ? new Series() : new SavedCounters(server, name));
+      const watched = this.#commands.get(name) ?? { series: createSeries(), total: 0 };
       this.#commands.set(name, watched);
       const isOpen = mayCommandFail(watched.series.samples);
       const isFailing = hasFailingClient || findFailingCommands(name, watched.series.history, this.#now()).length > 0;

@@ -1,7 +1,7 @@
 /** Finds the commands that keep failing and never succeed, on a server that only counts its errors. */
 import { formatDuration } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
-import { classifyErrorCounter } from '../../systems/advice/client-errors/classify.ts';
+import { classifyErrorCounter, isConnectionError } from '../../systems/advice/client-errors/classify.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import type { CommandSeries } from '../observe/work.ts';
 import { hasStalled } from './outcome.ts';
@@ -40,10 +40,18 @@ const redirections = ['MOVED', 'ASK'];
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 
-/** Whether a command that had failed has succeeded after this time. */
-export function hasCommandRecovered(samples: Samples, failedAt: number): boolean {
+/** Whether a command that had failed, perhaps with a client's `error`, has succeeded after this time. */
+export function hasCommandRecovered(
+  samples: Samples,
+  error: Pick<ErrorRow, 'kind' | 'text'>,
+  failedAt: number,
+): boolean {
   const later = samples.filter(({ at }) => at > failedAt);
-  return listStreaks(later, 0).some(({ hasSucceeded, failures }) => hasSucceeded && failures === 0);
+  // Every script fails once, before the server has it. Its success therefore says nothing about most errors.
+  const mayBeOfScript = error.kind === 'privilege' || isConnectionError(error.kind) || /script/i.test(error.text);
+  return listStreaks(later, 0)
+    .filter(({ command }) => command !== 'EVALSHA' || mayBeOfScript)
+    .some(({ hasSucceeded, failures }) => hasSucceeded && failures === 0);
 }
 
 /** Names the commands that have never succeeded. Their counts have no times, so the failures may be long over. */

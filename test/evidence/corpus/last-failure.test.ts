@@ -275,3 +275,37 @@ test.for(['invalid input syntax for type integer: "private"', 'no such "a"privat
     expect(summarizeError(toLine(error))).not.toContain('private');
   },
 );
+
+test('a command that keeps failing is found on a Redis server that has no container', async () => {
+  const recording = loadRecording('wrong-key-type');
+  const redis = recording.snapshot.redis?.map((member) => ({ ...member, container: '' })) ?? null;
+  const { verdict } = await replay({ ...recording, snapshot: { ...recording.snapshot, redis } });
+  expect(verdict).toMatchObject({ level: 'degraded', reasons: [{ code: 'containers.client-errors' }] });
+});
+
+test.for([
+  ['LPUSH', 'ok'],
+  ['EVALSHA', 'degraded'],
+] as const)(
+  'after requests have failed with WRONGTYPE, a success of %s makes the verdict %s',
+  async ([command, level]) => {
+    const recording = loadRecording('wrong-key-type');
+    const { at } = recording.snapshot;
+    const web = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
+    const lines = [0, 2_000, 4_000].flatMap((ms) => {
+      const time = new Date(at + ms).toISOString();
+      return [
+        `${time} ReplyError: WRONGTYPE Operation against a key holding the wrong kind of value`,
+        `${time} POST /jobs 500`,
+      ];
+    });
+    function withSuccesses(succeeded: number): Recording {
+      const counts = { LPUSH: { succeeded: 0, failed: 3 }, EVALSHA: { succeeded: 0, failed: 1 } };
+      const commands = { ...counts, [command]: { ...counts[command], succeeded } };
+      const value = { commands, errors: { WRONGTYPE: 3, NOSCRIPT: 1 } };
+      return { ...recording, logs: { ...recording.logs, [web]: lines }, readings: { cache: [{ at, value }] } };
+    }
+    expect(await judge(after(withSuccesses(0), 40_000))).toBe('degraded');
+    expect(await judge(after(withSuccesses(9), 60_000))).toBe(level);
+  },
+);
