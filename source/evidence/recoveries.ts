@@ -6,19 +6,19 @@ import { createObservationStore } from '../platform/observations.ts';
 import { Series } from './observe/work.ts';
 
 type Container = ContainerDetails['container'];
-/** `failure` is the time of the failed request in its log. `succeededAt` is by our clock. */
-type Recovery = { readonly failure: number; readonly baseline: null; readonly succeededAt: number | null };
+/** `succeededAt` is by our clock. Only version 1.4 saves null. */
+type Recovery = { readonly succeededAt: number | null };
 type SavedSeries = { readonly key: string; readonly history: readonly { readonly at: number }[] };
 
 const maxSavedSeries = 8;
 
-const isRecovery = objectWith({ failure: validate.number, succeededAt: validate.numberOrNull });
+const isRecovery = objectWith({ succeededAt: validate.numberOrNull });
 const recoveries = createObservationStore<Recovery>('recoveries', isRecovery);
 const isSavedSeries = objectWith({ key: validate.string, history: listOf(objectWith({ at: validate.number })) });
 const savedSeries = createObservationStore<readonly SavedSeries[]>('counters', listOf(isSavedSeries));
 
-export const saveRecovery = (container: Container, failure: number, succeededAt = Date.now()): Promise<void> =>
-  recoveries.save(container, { failure, baseline: null, succeededAt });
+export const saveRecovery = (container: Container, succeededAt: number): Promise<void> =>
+  recoveries.save(container, { succeededAt });
 
 /** A success also ends the failures that had been logged, but not yet read. `failedAt` is by our clock. */
 export const hasRecovered = (container: Container, failedAt: number): boolean =>

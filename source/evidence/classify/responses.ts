@@ -1,5 +1,5 @@
 /** Counts the answers in an application's access log, which show the outcome of its work. */
-import { sanitizeLine } from '../../base/format.ts';
+import { clip, sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { FailedRoutes } from './failed-routes.ts';
@@ -178,6 +178,10 @@ const findAnyPath = (line: string): string | null => writePathPattern.exec(line)
 
 /** Returns the path of a logged GET request, with its query. It is not redacted. */
 export const findRequestedPath = (line: string): string | null => (/GET\b/.test(line) ? findPath(line) : null);
+
+/** Names a GET request for the user, without its query. */
+export const formatGetRequest = (path: string, redact: (text: string) => string): string =>
+  clip(redact(`GET ${path.replace(/\?.*/, '')}`), 100);
 
 function classifyResponse(status: number, line: string): readonly ResponseKind[] {
   if (status >= 500) return status === 503 ? ['failed', 'unavailable'] : ['failed'];

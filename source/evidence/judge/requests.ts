@@ -11,6 +11,7 @@ import {
   describeFailedResponses,
   type FailedRequest,
   findRequestedPath,
+  formatGetRequest,
   gaveUpStatus,
   type ResponseSecond,
   sumResponses,
@@ -145,10 +146,10 @@ function describeFailure(log: ClassifiedLog, firstAt: number, lastAt: number): P
     evidence.push(`${before} before the first failure, ${quoteLog(log, lastReload.text)}`);
   }
 
-  const path = findRequestedPath(lastFailure?.text ?? '')?.replace(/\?.*/, '');
+  const path = findRequestedPath(lastFailure?.text ?? '');
   return {
     ...(evidence.length > 0 && { evidence }),
-    ...(path !== undefined && { failedRequest: clip(log.redact(`GET ${path}`), 100) }),
+    ...(path !== null && { failedRequest: formatGetRequest(path, log.redact) }),
   };
 }
 

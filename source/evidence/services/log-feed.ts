@@ -8,7 +8,7 @@ import { createOwnLineTest } from '../../logs/own-statements.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { FollowedLog, Monitor } from '../../monitor/types.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
-import { findRequestedPath, Responses } from '../classify/responses.ts';
+import { findRequestedPath, formatGetRequest, Responses } from '../classify/responses.ts';
 import { logWindowMs } from '../observe/log-source.ts';
 import { saveRecovery } from '../recoveries.ts';
 import { listProjectSecrets } from './secrets.ts';
@@ -76,10 +76,11 @@ export class StackLogFeed implements LogFeed {
     const source = [...this.#logs.values()].find((log) => log.container.name === container)?.source;
     const responses = new Responses();
     for (const line of source?.lines ?? []) responses.add(line, 0, source?.details.healthCheckPath);
-    const failure = responses.unresolved.at(-1)?.line;
-    const path = findRequestedPath(failure?.text ?? '');
-    if (source === undefined || failure === undefined || path === null) return null;
-    return { path, noteSuccess: () => saveRecovery(source.details.container, failure.at) };
+    const path = findRequestedPath(responses.unresolved.at(-1)?.line.text ?? '');
+    if (source === undefined || path === null) return null;
+
+    const label = formatGetRequest(path, createLogRedactor(source.details.env));
+    return { path, label, noteSuccess: () => saveRecovery(source.details.container, Date.now()) };
   }
 
   stop(): void {

@@ -35,8 +35,14 @@ export type LoggedError = {
   readonly isFromDatabase: boolean;
 };
 
-/** `path` has its query, and is not redacted. A success must be noted, because the log may not show it. */
-export type FailedGet = { readonly path: string; noteSuccess(): Promise<void> };
+export type FailedGet = {
+  /** With its query, and not redacted. */
+  readonly path: string;
+  /** The request as a finding's `failedRequest` names it. */
+  readonly label: string;
+  /** Saves that the request has succeeded, because the log may not show that. */
+  noteSuccess(): Promise<void>;
+};
 
 export type LogFeed = {
   /** Follows the members' logs too, and this container's even in a very large stack. Applications are always followed. */

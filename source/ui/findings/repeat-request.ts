@@ -18,11 +18,13 @@ export async function repeatFailedRequest(
 ): Promise<string> {
   const shown = view();
   const row = shown === null ? undefined : findPublishedService(finding, shown);
-  const url = row && drawPorts(row, dependencies.services?.findHost(row.id) ?? null).find(({ link }) => link)?.link;
+  const ports = row === undefined ? [] : drawPorts(row, dependencies.services?.findHost(row.id) ?? null);
+  const [url, otherUrl] = ports.map(({ link }) => link).filter((link) => link !== undefined);
   if (row === undefined || url === undefined)
     return `${finding.member} publishes no port that this machine can reach; send the request yourself`;
   const failed = loaded.current.logFeed?.findFailedRequest(row.name);
-  if (failed == null) return `the log of ${finding.member} no longer ends with a failed GET; send the request yourself`;
+  if (failed == null || failed.label !== finding.failedRequest)
+    return `the log of ${finding.member} no longer ends with that failure; send the request yourself`;
 
   const { sendAppRequest } = await import('../../application/app.ts');
   const { origin } = new URL(url);
@@ -32,7 +34,12 @@ export async function repeatFailedRequest(
 
   const status = answer.status ?? 0;
   const result = `${origin} answered ${finding.failedRequest} with ${status}`;
-  if (status < 300) await failed.noteSuccess();
+  if (status >= 500) return result;
   // A redirect or a 4xx may come before the code that has failed.
-  return status < 300 || status >= 500 ? result : `${result}, perhaps because it lacks your browser's cookies`;
+  if (status >= 300) return `${result}, perhaps because it lacks your browser's cookies`;
+  // The log does not name the port, and a development server beside the application answers any path with 200.
+  if (otherUrl !== undefined) return `${result}, but the request may have failed on another port`;
+
+  await failed.noteSuccess();
+  return result;
 }

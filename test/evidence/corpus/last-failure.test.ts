@@ -63,8 +63,7 @@ test('a saved recovery ends a failure, but not the next one', async () => {
   const lines = recording.logs[web?.id ?? ''] ?? [];
   const withLines = (texts: readonly string[]): Recording => ({ ...recording, logs: { [web?.id ?? '']: texts } });
   expect(await judge(withLines(lines))).toBe('degraded');
-  // The last failure had not been read when the request was repeated.
-  await saveRecovery(web as never, Date.parse(lines.at(-2)?.split(' ')[0] ?? ''), recording.snapshot.at - 32_000);
+  await saveRecovery(web as never, recording.snapshot.at - 32_000);
   expect(await judge(withLines(lines))).toBe('ok');
 
   const time = new Date(recording.snapshot.at - 31_000).toISOString();

@@ -13,12 +13,16 @@ import { openScreen, type ScreenTestOptions, viewOf } from '../screens/screen.ts
 
 isolateSavedState();
 
-const note: Finding = {
-  ...createReason('containers.last-failure', 'ok', 'web', 'web was last seen failing'),
-  failedRequest: 'GET /cart',
-};
-
-async function open(status: number, path: string, options: ScreenTestOptions = { actions: fakeActions() }) {
+async function open(
+  status: number,
+  path: string,
+  options: ScreenTestOptions = { actions: fakeActions() },
+  otherPorts: readonly number[] = [],
+) {
+  const note: Finding = {
+    ...createReason('containers.last-failure', 'ok', 'web', 'web was last seen failing'),
+    failedRequest: `GET ${path.replace(/\?.*/, '')}`,
+  };
   const requests: string[] = [];
   const server = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
@@ -27,7 +31,8 @@ async function open(status: number, path: string, options: ScreenTestOptions = {
   await once(server, 'listening');
   onTestFinished(() => void server.close());
 
-  const ports = [{ hostIp: null, hostPort: (server.address() as AddressInfo).port, port: 3_000 }];
+  const hostPort = (server.address() as AddressInfo).port;
+  const ports = [3_000, ...otherPorts].map((port) => ({ hostIp: null, hostPort, port }));
   const web = { ...container('web', null), ports };
   const evidence = { at: 0, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [note] };
   const healthy = healthySnapshot();
@@ -36,7 +41,7 @@ async function open(status: number, path: string, options: ScreenTestOptions = {
   write('web', `GET ${path} 500`);
   const services = { openLogFeed: async () => feed, describe: async () => [], findHost: () => '127.0.0.1' };
   const screen = await openScreen({ view, services, ...options });
-  return { screen, requests, isRecovered: () => hasRecovered(web, view.snapshot.at - 5_000) };
+  return { screen, requests, write, isRecovered: () => hasRecovered(web, view.snapshot.at - 5_000) };
 }
 
 test.for([
@@ -48,12 +53,31 @@ test.for([
   const [status, path, expected] = given;
   const { screen, requests, isRecovered } = await open(status, path);
   screen.type('f');
-  await screen.until(/Enter: Send GET \/cart again/);
+  await screen.until(/Enter: Send GET \S*\/cart again/);
   expect(requests).toEqual([]);
 
   screen.type('\r');
-  await screen.until(new RegExp(`GET /cart with ${status}`));
+  await screen.until(new RegExp(`/cart with ${status}`));
   expect([requests, isRecovered()]).toEqual([[`GET ${path}`], expected]);
+});
+
+test('a request that has failed since the offer is not sent in its place', async () => {
+  const { screen, requests, write } = await open(200, '/cart');
+  screen.type('f');
+  await screen.until(/Enter: Send GET \/cart again/);
+  write('web', 'GET /unsubscribe 500');
+  screen.type('\r');
+  await screen.until(/send the request yourself| with 200/);
+  expect(requests).toEqual([]);
+});
+
+test('with several web ports, a success is no recovery, because another program may have answered', async () => {
+  const { screen, requests, isRecovered } = await open(200, '/cart', { actions: fakeActions() }, [8_000]);
+  screen.type('f');
+  await screen.until(/Enter: Send GET \/cart again/);
+  screen.type('\r');
+  await screen.until(/GET \/cart with 200/);
+  expect([requests, isRecovered()]).toEqual([['GET /cart'], false]);
 });
 
 test('without actions, as with --read-only, no request is offered', async () => {
