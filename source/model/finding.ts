@@ -1,7 +1,8 @@
+/** Filters findings, and reads and replaces their fixes. */
 import { type CodeDescription, readCodeTable } from '../base/code-table.ts';
 import type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 
-// Filters findings, and reads and replaces their fixes. The type is in base/, because platforms report findings too.
+// The type is declared in base/, because platforms report findings too.
 export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 
 /** Returns a verdict's findings without the notes, which have the level `ok`. */

@@ -1,8 +1,6 @@
 import { debug, logIgnoredError } from '../base/debug.ts';
-
 import { fallbackOnStackError, StackError, toProblem } from '../base/errors.ts';
 import { reportIfBug, restartOnError } from '../base/internal-errors.ts';
-
 import { pause } from '../base/wait.ts';
 import type { PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerDetails, ContainerEvent, ListedContainer, UninspectedContainer } from '../platform/container.ts';

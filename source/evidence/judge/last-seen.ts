@@ -1,8 +1,8 @@
-/** The one rule for failures that have stopped: evidence ends a failure, and time does not. */
+/** The one rule for failures that have stopped: only evidence ends them, unless no evidence can come. */
 import { formatDuration } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 
-/** A failure whose end could not be seen becomes a note at this age. */
+/** A failure whose end cannot be seen becomes a note at this age. */
 export const unknowableMs = 600_000;
 
 /** `isEndVisible` means that the service logs its successes, or that the cause can be checked. */

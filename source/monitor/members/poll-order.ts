@@ -1,6 +1,6 @@
-/** A poll that is ready to run. `isTimed` is true if its round-trip time is displayed. */
 import { withTimeout } from '../../base/wait.ts';
 
+/** A poll that is ready to run. `isTimed` is true if its round-trip time is displayed. */
 export type DuePoll = { readonly run: () => Promise<void>; readonly isTimed: boolean };
 
 /** After this long, the remaining polls begin together, so that none waits for a member that is distant or hangs. */
