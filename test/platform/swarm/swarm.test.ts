@@ -116,3 +116,14 @@ test('if no manager responds, tasks keep their last known state and get a notice
   routes['/tasks'] = (_: unknown, response: ServerResponse) => response.writeHead(500).end('{"message":"no leader"}');
   expect(await engine.list()).toMatchObject([{ container: { name, state: 'running', notice: { level: 'unknown' } } }]);
 });
+
+test("a task that cannot be inspected is listed with its slot's name, service and stack", async () => {
+  const { platform: engine, routes } = await connected([successor], [successor]);
+  const id = idOf(successor);
+  const Labels = { 'com.docker.swarm.task.name': `${name}.${successor.ID}` };
+  routes['/containers/json'] = [{ Id: id, Names: [`/${name}.${successor.ID}`], State: 'running', Labels }];
+  routes[`/containers/${id}/json`] = (_: unknown, response: ServerResponse) => response.writeHead(500).end('{}');
+  expect(await engine.listAll?.()).toMatchObject([
+    { container: { id, name, service: 'redis1', project: 'paws' }, failure: expect.anything() },
+  ]);
+});

@@ -77,7 +77,9 @@ export function createSwarmView(
     const current = slots().map(({ details }): ListedContainer => {
       const listed = failed.get(details.container.id);
       if (listed === undefined) return details;
-      return { ...listed, container: { ...listed.container, name: details.container.name } };
+      // Members are named after these. Under other names, the slot would count as a second member that goes missing.
+      const { name, service, project } = details.container;
+      return { ...listed, container: { ...listed.container, name, service, project } };
     });
     return [...all.filter((listed) => !isSwarmTask(listed)), ...current];
   }
