@@ -32,7 +32,10 @@ export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
   });
 }
 
-/** Members with default addresses can have the same id, so a follower counts only if its leader lists it too. */
+/**
+ * Pairs each follower with its leader. Members of separate clusters can have the same id if they use default addresses,
+ * so a follower counts only if the leader lists it too.
+ */
 export function listEtcdLinks({ etcd }: Snapshot): readonly ReplicationLink[] {
   const answering = (etcd ?? []).filter(({ reading }) => reading.status === 'ok');
   const links: ReplicationLink[] = [];

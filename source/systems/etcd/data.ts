@@ -1,3 +1,4 @@
+/** Tells the guard where an etcd member keeps its data, and what the cluster needs in order to survive its loss. */
 import { posix } from 'node:path';
 import type { DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';

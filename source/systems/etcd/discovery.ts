@@ -8,7 +8,10 @@ const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=tr
 export const configFileOf = ({ args, env }: Omit<MemberConfig, 'file'>): string | null =>
   optionValue(args, 'config-file') || env.ETCD_CONFIG_FILE || null;
 
-/** With a config file, etcd ignores flags and variables (server/etcdmain/config.go, parse). `section` is a key in the file. */
+/**
+ * Reads one of etcd's settings from its flags, variables or file. With a file, etcd ignores the other two
+ * (server/etcdmain/config.go, parse). `section` is the key under which the setting is nested in the file.
+ */
 export function etcdSetting(config: MemberConfig, name: string, ...section: readonly string[]): string | null {
   const { args, env, file } = config;
   if (configFileOf(config) !== null) return stringAtPath(file, ...section, name);
@@ -32,8 +35,8 @@ export const etcdDiscovery: DiscoveryRules = {
     const advertised = (etcdSetting(config, 'advertise-client-urls') ?? '').split(',');
     return [etcdSetting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
-  // The setting lists `NAME=URL` for each founding member, and a member that joins later lists them all.
   declaredSet(config) {
+    // `initial-cluster` is a list of `NAME=URL`. It has all founding members, also on a member that joined later.
     const entries = (etcdSetting(config, 'initial-cluster') ?? '').split(',');
     const hosts = entries.map((entry) => URL.parse(entry.replace(/^[^=]*=/, '').trim())?.host);
     return entries.length < 2 ? [] : hosts.filter((host) => host !== undefined);

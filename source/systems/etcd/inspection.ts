@@ -1,3 +1,4 @@
+/** etcd's part of an inspection: the database's size against its quota, and the log lines that matter. */
 import { fallbackOnStackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { LimitRow } from '../../model/evidence.ts';

@@ -1,3 +1,9 @@
+/**
+ * Judges an etcd cluster from a snapshot: who leads, whether there is a quorum, and what is wrong. Pure.
+ *
+ * It compares two lists. A "node" is a member that paws-top monitors, and a "peer" is an entry in etcd's own member
+ * list. Either may lack its counterpart in the other list.
+ */
 import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
@@ -41,23 +47,25 @@ export function assessEtcd(
 
   const nodes = addMemberAvailability(snapshot.etcd, snapshot);
   const peers = latestMemberList(nodes);
-  const copies = nodes.filter((node) => findOriginal(node, nodes, peers) !== null);
+  // A clone runs on a copy of another member's data. It has that member's id, and so no vote of its own.
+  const clones = nodes.filter((node) => findOriginal(node, nodes, peers) !== null);
   const voters = nodes.filter((node) => isVoter(node, peers));
-  const unknownPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
-  const unknownVoters = unknownPeers.filter((peer) => !peer.learner);
+  const unmonitoredPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
+  const unmonitoredVoters = unmonitoredPeers.filter((peer) => !peer.learner);
   // An unmonitored voter on a monitored member's host lowers the tolerance, but must not look like a lost quorum.
-  const size = voters.length + unknownVoters.filter((peer) => !mayRunOnListedHost(peer, nodes)).length;
+  const votersElsewhere = unmonitoredVoters.filter((peer) => !mayRunOnMonitoredHost(peer, nodes));
+  const size = voters.length + votersElsewhere.length;
   const needed = majorityOf(size);
 
   const agreed = agreedLeader(nodes);
   const reportedLeader = agreed === null ? null : nameOf(agreed.leaderId, nodes, peers);
   const healthy =
-    agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed) && !copies.includes(node)).length;
+    agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed) && !clones.includes(node)).length;
   const state = quorumState(voters, size, needed, agreed !== null);
   const alarms = raisedAlarms(nodes);
   // A voter in which an inspection found a problem, such as an expired certificate, does not count as a spare.
   const impaired = voters.filter(({ name }) => hasFailoverObstacle(snapshot, 'etcd', name)).length;
-  const spare = spareVotes(healthy - impaired, majorityOf(voters.length + unknownVoters.length));
+  const spare = spareVotes(healthy - impaired, majorityOf(voters.length + unmonitoredVoters.length));
   const canLose = state === 'held' && alarms.length === 0 ? spare : 0;
 
   // The followers still name a dead leader until their election timeout has passed.
@@ -68,13 +76,13 @@ export function assessEtcd(
   const quorum = { size, needed, healthy, canLose };
 
   const reasons = [
-    ...copies.map((copy) => duplicateIdReason(copy, nodes, peers)),
-    ...quorumReasons(state, voters, size, needed).map((reason) => withAbsentVoter(reason, unknownVoters, voters)),
+    ...clones.map((clone) => duplicateIdReason(clone, nodes, peers)),
+    ...quorumReasons(state, voters, size, needed).map((reason) => blameAbsentVoter(reason, unmonitoredVoters, voters)),
     ...alarms.map((raised) => alarmReason(raised, nodes, peers)),
-    ...nodeReasons(nodes, reportedLeader, state, canLose),
+    ...availabilityReasons(nodes, reportedLeader, state, canLose),
     ...disagreementReasons(nodes, peers),
-    ...unknownPeerReasons(unknownPeers, nodes, quorum),
-    ...conditionReasons(nodes, rows, peers),
+    ...unmonitoredPeerReasons(unmonitoredPeers, nodes, quorum),
+    ...selfReportedReasons(nodes, rows, peers),
   ];
 
   return {
@@ -110,45 +118,52 @@ function isMonitored(peer: EtcdPeer, nodes: readonly EtcdNode[], peers: MemberLi
   const node = findMemberForEtcdPeer(peer, nodes);
   if (node === null) return false;
 
-  // An address also matches by its host alone, which the entry may share with another member.
+  // An address also matches by its host alone, so the node may be another member on that host, which etcd lists under
+  // another id. A clone has another member's id too, but it does occupy this entry's address.
   const id = node.reading.value?.memberId;
   const isOtherMember = id !== peer.memberId && peers?.some(({ memberId }) => memberId === id);
   return !isOtherMember || findOriginal(node, nodes, peers) !== null;
 }
 
 /** Whether an unmonitored peer may be running on a monitored member's host. One without a name has never started. */
-const mayRunOnListedHost = (peer: EtcdPeer, nodes: readonly EtcdNode[]): boolean =>
+const mayRunOnMonitoredHost = (peer: EtcdPeer, nodes: readonly EtcdNode[]): boolean =>
   peer.name !== '' && findMemberForEtcdPeer(peer, nodes) !== null;
 
+/** Whether the members have no containers. paws-top then cannot tell whether an unmonitored peer runs. */
+const areGivenByAddress = (nodes: readonly EtcdNode[]): boolean => nodes.every(({ container }) => container === '');
+
 /** Blames a lost quorum on a voter without a container, if every monitored voter answers. */
-function withAbsentVoter(reason: Finding, unknown: readonly EtcdPeer[], voters: readonly EtcdNode[]): Finding {
-  const isByAddress = voters.every(({ container }) => container === '');
-  const isAbsent = (peer: EtcdPeer): boolean => peer.name === '' || !(isByAddress || mayRunOnListedHost(peer, voters));
-  const isExplained = unknown.some(isAbsent) && voters.every(({ presence }) => presence === 'current');
+function blameAbsentVoter(reason: Finding, unmonitored: readonly EtcdPeer[], voters: readonly EtcdNode[]): Finding {
+  const isByAddress = areGivenByAddress(voters);
+  // A peer is certainly absent if it has never started, and so has no name, or if no container can be running it.
+  const isAbsent = (peer: EtcdPeer): boolean =>
+    peer.name === '' || !(isByAddress || mayRunOnMonitoredHost(peer, voters));
+  const isExplained = unmonitored.some(isAbsent) && voters.every(({ presence }) => presence === 'current');
   return isExplained && reason.code === 'etcd.no-quorum'
     ? { ...reason, cause: { code: 'etcd.unknown-voter' } }
     : reason;
 }
 
-function unknownPeerReasons(
+/** Reports the entries of etcd's member list that match no monitored member. */
+function unmonitoredPeerReasons(
   peers: readonly EtcdPeer[],
   nodes: readonly EtcdNode[],
   { needed, healthy }: EtcdReport['quorum'],
 ): readonly Finding[] {
-  const isByAddress = nodes.every(({ container }) => container === '');
+  const isByAddress = areGivenByAddress(nodes);
   const problem = isByAddress ? 'it is not monitored, and may be down' : 'no container in this stack matches it';
-  // A learner is registered before its container is created.
+  // A learner is registered before its container is created, so a learner without a container is not reported.
   const reported = peers.filter(({ learner }) => isByAddress || !learner);
   return reported.map((peer) => {
     const { name, memberId, learner } = peer;
     // A healthy setup may leave out a learner, or list only one of the members on a host.
-    const isNote = learner || mayRunOnListedHost(peer, nodes);
+    const isNote = learner || mayRunOnMonitoredHost(peer, nodes);
     const role = learner ? 'learner' : 'voter';
     const hasStarted = name !== '';
     const address = sanitizeLine(peer.peerUrls.join());
     const label = hasStarted ? sanitizeLine(name) : `${memberId} (${address})`;
-    const state = isNote ? 'it is not checked' : problem;
-    const text = `etcd lists ${label} as a ${role}, but ${hasStarted ? state : 'it has never started'}`;
+    const ifStarted = isNote ? 'it is not checked' : problem;
+    const text = `etcd lists ${label} as a ${role}, but ${hasStarted ? ifStarted : 'it has never started'}`;
     const mayRun = (isByAddress || isNote) && hasStarted;
     const fix = mayRun
       ? `If it runs at ${sanitizeLine(peer.clientUrls.join()) || address}, restart paws-top, or add it to the members in .paws-top.yaml.`
@@ -216,7 +231,10 @@ function nameOf(id: string, nodes: readonly EtcdNode[], peers: MemberList): stri
   return findMemberForEtcdPeer(peer, nodes)?.name ?? peer.name;
 }
 
-/** The state of the quorum. `refuses` means that there is a quorum, but an alarm makes etcd reject writes. */
+/**
+ * `held`: there is a quorum and a leader. `refuses`: the same, but an alarm makes etcd reject writes. `leaderless`:
+ * enough voters answer, but have no leader. `lost`: too few voters are left. `unknown`: no voter answers.
+ */
 export type EtcdQuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown';
 
 /**
@@ -275,7 +293,13 @@ function quorumReasons(state: EtcdQuorumState, voters: readonly EtcdNode[], size
   return voters.every(isStartingOrPending) ? [] : [createReason('etcd.state-unknown', 'unknown', null, text)];
 }
 
-function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: EtcdQuorumState, canLose: number) {
+/** Reports each member that does not respond normally. */
+function availabilityReasons(
+  nodes: readonly EtcdNode[],
+  leader: string | null,
+  state: EtcdQuorumState,
+  canLose: number,
+) {
   const isLearner = (node: EtcdNode) => node.reading.value?.learner === true;
   return memberProblemReasons(nodes, {
     system: 'etcd',
@@ -292,6 +316,7 @@ function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: E
   });
 }
 
+/** Reports that responding members follow different leaders. */
 function disagreementReasons(nodes: readonly EtcdNode[], peers: MemberList): readonly Finding[] {
   const views = new Map<string, { term: number; by: string[] }>();
   for (const node of nodes) {
@@ -309,7 +334,7 @@ function disagreementReasons(nodes: readonly EtcdNode[], peers: MemberList): rea
 }
 
 /** Lists the problems that responding members report about themselves. */
-function conditionReasons(nodes: readonly EtcdNode[], rows: readonly EtcdRow[], peers: MemberList): Finding[] {
+function selfReportedReasons(nodes: readonly EtcdNode[], rows: readonly EtcdRow[], peers: MemberList): Finding[] {
   const reasons: Finding[] = [];
   for (const [index, { name, presence, status }] of nodes.entries()) {
     if (presence !== 'current' || status === null) continue;

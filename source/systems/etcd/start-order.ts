@@ -1,4 +1,7 @@
-/** Orders the start of etcd members of which some have lost their data. */
+/**
+ * Orders the start of etcd members of which some have lost their data. The danger is that the empty members form a
+ * majority, create a new cluster, and so hide the keys that the others (the "survivors") still have.
+ */
 import { formatList } from '../../base/format.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import {
@@ -49,11 +52,12 @@ async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrde
   const needed = majorityOf(cluster.length);
   if (survivors.length < needed && !(await hasLeader(survivor))) {
     const problem = `${empty.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
-    return refuseStart(`${problem}; restore the volumes, or ${describeWayBack(survivor, founders)}`);
+    return refuseStart(`${problem}; restore the volumes, or ${adviseRecovery(survivor, founders)}`);
   }
 
   const containers = survivors.map(({ container }) => container);
   const active = survivors.filter(({ state, isStarted }) => isStarted || state === 'running');
+  // Wait for an election only if enough survivors will run to hold one.
   const task = active.length < needed ? undefined : waitForLeader(containers, names);
   return {
     ...anyOrder,
@@ -87,7 +91,7 @@ function orderJoiners(
  * survivor, which commits its whole log. `--force-new-cluster` would discard the entries after the stored commit index
  * (etcdserver/raft.go, restartAsStandaloneNode), and after a crash these include acknowledged writes.
  */
-function describeWayBack({ name, startup }: StoredMember, empty: readonly StoredMember[]): string {
+function adviseRecovery({ name, startup }: StoredMember, empty: readonly StoredMember[]): string {
   // The included stack gets a new etcd instead, because outdated keys could make Patroni promote a stale member.
   if (startup.origin.isShipped)
     return "start with a new etcd as paws-top help troubleshooting describes; that keeps PostgreSQL's data, but not your own keys or your changes to Patroni's configuration";

@@ -1,3 +1,4 @@
+/** Finds an etcd cluster from an `etcd://` address that the user gave at the start. */
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
 import { firstAnswer } from '../../base/first-answer.ts';
 import { hostOfAddress, isLoopback, resolveAdvertisedHost } from '../../base/members.ts';
@@ -30,6 +31,7 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
   return { name: 'etcd', systems: { etcd: { members: await firstAnswer(requests), settings } } };
 };
 
+/** Returns a list with the member's best address, or an empty one. `advertiser` is the host that sent the member list. */
 function parseMember({ name, clientURLs }: UnknownRecord, advertiser: string): readonly ListedMember[] {
   const addresses = arrayOrEmpty(clientURLs)
     .map((text) => URL.parse(stringOrEmpty(text)))

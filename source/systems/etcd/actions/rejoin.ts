@@ -122,6 +122,7 @@ async function readdMember(config: JoinConfig, { dependencies, log }: ActionRunC
   const peers = await fetchMemberList(dependencies, viaMember);
   const old = peers.find((peer) => isSameMember(config, peer));
   if (old !== undefined) {
+    // We keep member ids in hexadecimal, and the API expects them in decimal.
     const ID = BigInt(`0x${old.memberId}`).toString();
     await callEtcdMember(dependencies, viaMember, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
     log(`${config.service} removed from the cluster`);
@@ -213,6 +214,7 @@ export const etcdRejoinAction: Action = {
     const viaMember = respondingMemberNames('etcd', stackState).find((name) => name !== context.targets[0]?.member);
     if (viaMember === undefined) return refusedPreview('no other etcd member is responding');
 
+    // Compose is looked up only so that the preview fails if the project's files or the program are missing.
     const [config] = await Promise.all([
       loadJoinConfig(context),
       dependencies.compose(),

@@ -52,6 +52,7 @@ export async function saveEtcdSnapshot(gateway: EtcdGateway, file: Writable, sig
     if (signal.aborted) throw notSaved('precondition.interrupted', 'interrupted', error);
     const stalled = `${gateway.subject} sent no data for ${idleTimeoutMs / 1_000} s`;
     if (idleAbort.signal.aborted) throw notSaved('timeout.snapshot-stalled', stalled, error);
+    // A failed write to the file, as on a full disk, must not be reported as a lost connection.
     if (error instanceof StackError || (error as { syscall?: unknown }).syscall === 'write') throw error;
     throw notSaved('closed.snapshot-incomplete', `lost the connection to ${gateway.subject}`, error);
   } finally {

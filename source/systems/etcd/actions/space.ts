@@ -1,3 +1,4 @@
+/** The actions that recover etcd from a full database: defragment, disarm the alarms, and "Free space", which does both. */
 import { StackError } from '../../../base/errors.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
@@ -16,9 +17,9 @@ import { etcdLeadership } from '../leadership.ts';
 
 /** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */
 const defragmentTimeoutMs = 120_000;
-const alarmTimeoutMs = 5_000;
+const requestTimeoutMs = 5_000;
 
-const base = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt: null } as const;
+const clusterActionDefaults = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt: null } as const;
 
 /** Sends one request to a member's JSON gateway. @throws StackError */
 export async function callEtcdMember(
@@ -78,7 +79,7 @@ const defragmentCommands = (names: readonly string[]): readonly string[] =>
   names.map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`);
 
 export const etcdDefragmentAction: Action = {
-  ...base,
+  ...clusterActionDefaults,
   id: 'etcd.defragment',
   label: 'Defragment',
   description: 'Returns unused space in the etcd database to the file system, one member at a time, the leader last.',
@@ -108,7 +109,7 @@ const listAlarms = ({ snapshot }: StackState): readonly { readonly memberID: str
   return [...unique.values()].map(({ memberId, alarm }) => ({ memberID: BigInt(`0x${memberId}`).toString(), alarm }));
 };
 
-async function disarmAll(
+async function disarmAlarms(
   { dependencies, stackState, log, signal }: ActionRunContext,
   isSelected: (alarm: { readonly alarm: string }) => boolean = () => true,
 ): Promise<void> {
@@ -120,7 +121,7 @@ async function disarmAll(
       viaMember,
       '/v3/maintenance/alarm',
       { action: 'DEACTIVATE', ...alarm },
-      alarmTimeoutMs,
+      requestTimeoutMs,
     );
     log(`${alarm.alarm} alarm disarmed`);
   }
@@ -133,7 +134,7 @@ const disarmCommand = (alarm: object): string =>
   `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`;
 
 export const etcdDisarmAlarmAction: Action = {
-  ...base,
+  ...clusterActionDefaults,
   id: 'etcd.disarm',
   label: 'Disarm alarm',
   description: 'Clears the alarms that make etcd reject writes.',
@@ -152,7 +153,7 @@ export const etcdDisarmAlarmAction: Action = {
     });
   },
   async run(context) {
-    await disarmAll(context);
+    await disarmAlarms(context);
     return 'all alarms are cleared';
   },
 };
@@ -161,7 +162,7 @@ const isNoSpaceAlarm = ({ alarm }: { readonly alarm: string }): boolean => alarm
 
 /** Recovers etcd from a full database, in the order that the etcd docs require (op-guide/maintenance, "Space quota"). */
 export const etcdFreeSpaceAction: Action = {
-  ...base,
+  ...clusterActionDefaults,
   id: 'etcd.free-space',
   label: 'Free space',
   description: 'Compacts the key history, defragments every member and disarms the NOSPACE alarm.',
@@ -187,7 +188,7 @@ export const etcdFreeSpaceAction: Action = {
   async run(context) {
     const { dependencies, stackState, log } = context;
     const [viaMember = ''] = membersLeaderLast(dependencies.stackState() ?? stackState);
-    const { header } = await callEtcdMember(dependencies, viaMember, '/v3/maintenance/status', {}, alarmTimeoutMs);
+    const { header } = await callEtcdMember(dependencies, viaMember, '/v3/maintenance/status', {}, requestTimeoutMs);
     const revision = stringOrEmpty(recordOrEmpty(header).revision);
     await callEtcdMember(
       dependencies,
@@ -204,7 +205,7 @@ export const etcdFreeSpaceAction: Action = {
 
     const freed = await defragmentAll(context);
     if (listAlarms(dependencies.stackState() ?? stackState).some(isNoSpaceAlarm))
-      await disarmAll(context, isNoSpaceAlarm);
+      await disarmAlarms(context, isNoSpaceAlarm);
     return `${formatBytes(freed)} freed`;
   },
 };

@@ -98,6 +98,7 @@ function findSlowDisks(etcd: readonly EtcdFacts[]): readonly Finding[] {
 /** A huge value stands for the histogram's +Inf bucket, which begins at about 8 s. */
 const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${formatDuration(ms)}`);
 
+/** Lists etcd's alarms, which the verdict has found, and the databases that are close to their quota. */
 function findSpaceProblems({ stackState }: DoctorFacts): readonly CheckFinding[] {
   const reasons = stackState?.report.verdict.reasons ?? [];
   const alarms = Map.groupBy(reasons.filter(isAlarm), ({ code }) => code);
@@ -163,7 +164,7 @@ function findLeaderChurn(etcd: readonly EtcdFacts[]): readonly Finding[] {
   ];
 }
 
-/** Whether the member list has a problem whose repair will change the number of voters. */
+/** Whether the verdict has found a problem in the member list whose repair will change the number of voters. */
 const isMembershipDisputed = ({ stackState }: DoctorFacts): boolean =>
   stackState?.report.verdict.reasons.some(({ code, level }) =>
     code === 'etcd.unknown-voter' ? level !== 'ok' : /^etcd\.(?:duplicate-id|not-a-member|clusters)$/.test(code),

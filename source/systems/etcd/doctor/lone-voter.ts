@@ -20,6 +20,7 @@ export const loneVoterSearch: CauseSearch = {
 
     const { name } = member.access.member;
     const { status, value } = snapshot.etcd?.find((candidate) => candidate.name === name)?.reading ?? {};
+    // The cause applies only to a voter that answers, but has no leader.
     if (status !== 'ok' || value == null || value.learner || value.leaderId !== null) return [];
 
     // Continue only if the one other member has never started, which its empty name shows. A member that has started
@@ -52,6 +53,8 @@ export function findLastingData(
   config: MemberConfig,
 ): LoneVoter['data'] {
   const directory = etcdSetting(config, 'data-dir');
+  // The advice edits a Compose file, so it needs a service of the user's own. Its backup copies a single directory,
+  // which must have an absolute path and include the write-ahead log.
   const isUsersService = origin.folder !== undefined && !origin.isShipped;
   if (directory === null || container.service === null || !isUsersService) return null;
   if (!posix.isAbsolute(directory) || etcdSetting(config, 'wal-dir') !== null) return null;

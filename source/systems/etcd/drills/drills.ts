@@ -79,10 +79,13 @@ export const etcdDrills: DrillSupport = {
       beyondTolerance: true,
     },
   ],
-  facts: (containers) => ({ etcdElectionMs: Math.max(...containers.map(electionMs), 0) || defaultElectionTimeoutMs }),
+  // Predictions use the longest election timeout of any member.
+  facts: (containers) => ({
+    etcdElectionMs: Math.max(...containers.map(readElectionTimeoutMs), 0) || defaultElectionTimeoutMs,
+  }),
   predict: predictEtcdDowntime,
   quorumImpact: assessEtcdFaultImpact,
 };
 
-const electionMs = ({ env, argv }: ContainerDetails): number =>
+const readElectionTimeoutMs = ({ env, argv }: ContainerDetails): number =>
   Number(optionValue(argv, 'election-timeout') ?? env.ETCD_ELECTION_TIMEOUT) || defaultElectionTimeoutMs;

@@ -1,3 +1,4 @@
+/** Predicts for how long a drill's faults keep etcd from accepting writes. */
 import type { DowntimePrediction } from '../../../model/drills/report.ts';
 import { causesPeerTimeouts, isGracefulShutdown, makesMemberUnavailable } from '../../contract/drills/fault-kinds.ts';
 import {

@@ -44,6 +44,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       // Let our own timeout fire before the gRPC deadline: ours closes the connection and allows for stalls of this process.
       const deadline = Date.now() + 4 * timeoutMs;
 
+      // grpc-js reports a failed TLS handshake only as text, so the original error is used if there is one.
       const rethrowWithTlsCause = (error: unknown): never => {
         const cause = connection.handshakeError();
         throw systemErrorCodeOf(cause) === '' ? error : toSocketError(subject, cause);
@@ -70,6 +71,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
 }
 
 type Client = ProbeConnection & {
+  /** Connects and logs in, unless that has been done and the token is still fresh. */
   ready(deadline: number): Promise<Etcd3>;
   readStatus(client: Etcd3, deadline: number): Promise<EtcdProbeResult>;
   /** Marks the connection as unusable, so that the next probe reconnects. */

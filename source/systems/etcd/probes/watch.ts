@@ -1,3 +1,7 @@
+/**
+ * Notices etcd's elections within about 100 ms, so that the timeline and drills can show when the leader's loss was
+ * detected and when a new one was elected. The regular poll is too slow for that.
+ */
 import { logIgnoredError } from '../../../base/debug.ts';
 import type { PushNotification } from '../../../base/events.ts';
 import { mostFrequent } from '../../../base/members.ts';
@@ -8,6 +12,7 @@ import { parseEtcdStatus } from './responses.ts';
 
 const pollIntervalMs = 100;
 const pollTimeoutMs = 300;
+/** The first poll has longer, because it must also connect and log in. */
 const firstTimeoutMs = 1_500;
 
 type Event = NonNullable<PushNotification['event']>;
@@ -49,8 +54,10 @@ const fastPollDurationMs = 5_000;
  */
 export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) {
   let etcd: readonly MemberAccess[] = [];
+  /** The election tracker. It outlives each period of polling, so that it remembers the last leader. */
   let recordStatus: ElectionTracker | null = null;
   let polls: readonly { readonly firstPoll: Promise<void>; close(): void }[] = [];
+  /** Ends the current period of polling. */
   let timer: NodeJS.Timeout | null = null;
 
   const stopPolling = (): void => {
@@ -78,6 +85,7 @@ export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) 
       etcd = members;
       stopPolling();
       if (!hasSameNames || recordStatus === null) recordStatus = createEtcdElectionTracker(namesOf(etcd), emit);
+      // Poll briefly, so that the tracker learns the present leader.
       pollFaster(pollIntervalMs);
     },
     close: stopPolling,
@@ -120,7 +128,7 @@ function startPolling(gateway: EtcdGateway, name: string, recordStatus: Election
  * `elected` when a majority of all members agree on a leader in a later term. Members that do not respond are ignored.
  */
 export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
-  const latest = new Map<string, EtcdLeaderStatus | null>();
+  const latestByMember = new Map<string, EtcdLeaderStatus | null>();
   const nameById = new Map<string, string>();
   const needed = Math.floor(names.length / 2) + 1;
   /** The last leader that a majority reported. The first one is the starting point, and is not an election. */
@@ -170,6 +178,7 @@ export function createEtcdElectionTracker(names: readonly string[], emit: (push:
       notify('note', at, text, name, { code: 'etcd.member-leader-restored', text: `${name} ${text}` });
       return;
     }
+    // A member that is still in an earlier term is only behind, and says nothing about the present leader.
     if (answer.term < agreed.term) return;
 
     const { code, level, text } = describeDissent(answer);
@@ -179,8 +188,9 @@ export function createEtcdElectionTracker(names: readonly string[], emit: (push:
     isLossDetected = true;
   }
 
+  /** Emits `elected` once a majority reports the same leader in a new term. `name` is the member that has just answered. */
   function detectElection(name: string, at: number): void {
-    const answers = [...latest.values()].filter((value) => value !== null);
+    const answers = [...latestByMember.values()].filter((value) => value !== null);
     const mostReported = mostFrequent(
       answers.map(({ leaderId, term }) => (leaderId === null ? null : `${term} ${leaderId}`)),
     );
@@ -208,8 +218,8 @@ export function createEtcdElectionTracker(names: readonly string[], emit: (push:
 
   // The caller passes each poll's result to this function. `answer` is null if the poll failed.
   return (name: string, answer: EtcdLeaderStatus | null, at: number): void => {
-    const previous = latest.get(name) ?? null;
-    latest.set(name, answer);
+    const previous = latestByMember.get(name) ?? null;
+    latestByMember.set(name, answer);
     if (answer !== null) {
       nameById.set(answer.memberId, name);
       compareWithAgreed(name, answer, previous, at);
