@@ -1,3 +1,4 @@
+/** Collects the names and addresses ("aliases") by which members refer to each other, as in a replica's `master_host`. */
 import { isIP } from 'node:net';
 import { isLoopback } from '../../base/members.ts';
 import { type Member, type SystemName, withoutHostSuffix } from '../../base/topology.ts';

@@ -24,6 +24,7 @@ type Search = {
   /** The logins that have not been rejected yet, in order. */
   readonly remaining: Credentials[];
   accepted: Credentials | null;
+  /** The attempts in progress, which concurrent discoveries share. */
   running: Promise<void> | null;
 };
 
@@ -57,7 +58,10 @@ export async function chooseLogin(
 
 const toLoginKey = ({ username, password }: Credentials): string => JSON.stringify([username, password]);
 
-/** An accepted login outlasts a restart, so that a drill does not wait for a new search. */
+/**
+ * Returns the member's earlier search, or starts a new one. An accepted login outlasts a restart of the container, so
+ * that a drill does not wait for a new search.
+ */
 function findSearch(
   platform: Platform,
   { container: { id, name, startedAt } }: ContainerDetails,

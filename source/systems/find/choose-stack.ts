@@ -23,19 +23,22 @@ export function chooseStack(all: readonly ContainerDetails[], project: string | 
 
 /** Lists the groups that have members, the largest first. */
 export function listStacks(all: readonly ContainerDetails[]): readonly ContainerGroup[] {
-  const rank = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
+  const shippedFirst = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
   return groupByProject(all)
     .filter((group) => memberCount(group) > 0)
     .sort(
       (a, b) =>
         relatedCount(b) - relatedCount(a) ||
         memberCount(b) - memberCount(a) ||
-        rank(a) - rank(b) ||
+        shippedFirst(a) - shippedFirst(b) ||
         (a.name < b.name ? -1 : 1),
     );
 }
 
-/** Whether `wanted` names the group without a Compose project. Its main network can change, so each one counts. */
+/**
+ * Whether `wanted` names the group of containers without a Compose project. That group is named after its main network,
+ * which can change, so the name of any of its networks is accepted.
+ */
 function hasPlainName({ containers }: ContainerGroup, wanted: string): boolean {
   const members = containers.filter(({ details, role }) => role !== null && details.container.project === null);
   if (members.length === 0 || defaultNetworks.has(wanted)) return false;

@@ -1,3 +1,4 @@
+/** Works out which programs a container's command line starts, and reads their options. It runs nothing. */
 import { posix } from 'node:path';
 
 export type ProgramCommand = { readonly program: string; readonly path: string; readonly args: readonly string[] };
@@ -44,13 +45,16 @@ export function extractCommands(argv: readonly string[], env: Readonly<Record<st
   const args = tokens.slice(1);
   if (shells.has(program)) {
     const optionIndex = args.findIndex((arg) => scriptOption.test(arg));
-    const [script, ...parameters] = withoutOptions(args.slice(optionIndex + 1));
+    const [script, ...parameters] = skipLeadingOptions(args.slice(optionIndex + 1));
     if (optionIndex !== -1 && script !== undefined) return extractFromScript(script, parameters, env);
-    return extractCommands(withoutOptions(args), env);
+    return extractCommands(skipLeadingOptions(args), env);
   }
   if (interpreters.test(program)) {
     const moduleOptionIndex = args.indexOf('-m');
-    return extractCommands(moduleOptionIndex === -1 ? withoutOptions(args) : args.slice(moduleOptionIndex + 1), env);
+    return extractCommands(
+      moduleOptionIndex === -1 ? skipLeadingOptions(args) : args.slice(moduleOptionIndex + 1),
+      env,
+    );
   }
 
   const command = { program, path, args };
@@ -69,6 +73,7 @@ function extractFromScript(
   return simpleCommands(script, variables).flatMap((tokens) => extractCommands(tokens.flatMap(expandAll), env));
 }
 
+/** Guesses from its name whether the program is a start script. */
 export const isScript = ({ program }: ProgramCommand): boolean =>
   /\.sh$|entrypoint|^(run|start|init|launch)$/.test(program);
 
@@ -82,12 +87,14 @@ const hasOnlyOptions = (args: readonly string[]): boolean => /^-|\.(conf|cfg|ini
 export function optionValue(args: readonly string[], name: string): string | null {
   let value: string | null = null;
   for (const [index, arg] of args.entries()) {
+    // The groups are the name, a value after `=`, and else an optional quote with the value after a space.
     const [, option, afterEquals, _quote, afterSpace] = /^--?([^=\s]+)(?:=(.*)|\s+(["']?)(.*)\3)?$/s.exec(arg) ?? [];
     if (option === name) value = afterEquals ?? afterSpace ?? args[index + 1] ?? null;
   }
   return value;
 }
 
+/** Removes the variable assignments and wrappers, such as `tini --` or `gosu postgres`, that precede the real program. */
 function unwrap(argv: readonly string[]): readonly string[] {
   const first = argv[0];
   if (first === undefined) return argv;
@@ -106,7 +113,7 @@ function unwrap(argv: readonly string[]): readonly string[] {
   return unwrap(wrappersWithUserArgument.has(program) ? rest.slice(1) : rest);
 }
 
-function withoutOptions(args: readonly string[]): readonly string[] {
+function skipLeadingOptions(args: readonly string[]): readonly string[] {
   const at = args.findIndex((arg) => !arg.startsWith('-'));
   return at === -1 ? [] : args.slice(at);
 }
@@ -120,6 +127,7 @@ function expand(arg: string, env: Readonly<Record<string, string>>): string {
   );
 }
 
+/** The shell's own words that may precede a command, and are skipped there. */
 const keywords = new Set(['then', 'do', 'else', 'elif', 'if', 'while', 'until', '!', '{', '(', 'fi', 'done', '}', ')']);
 
 /** Splits a shell script into simple commands, each a list of tokens. Covers only the sh syntax common in Compose files. */

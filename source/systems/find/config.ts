@@ -37,6 +37,7 @@ export function configWithoutFiles(details: LaunchDetails, discovery: DiscoveryR
   return { args: findMemberArgs(discovery, details), env: details.env, file: null };
 }
 
+/** Returns a reader for the container's files. It asks the engine first, and only then runs a command in the container. */
 function createFileReader(platform: Platform, details: ContainerDetails): ReadContainerFile {
   const launchText = JSON.stringify([details.argv, details.env, details.processes]);
 
@@ -44,7 +45,8 @@ function createFileReader(platform: Platform, details: ContainerDetails): ReadCo
     const text = await requireCapability(platform, 'readFile')(details.container.id, path).catch(nullIfRejected);
     if (text != null) return text;
 
-    // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
+    // A file on tmpfs, such as one generated at startup, can only be read from inside the container. That is tried only
+    // if the container's command, variables or processes mention the file or its folder.
     const isNamedAtLaunch = launchText.includes(path) || launchText.includes(`"${posix.dirname(path)}"`);
     if (details.pid === null || !isNamedAtLaunch) return null;
     return runInside(platform, details.container.id, ['cat', path]).catch(nullIfRejected);
@@ -141,6 +143,7 @@ async function addListeningPorts(
   return { ...config, listening: listening ?? [] };
 }
 
+/** Reads a client certificate and its key. Returns them under the key `portKind`, or nothing if either is missing. */
 async function readCertificate(
   portKind: 'own' | 'postgres',
   files: CertificateFiles | null,
@@ -154,6 +157,7 @@ async function readCertificate(
   return { [portKind]: { cert: certPem, key: keyPem, files: { cert, key } } };
 }
 
+/** Builds the configuration from the `given` variables, the secret files that they name, the arguments and the file. */
 async function buildConfig(
   given: Readonly<Record<string, string>>,
   details: ContainerDetails,

@@ -77,6 +77,7 @@ export function logContainerSettings(log: DebugLog, member: ConfiguredMember, se
   const { system, name, overrides } = member;
   const { config, own } = settings;
   const subject = `${system} member ${name}`;
+  // Register the container's secrets, so that the log masks them. A variable that ends in FILE or METHOD holds none.
   for (const [variable, value] of Object.entries(config.env)) {
     if (mentionsSecret(variable) && !isPublicVariable(variable) && !/(FILE|METHOD)$/.test(variable)) log.hide(value);
   }

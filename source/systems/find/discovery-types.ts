@@ -17,6 +17,7 @@ export type MemberConfig = {
   readonly file: Readonly<Record<string, unknown>> | null;
   /** Certificates from the member's configuration that we can present as client certificates. */
   readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', ClientCertificate>>>;
+  /** The CAs with which we can verify the member's own certificates; absent if its files were not examined. */
   readonly servers?: ServerTrust;
   /** The listening ports in the container; absent if the configuration specifies the port. */
   readonly listening?: readonly number[];
@@ -54,6 +55,7 @@ export type DiscoveryRules = {
   names(config: MemberConfig): readonly (string | null)[];
   /** Returns the configured cluster name, and where the cluster's state is stored. */
   cluster?(config: MemberConfig): { readonly name: string | null; readonly store?: ConfiguredStore };
+  /** Lists the names of the settings that the member is started with, so that a fix can say where to change one. */
   localSettings?(config: MemberConfig): LocalSettings;
   /** Lists the servers that the configuration declares as one cluster, including `member.name` if it belongs to it. */
   declaredSet?(
@@ -83,7 +85,7 @@ export type DiscoveryRules = {
   readonly isPostgresServer?: true;
   /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
   listenConfig(config: MemberConfig): ListenConfig | null;
-  /** For a system whose clients may connect without a network. */
+  /** Locates the member's Unix socket, for a system whose clients may connect without a network. */
   socket?(config: MemberConfig, port: number): UnixSocket;
   /** For a system whose images take the login from several places, of which only the server knows the right one. */
   readonly logins?: {
@@ -109,16 +111,19 @@ export type DiscoveryRules = {
 /** Returns null if the server belongs to another system with the same scheme. @throws StackError if no server answers */
 export type FindCluster = (search: ClusterSearch) => Promise<ListedCluster | null>;
 export type ListedCluster = Pick<ProjectFile, 'systems'> & { readonly name: string };
+/** What a system needs in order to find a cluster from an address that the user gave. */
 export type ClusterSearch = {
   readonly address: StartAddress;
   /** The earlier result, whose members are to be asked instead of `address`. */
   readonly known: ListedCluster | null;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Builds the connection details of a server that the search wants to ask. */
   accessOf(system: SystemName, member: ListedMember, settings: ConfiguredConnectionSettings): Promise<MemberAccess>;
-  /** Finds the cluster of another system. */
+  /** Finds the cluster of another system, such as the etcd that a Patroni configuration names. */
   findOther(address: StartAddress): Promise<ListedCluster>;
 };
 
+/** The service in which a cluster keeps its state, such as Patroni's etcd, according to a member's configuration. */
 export type ConfiguredStore = {
   /** A system's name, if paws-top can monitor this kind of store. */
   readonly kind: string;
@@ -141,6 +146,7 @@ export type ServerTlsFiles = {
   readonly serverCa?: string | null;
 };
 
+/** A member as its cluster's store lists it. `env` has its settings in the form of environment variables. */
 export type RegisteredMember = {
   /** Unique within the system. */
   readonly name: string;
@@ -148,6 +154,7 @@ export type RegisteredMember = {
   readonly env: Readonly<Record<string, string>>;
 };
 
+/** The login with which one member connects to others, which paws-top may use for the members at these addresses. */
 export type InheritedCredentials = {
   readonly system: SystemName;
   readonly addresses: readonly string[];

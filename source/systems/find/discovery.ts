@@ -80,7 +80,7 @@ export async function discoverTopology(
   // The remote members whose files could not be read. Those may name a CA, so an unverified server gets no password.
   const unreadRemote = new Set<string>();
   // Whether a container that has just started has yet to confirm its login or its port.
-  let isUnsettled = false;
+  let isAnyUnconfirmed = false;
   const networkOf = createSharedNetworkResolver(allContainers);
 
   const definitions = group.containers.flatMap(listSystemsInContainer).flatMap(({ details, role, main }) => {
@@ -98,7 +98,7 @@ export async function discoverTopology(
       const resolved = await resolveAccess(platform, networkOf(details), definition);
       if (resolved === null) return;
 
-      const { place, isUnreadRemote, logins } = resolved;
+      const { placement, hasUnreadRemoteFiles, logins } = resolved;
       let choice = { access: resolved.access, isDecided: true };
       if (triesLogins && logins.length > 1) {
         const { chooseLogin } = await import('./choose-login.ts');
@@ -106,10 +106,11 @@ export async function discoverTopology(
       }
 
       const { access, isDecided } = choice;
-      if ((!isDecided || resolved.isPortGuessed) && isRecentlyStarted(details.container, startupMs)) isUnsettled = true;
-      if (isUnreadRemote) unreadRemote.add(memberKey(access.member));
+      if ((!isDecided || resolved.isPortGuessed) && isRecentlyStarted(details.container, startupMs))
+        isAnyUnconfirmed = true;
+      if (hasUnreadRemoteFiles) unreadRemote.add(memberKey(access.member));
       discovered.push({ details, access });
-      placements.set(memberKey(access.member), place);
+      placements.set(memberKey(access.member), placement);
     }),
   );
 
@@ -137,24 +138,28 @@ export async function discoverTopology(
   const stack = {
     topology: { stack: group.name, profile: expectedServices?.profile ?? null, containers, members: clusterMembers },
     access: clusterMembers.map((member) => ({ ...(accessByMember.get(memberKey(member)) ?? noAccess), member })),
-    ...(unreadRemote.size > 0 || isUnsettled ? { rediscoverAfterMs: rereadAfterMs } : {}),
+    ...(unreadRemote.size > 0 || isAnyUnconfirmed ? { rediscoverAfterMs: rediscoveryDelayMs } : {}),
   };
   const memberContainers = new Set(discovered.map(({ details }) => details));
   return applyPortChecks(stack, await checkPublishedPorts(platform, [...memberContainers]));
 }
 
-/** While a member's passwords are withheld, or its login or port is unconfirmed, discovery is repeated after this delay instead of at the next engine event. */
-const rereadAfterMs = 2_000;
+/**
+ * While a member's passwords are withheld, or its login or port is unconfirmed, discovery is repeated after this delay
+ * instead of at the next engine event.
+ */
+const rediscoveryDelayMs = 2_000;
 /** How long a new container may take to start its server. */
 const startupMs = 120_000;
 
+/** Where a member is on the network, and which cluster its configuration names. Aliases and clusters derive from it. */
 type MemberPlacement = MemberNetworkPlacement & { readonly cluster: MemberClusterConfig | undefined };
 type ResolvedAccess = {
   readonly access: MemberAccess;
-  readonly place: MemberPlacement;
+  readonly placement: MemberPlacement;
   /** The member is on a remote engine, and its configuration files could not be read. */
-  readonly isUnreadRemote: boolean;
-  /** The port comes from a variable or there is no route, and the server does not listen yet. */
+  readonly hasUnreadRemoteFiles: boolean;
+  /** The server does not listen yet, and its port is unconfirmed: it comes from a variable, or no route leads to it. */
   readonly isPortGuessed: boolean;
   /** The logins to choose from; empty if the project file names one. */
   readonly logins: readonly Credentials[];
@@ -181,6 +186,7 @@ type MemberDefinition = {
   readonly system: SystemName;
   readonly name: string;
   readonly overrides: ReturnType<typeof findListenOverrides>;
+  /** `settings` is the member's entry in the project file, and `defaults` is that file's top level. */
   readonly settings: ConfiguredConnectionSettings | undefined;
   readonly defaults: SslSettings | undefined;
   /** Other servers of its system run in its container, and may reach it over the loopback. */
@@ -235,13 +241,13 @@ async function resolveAccess(
   // If a file cannot be read right now, keep the member, although its password may then be unknown.
   const fallback = configWithoutFiles(details, discovery);
   const config = await readMemberConfig(platform, details, discovery).catch(fallbackOnStackError(fallback));
-  const isUnread = config === fallback;
+  const isConfigUnread = config === fallback;
 
   const containerListenConfig = resolveListenConfig(system, config, shared);
   const listenConfig =
     containerListenConfig === null ? null : applyListenOverrides(containerListenConfig, overrides.own);
   if (debug !== null) logContainerSettings(debug, member, { details, config, own: containerListenConfig });
-  if (listenConfig === null && !isUnread) return null;
+  if (listenConfig === null && !isConfigUnread) return null;
   const configuredPostgres = discovery.postgres?.(config);
   const postgres = configuredPostgres && applyListenOverrides(configuredPostgres, overrides.postgres);
 
@@ -253,7 +259,7 @@ async function resolveAccess(
     settings,
     defaults,
     hasTls: Boolean(listenConfig?.tls),
-    servers: isUnread ? await fallbackServerTrust(discovery, fallback) : config.servers,
+    servers: isConfigUnread ? await fallbackServerTrust(discovery, fallback) : config.servers,
     // Accept any of the member's names, because its certificate was not issued for a published port or a tunnel.
     hostNames: [...new Set([...aliases.map(hostOfAddress), 'localhost', '127.0.0.1'])],
   });
@@ -277,7 +283,7 @@ async function resolveAccess(
       policies,
     },
   );
-  const place = {
+  const placement = {
     port: listenConfig?.port ?? null,
     shared: sharesLoopback,
     cluster: discovery.cluster?.(config),
@@ -287,7 +293,8 @@ async function resolveAccess(
   const expectsCustomPort = (listenConfig?.likelyPort ?? discovery.port) !== discovery.port;
   const hasLoginOverride = (port: 'own' | 'postgres'): boolean =>
     Object.keys(overrides[port]?.credentials ?? {}).length > 0;
-  const mayTryLogins = !isUnread && !hasLoginOverride('own');
+  // A login in the project file is the user's choice, so no other login or route is tried.
+  const mayTryLogins = !isConfigUnread && !hasLoginOverride('own');
   const hasConfiguredLogin = hasLoginOverride('own') || hasLoginOverride('postgres');
   const peerEndpoint = hasConfiguredLogin ? null : await findPeerEndpoint(platform, details, completed);
 
@@ -295,14 +302,15 @@ async function resolveAccess(
     access: peerEndpoint === null ? completed : { ...completed, peerEndpoint },
     logins: mayTryLogins && !details.origin.isShipped ? (discovery.logins?.candidates(config) ?? []) : [],
     isPortGuessed: (expectsCustomPort || access.endpoint === null) && config.listening?.length === 0,
-    place,
-    isUnreadRemote: isUnread && !local && !details.origin.isShipped,
+    placement,
+    hasUnreadRemoteFiles: isConfigUnread && !local && !details.origin.isShipped,
   };
 }
 
 const toDeclaredSetField = (declaredSet: readonly string[] = []): Pick<Member, 'declaredSet'> =>
   declaredSet.length === 0 ? {} : { declaredSet };
 
+/** Returns the settings that the member is started with, if there are any, or if the path of their file is known. */
 function findLocalSettings(discovery: System['discovery'], config: MemberConfig): Pick<Member, 'localSettings'> {
   const localSettings = discovery.localSettings?.(config);
   return localSettings?.names.length || localSettings?.source?.startsWith('/') ? { localSettings } : {};
@@ -331,10 +339,12 @@ async function buildAccess(
   const { details } = networked;
 
   async function findEndpoint(ownPort: number): Promise<Endpoint | null> {
+    // A port that is bound to the container's loopback address can be reached only from inside the container.
     if (listenConfig?.isLoopback && details.container.network !== 'host' && settings?.port === undefined)
       return (await openInnerEndpoint(platform, details, ownPort)) ?? platform.endpoint(details, ownPort, protocol);
 
     const inner = await findInnerEndpoint(platform, networked, ownPort, discovery.socket?.(config, ownPort));
+    // Undefined means that the usual route applies, whereas null means that there is no route.
     return inner === undefined ? platform.endpoint(details, ownPort, protocol) : inner;
   }
 

@@ -59,7 +59,10 @@ export async function inheritCredentials(
   });
 }
 
-/** A standby has its primary's roles. Its primary is the server that it names, directly or through other standbys. */
+/**
+ * Gives a PostgreSQL standby the login of its primary, whose roles it has copied. Its primary is the server that its
+ * configuration names, directly or through other standbys.
+ */
 function withPrimaryLogin(server: PostgresServer, peers: readonly PostgresServer[]): MemberAccess {
   const { details, access } = server;
   const { username, password } = access.credentials;

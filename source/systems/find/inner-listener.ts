@@ -8,6 +8,9 @@ import { isRecentlyStarted } from './start-cache.ts';
 /** A server gets this long after its start to open its port, before the port counts as closed. */
 const startupMs = 5_000;
 
+/** /var/run is a link to /run, so both spell the same place. */
+const normalizeRunPath = (path: string): string => path.replace(/^\/var(?=\/run\b)/, '');
+
 /**
  * Finds the route to a server that clients reach without a network: through a Unix socket on a shared volume, or
  * through a shared loopback interface. Returns undefined for a server that is reached normally, and null if there is no
@@ -24,14 +27,14 @@ export async function findInnerEndpoint(
 
   // Use the socket only if it is on a volume. Otherwise no other container can use it, and paws-top should be refused
   // just as those clients are.
-  const withoutVar = (path: string): string => path.replace(/^\/var(?=\/run\b)/, '');
   const isSocketShared = mounts.some(
     ({ destination, type }) =>
-      type !== 'tmpfs' && withoutVar(socket.path ?? '').startsWith(`${withoutVar(destination)}/`),
+      type !== 'tmpfs' && normalizeRunPath(socket.path ?? '').startsWith(`${normalizeRunPath(destination)}/`),
   );
   const path = isSocketShared ? socket.path : null;
   if (path !== null && socket.isOnlyListener) return openInnerEndpoint(platform, details, path);
 
+  // The settings allow TCP. An inner route is then used only if the port turns out to be closed to the network.
   const isLoopbackShared = shared && !networks.some(({ name }) => name === 'host');
   if ((path === null && !isLoopbackShared) || pid === null || isRecentlyStarted(container, startupMs)) return undefined;
 

@@ -15,12 +15,14 @@ import { chooseStack, listStacks } from './choose-stack.ts';
 import { readProjectFileIn } from './project-config.ts';
 import { findLargestPossibleStack } from './uninspected.ts';
 
+/** A chosen project. `source` says what has selected it, for the debug log. */
 type Intent = { readonly project: string; readonly source: string };
 type Containers = readonly ListedContainer[];
 type Context = {
   readonly all: Containers;
   readonly env: NodeJS.ProcessEnv;
   readonly folder: string;
+  /** The Compose project that the flags, the variables and the folder select; null if there is none. */
   readonly selection: Selection | null;
 };
 
@@ -36,7 +38,7 @@ export async function findIntendedProject(
   if (ignoresFolder(all, env)) return null;
 
   const context = await readContext(all, env, folder);
-  return logIntent((await findOwn(context)) ?? (await findWithoutContainers(context)));
+  return logIntent((await findNamedOrStarted(context)) ?? (await findWithoutContainers(context)));
 }
 
 /** Like `findIntendedProject`, but on a remote engine or a cluster, this folder's project must have containers there. */
@@ -44,6 +46,7 @@ export function findIntendedProjectOn(
   { local, machine, hosts, status }: Platform,
   ...query: Parameters<typeof findIntendedProject>
 ): Promise<string | null> {
+  // Only a platform with several hosts has `hosts`, and only an orchestrator has `status`.
   const isOwnEngine = (local || machine.forwardsPorts === true) && hosts === undefined && status === undefined;
   return isOwnEngine ? findIntendedProject(...query) : findOwnProject(...query);
 }
@@ -72,7 +75,7 @@ export async function findOwnProject(
 ): Promise<string | null> {
   if (ignoresFolder(all, env)) return null;
 
-  return logIntent(await findOwn(await readContext(all, env, folder)));
+  return logIntent(await findNamedOrStarted(await readContext(all, env, folder)));
 }
 
 /** Like `findOwnProject`, but also returns a project of the user's that has no containers. */
@@ -82,7 +85,7 @@ export async function findFolderProject(all: Containers, env: NodeJS.ProcessEnv)
   const context = await readContext(all, env, process.cwd());
   const { selection } = context;
   const declared = selection?.files && !isShippedFile(selection.files.path) ? selection.name : null;
-  return logIntent(await findOwn(context)) ?? declared;
+  return logIntent(await findNamedOrStarted(context)) ?? declared;
 }
 
 /** Loads the code for Compose on first use, because servers that are given by address never need it. */
@@ -101,11 +104,13 @@ function logIntent(intent: Intent | null): string | null {
   return intent?.project ?? null;
 }
 
-async function findOwn({ all, env, folder, selection }: Context): Promise<Intent | null> {
+/** Returns the project that a flag, a variable or a project file names, or else the folder's own if it has containers. */
+async function findNamedOrStarted({ all, env, folder, selection }: Context): Promise<Intent | null> {
+  // A start that is only `remembered` has left no containers.
   const start = selection?.start?.state === 'remembered' ? undefined : selection?.start;
   if (selection !== null && hasFileFlags(env)) return { project: selection.name, source: 'a flag' };
   // If the variable's project has no containers, it is chosen only if the largest stack is another of the user's.
-  if (env.COMPOSE_PROJECT_NAME && (start !== undefined || listLargestProject(all).length > 0))
+  if (env.COMPOSE_PROJECT_NAME && (start !== undefined || listLargestUserProject(all).length > 0))
     return { project: env.COMPOSE_PROJECT_NAME, source: 'COMPOSE_PROJECT_NAME' };
 
   for (const parent of listAncestors(folder, start?.folder)) {
@@ -116,6 +121,7 @@ async function findOwn({ all, env, folder, selection }: Context): Promise<Intent
   return { project: chooseAmongRivals(selection, all), source: `the folder ${folder}` };
 }
 
+/** If several projects were started from this folder (`rivals`), chooses the largest, and warns of the choice. */
 function chooseAmongRivals({ name, rivals }: Selection, all: Containers): string {
   if (rivals.length === 0) return name;
 
@@ -126,15 +132,20 @@ function chooseAmongRivals({ name, rivals }: Selection, all: Containers): string
   return largest;
 }
 
+/**
+ * Returns the folder's project although it is down, so that an unrelated running project is not shown in its place. A
+ * running included stack takes precedence.
+ */
 async function findWithoutContainers({ all, env, folder, selection }: Context): Promise<Intent | null> {
   // `docker stack deploy` records no folder, so containers that it started may come from this folder's files.
   if (all.some(({ origin }) => origin.isReplaceable)) return null;
 
   const source = `the folder ${folder}`;
   if (!selection?.files) {
-    // Inside a dev container, its own project has a folder of the host, which does not exist there.
-    const isForeign = listLargestProject(all).some(({ origin }) => existsSync(origin.folder ?? ''));
-    if (!isForeign) return null;
+    // Continue only if the largest project belongs to another folder of this machine. Inside a dev container, the
+    // container's own project has a folder of the host, which does not exist there.
+    const isFromOtherFolder = listLargestUserProject(all).some(({ origin }) => existsSync(origin.folder ?? ''));
+    if (!isFromOtherFolder) return null;
 
     const { nameUnchosenProject } = await import('../../platform/compose/project/advice.ts');
     const project = await nameUnchosenProject(folder, env);
@@ -151,7 +162,7 @@ async function findWithoutContainers({ all, env, folder, selection }: Context): 
 }
 
 /** Lists the containers of the largest stack, if that is one of the user's Compose projects. */
-function listLargestProject(all: Containers): Containers {
+function listLargestUserProject(all: Containers): Containers {
   const containers = chooseStack(all.filter(isInspected), null).containers.map(({ details }) => details);
   return containers.filter(({ container, origin }) => container.project !== null && !origin.isShipped);
 }

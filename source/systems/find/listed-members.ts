@@ -109,14 +109,15 @@ export async function resolveListedMemberAccess(
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
   const hostNames = [...new Set([host, postgresHost])];
-  const { needsTrust: isUnchosen, ...policies } = await resolveListedTlsPolicies({
+  const { needsTrust: wantsTrustCheck, ...policies } = await resolveListedTlsPolicies({
     discovery,
     settings,
     defaults,
     hasTls,
     hostNames,
   });
-  const needsTrust = isUnchosen && !isOwnAddress({ host, port });
+  // An address that leads into the project's own containers needs no check of its certificate.
+  const needsTrust = wantsTrustCheck && !isOwnAddress({ host, port });
 
   // Parsing the system's CAs takes 0.2 s, which must not count against a probe's timeout.
   if (needsTrust && policies.own?.ca === undefined) getSystemContext(process.env);

@@ -7,7 +7,7 @@ import type { OwnTrouble } from '../../model/drills/outage.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import type { ConnectionPurpose } from '../clients/connection-budget.ts';
 
-/** Pauses by who logs in; each doubles from `first` to `longest`. */
+/** The lengths of the pauses, by the purpose of the login. Each rejection doubles the pause, from `first` to `longest`. */
 const pausesMs = {
   // The first pause is short, because a new server may still be creating its roles.
   monitor: { first: 2_000, longest: 300_000 },
@@ -19,6 +19,7 @@ const pausesMs = {
 export const loginOwnerOf = (purpose: ConnectionPurpose): keyof typeof pausesMs =>
   purpose === 'ledger' || purpose === 'recovery' ? 'measurement' : 'monitor';
 
+/** Marks the errors of paws-top's own logins, so that a measurement does not count them as the service's downtime. */
 const troubleCauses = new WeakMap<Error, OwnTrouble['cause']>();
 
 /** Recognises an error that is due to paws-top's own rejected or paused login, rather than to a failure of the service. */
@@ -28,6 +29,7 @@ export function findLoginTrouble(error: unknown): OwnTrouble | undefined {
   return cause && { cause, text: `the server rejected paws-top's login (${sanitizeLine(error.message)})` };
 }
 
+/** Copies the server's last error, and marks the copy as caused by our pause rather than by a new attempt. */
 function copyAsBackOff(error: Error): Error {
   const copy = Object.assign(new Error(error.message), error, { name: error.name });
   troubleCauses.set(copy, 'back-off');
@@ -65,6 +67,7 @@ export function trackLogin(
     recordRejection(error) {
       troubleCauses.set(error, 'credentials');
       const now = performance.now();
+      // Forget the rejections whose pause ended long ago, so that the map does not grow.
       for (const [other, { until }] of rejections)
         if (now > until + pausesMs.application.longest) rejections.delete(other);
       const last = rejections.get(key);

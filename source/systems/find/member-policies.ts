@@ -1,3 +1,7 @@
+/**
+ * Decides how each of a member's ports uses TLS. `own` is its own port, and `postgres` that of a server that it
+ * manages.
+ */
 import process from 'node:process';
 import { parseSslMode, requiresTls, sslEnvVariableNames, verifiesCertificate } from '../../base/ssl-modes.ts';
 import type { ConfiguredConnectionSettings, SslSettings } from '../../config/project-file.ts';
@@ -15,7 +19,7 @@ type PolicyInput = {
   readonly servers: ServerTrust | undefined | 'unknown';
   readonly hostNames: readonly string[];
   /** The settings that came with the login. They do not apply to the member's PostgreSQL. */
-  readonly ofLogin?: SslSettings | undefined;
+  readonly loginSettings?: SslSettings | undefined;
 };
 
 export type MemberTlsPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
@@ -44,7 +48,7 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
     const policy = await resolveSslPolicy({
       hasTls,
       ca: trust?.own?.ca,
-      settings: [...layers, input.ofLogin],
+      settings: [...layers, input.loginSettings],
       defaults,
       hostNames,
     });
@@ -59,25 +63,29 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
 }
 
 /**
- * Resolves the TLS policies of a member that is given by address. `needsTrust` means that the user has chosen no check,
- * so its own port is verified as its native client would. PostgreSQL keeps libpq's rules. @throws StackError `usage`
+ * Resolves the TLS policies of a member that is given by address. `needsTrust` is set if the user has not said how to
+ * verify its own port. The certificate must then be valid, as the system's own client would demand, unless the user
+ * accepts it. PostgreSQL keeps libpq's rules. @throws StackError `usage`
  */
 export async function resolveListedTlsPolicies(
-  input: Omit<PolicyInput, 'servers' | 'ofLogin'>,
+  input: Omit<PolicyInput, 'servers' | 'loginSettings'>,
 ): Promise<MemberTlsPolicies & { readonly needsTrust: boolean }> {
   const { discovery, settings, defaults, hasTls } = input;
   const { verification } = settings ?? {};
-  const isModeFlagged = Boolean(process.env[sslEnvVariableNames.mode]);
-  const ofLogin = hasTls && typeof verification === 'object' && !isCheckTurnedOff() ? verification : undefined;
-  const policies = await resolveMemberTlsPolicies({ ...input, servers: 'unknown', ofLogin });
+  const hasSslModeFlag = Boolean(process.env[sslEnvVariableNames.mode]);
+  // `verification` is an object if the login came with its own sslmode and CA.
+  const loginSettings = hasTls && typeof verification === 'object' && !isCheckTurnedOff() ? verification : undefined;
+  const policies = await resolveMemberTlsPolicies({ ...input, servers: 'unknown', loginSettings });
 
   const { own } = policies;
   const isModeChosen = (settings?.sslmode ?? defaults?.sslmode) !== undefined;
   // With a CA, redis-cli checks no name, whereas etcdctl and every HTTP client do.
-  const isChecked = !isModeChosen && (own?.ca === undefined || discovery.ignoresCertificateNames !== true);
-  const isWanted = verification === undefined ? isChecked : verification === 'unless-accepted';
-  const isOpen = !discovery.speaksPostgres && !isModeFlagged && own?.mode !== 'verify-full';
-  return { ...policies, needsTrust: isOpen && isWanted && usesTls(own, hasTls) };
+  const isCheckedByDefault = !isModeChosen && (own?.ca === undefined || discovery.ignoresCertificateNames !== true);
+  // The source of the login, such as a Patroni configuration, may ask for the check or turn it off.
+  const isCheckWanted = verification === undefined ? isCheckedByDefault : verification === 'unless-accepted';
+  // libpq's rules, `--sslmode` and `verify-full` each settle the matter without this check.
+  const isUnsettled = !discovery.speaksPostgres && !hasSslModeFlag && own?.mode !== 'verify-full';
+  return { ...policies, needsTrust: isUnsettled && isCheckWanted && usesTls(own, hasTls) };
 }
 
 /** Whether `--sslmode` says not to check, which overrides the CA and the mode that come with a login. */

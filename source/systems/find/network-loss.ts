@@ -53,11 +53,11 @@ export function withNetworkLosses(
     const loss = findNetworkLoss(owner, { declared, isAsDeclared: matchesFiles(owner), others, peers, upCommand });
     if (loss !== null) losses.set(details.container.name, loss);
   }
-  const stranded = inStack.filter(startsCutOff).map(({ container }) => container.name);
-  if (losses.size === 0 && stranded.length === 0) return stack;
+  const cutOffAtStart = inStack.filter(startsCutOff).map(({ container }) => container.name);
+  if (losses.size === 0 && cutOffAtStart.length === 0) return stack;
 
   const markContainer = (container: Container): Container => {
-    if (stranded.includes(container.name)) return { ...container, startsCutOff: true };
+    if (cutOffAtStart.includes(container.name)) return { ...container, startsCutOff: true };
     const networkLoss = losses.get(container.name);
     return networkLoss === undefined ? container : { ...container, networkLoss };
   };
@@ -100,10 +100,14 @@ function findOwnNetworkMode({ container: { network }, origin }: ContainerDetails
   return network === undefined || noOwnNetworkMode.test(network) || origin.isReplaceable ? null : network;
 }
 
+/** Whether a stopped container has no network left, so that a plain start would bring it up without one. */
 const startsCutOff = (details: ContainerDetails): boolean =>
   details.pid === null && details.networks.length === 0 && findOwnNetworkMode(details) !== null;
 
-/** Returns what a running or paused container has lost; null if nothing shows a loss. */
+/**
+ * Returns what a running or paused container has lost; null if nothing shows a loss. It looks for the worst loss first:
+ * a whole network, then its static address, and then its service's name in DNS.
+ */
 export function findNetworkLoss(details: ContainerDetails, stack = unknownSurroundings): NetworkLoss | null {
   const mode = findOwnNetworkMode(details);
   if (mode === null || details.pid === null) return null;
@@ -130,7 +134,10 @@ export function findNetworkLoss(details: ContainerDetails, stack = unknownSurrou
   return describeLoss('name', attached, adviseToConnect(details, [attached], null));
 }
 
-/** Returns the declared networks if they include the one that `mode` names, the container's first; else only that. */
+/**
+ * Lists the networks that a container should be on. `mode` names the one that it was created on. If the files do not
+ * declare that one, they do not describe this container, and only that network is expected.
+ */
 function listExpectedNetworks(mode: string, declared: readonly ExpectedNetwork[]): readonly ExpectedNetwork[] {
   // Podman reports `bridge` for all of its networks.
   if (declared.length > 0 && (mode === 'bridge' || declared.some(({ name }) => name === mode))) return declared;
@@ -146,7 +153,10 @@ function hasNameOn(network: string, { container: { service }, origin, networks }
   return networks.some(({ name, aliases }) => name === network && aliases.includes(service));
 }
 
-/** Whether no remaining network leads to the container's peers or, if it left none behind, to any of its stack. */
+/**
+ * Whether losing `network` has cut the container off from its peers there. If none of its peers is on that network, the
+ * question is whether it has been cut off from all other containers of its stack.
+ */
 function isCutOffWithout(network: string, details: ContainerDetails, { others, peers }: Surroundings): boolean {
   if (details.networks.length === 0) return true;
 

@@ -1,3 +1,4 @@
+/** Finds and loads a stack's project file (.paws-top.yaml), and applies what it says about the members. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
@@ -70,7 +71,8 @@ async function findProjectFiles(
   const current = containers.length === 0 || currentFolder === null ? null : projectFileIn(currentFolder);
   if (current === null || adjacent.some((path) => isSamePath(path, current))) return adjacent;
 
-  // The passwords, members and applications of one stack must not be used for another.
+  // The passwords, members and applications of one stack must not be used for another. So the current folder's file
+  // applies only if no stack was started from that folder, or if the file names this stack as its `project`.
   const owner = all.find((details) => isSamePath(details.origin.folder, dirname(current)) && isMember(details));
   if (owner === undefined && containers.some(usesProjectFileInCwd)) return [...adjacent, current];
 
@@ -85,7 +87,10 @@ async function findProjectFiles(
   return adjacent;
 }
 
-/** Reads a project file that may belong to another stack. If it is invalid, throws only if it has `neededKey`. */
+/**
+ * Reads a project file that may belong to another stack. An invalid file is ignored, unless its text has `neededKey`,
+ * the key that the caller is looking for.
+ */
 export async function readProjectFileIn(
   folder: string,
   env: NodeJS.ProcessEnv,
@@ -100,7 +105,8 @@ export async function readProjectFileIn(
   try {
     return parseProjectFile(text, path, env);
   } catch (error) {
-    if (new RegExp(`^[^#\\r\\n]*\\b${neededKey}["']?\\s*:`, 'm').test(text)) throw error;
+    const keyOutsideComment = new RegExp(`^[^#\\r\\n]*\\b${neededKey}["']?\\s*:`, 'm');
+    if (keyOutsideComment.test(text)) throw error;
     return fallbackOnStackError(null)(error);
   }
 }
@@ -147,6 +153,7 @@ export const labelConfiguredMembers = (
     return { ...details, origin: { ...details.origin, system } };
   });
 
+/** Builds a stack from the members that a file lists by address. */
 export async function discoverListedStack(file: ProjectFile): Promise<DiscoveredStack> {
   const { discoverListedMembers } = await import('./listed-members.ts');
   const stack = await discoverListedMembers(file);

@@ -1,3 +1,4 @@
+/** Tells which system, if any, a container runs. */
 import type { ContainerRole, SystemName as Name } from '../../base/topology.ts';
 import { type ComposeService, declaredSystemOf } from '../../platform/compose/compose-file.ts';
 import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
@@ -50,7 +51,10 @@ function recognisePostgresServer(details: Recognisable): Name | null {
   return postgresSystems.find((name) => isRecognised(systems[name].discovery)) ?? null;
 }
 
-/** Matches `redis-exporter`, but not `test-redis`. */
+/**
+ * Whether the image is a tool for the system: a helper's keyword follows its name. Matches `redis-exporter`, not
+ * `test-redis`.
+ */
 function isHelperImage(rules: DiscoveryRules, { imageKeywords }: DiscoveryClues): boolean {
   const systemKeywordIndex = imageKeywords.findLastIndex((keyword) => rules.imageKeywords.includes(keyword));
   return imageKeywords.slice(systemKeywordIndex + 1).some((keyword) => helperKeywords.has(keyword));

@@ -1,3 +1,7 @@
+/**
+ * Finds members whose containers could not be recognised, by asking the store in which they register, as Patroni does
+ * in etcd.
+ */
 import { findMemberByAddress } from '../../base/members.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';

@@ -1,3 +1,4 @@
+/** Finds in a member's own files the CAs that verify it, and protects its passwords while those files cannot be read. */
 import type { X509Certificate } from 'node:crypto';
 import { verifiesCertificate } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';

@@ -1,3 +1,7 @@
+/**
+ * Works out the sslmode and the trusted CAs of one port, from flags, the project file, libpq's variables and the
+ * member.
+ */
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';

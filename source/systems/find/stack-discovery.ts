@@ -1,3 +1,7 @@
+/**
+ * The entry point of discovery. It selects the stack, reads its project file and its Compose files, has discovery.ts
+ * find the members, and combines the results. Members that are given by address skip all steps that need containers.
+ */
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { omitNullish } from '../../base/fields.ts';
@@ -63,9 +67,10 @@ export const runStackDiscovery: typeof discoverStack = async (platform, listed, 
   return stack;
 };
 
+/** Discovers the containers without a Compose project. A real project that has their reserved name is left out. */
 const discoverPlainStack: typeof discoverStack = async (platform, listed, options) => {
-  const withoutNamesake = listed.filter(({ container }) => container.project !== plainStackName);
-  const stack = await discoverStack(platform, withoutNamesake, { ...options, project: plainStackName });
+  const withoutNamesakeProject = listed.filter(({ container }) => container.project !== plainStackName);
+  const stack = await discoverStack(platform, withoutNamesakeProject, { ...options, project: plainStackName });
   return { ...stack, topology: { ...stack.topology, stack: options.project ?? plainStackName } };
 };
 
@@ -80,7 +85,8 @@ async function discoverStack(
     const { discoverFromAddresses } = await import('./start-address.ts');
     return discoverFromAddresses(membersFile.startAddresses, requestedProject);
   }
-  if (membersFile !== undefined) return { ...(await discoverListedStack(membersFile)), ...settingsIn(membersFile) };
+  if (membersFile !== undefined)
+    return { ...(await discoverListedStack(membersFile)), ...pickStackSettings(membersFile) };
 
   const inspected = await attachProcessLists(platform, listed, requestedProject);
   const { intended, uninspected } = await selectStack(platform, [...inspected, ...(query.uninspected ?? [])], query);
@@ -88,7 +94,9 @@ async function discoverStack(
   const details = keepPlainMembers(configured.details, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
 
-  const name = containers[0]?.container.project ?? (containers.length === 0 && watch !== undefined ? project : null);
+  // Only a watch follows a Compose project that is down, and so has no container to take the name from.
+  const followsDownProject = containers.length === 0 && watch !== undefined;
+  const name = containers[0]?.container.project ?? (followsDownProject ? project : null);
   const compose =
     name === null
       ? null
@@ -102,6 +110,7 @@ async function discoverStack(
           skipSlowCompose,
           uninspected,
         });
+  // `serviceNames` is null while Compose is still reading the files. A warning could then be wrong.
   if (projectFile !== null && containers.length > 0 && compose?.serviceNames !== null)
     warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
   const expectedServices = compose?.expectedServices ?? null;
@@ -118,12 +127,12 @@ async function discoverStack(
 
   const result: DiscoveredStack = {
     ...stack,
-    ...settingsIn(projectFile),
+    ...pickStackSettings(projectFile),
     topology: {
       ...stack.topology,
       ...dashboard,
       ...findOneOffs(listed, stack.topology.stack),
-      ...untrustedIn(projectFile),
+      ...pickUntrustedFiles(projectFile),
     },
     ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
     ...(isShipped ? { shipped: true } : {}),
@@ -143,9 +152,10 @@ async function selectStack(platform: Platform, all: readonly ListedContainer[], 
   return { intended, uninspected: selectUninspected(all, intended).filter(({ origin }) => !origin.isOneOff) };
 }
 
+/** Reads the stack's Compose files; null if it has none that can be read from here. */
 const readComposeProject: typeof discoverProject = async (query) => {
   const { platform, containers } = query;
-  // Each of several hosts has its own Compose file, and an orchestrator has none.
+  // Each of several hosts has its own Compose file. An orchestrator, which alone has `status`, has no such file.
   const isOrchestrated = containers.some(({ origin }) => origin.isNamespaced || origin.isReplaceable);
   if (platform.hosts !== undefined || platform.status !== undefined || isOrchestrated) return null;
   if (containers.length > 0 && containers.every((details) => readComposeFileLabels(details) === null)) return null;
@@ -176,7 +186,7 @@ export async function loadSelectedProjectFile(
   return (await applyProjectFile(platform, inspected, intended, { uses })).projectFile;
 }
 
-/** Leaves out the members without a project that are not named. */
+/** Leaves out the members that have no Compose project and are not among `names`. Other containers are kept. */
 function keepPlainMembers(
   all: readonly ContainerDetails[],
   names: 'all' | readonly string[],
@@ -221,10 +231,10 @@ async function applyProjectFile(
   return { projectFile, project, details, containers };
 }
 
-const untrustedIn = (file: ProjectFile | null): Pick<Topology, 'untrustedFiles'> =>
+const pickUntrustedFiles = (file: ProjectFile | null): Pick<Topology, 'untrustedFiles'> =>
   file?.untrustedFiles?.length ? { untrustedFiles: file.untrustedFiles } : {};
 
-const settingsIn = (
+const pickStackSettings = (
   file: ProjectFile | null,
 ): Pick<DiscoveredStack, 'logins' | 'commands' | 'probesClients' | 'accepted'> =>
   omitNullish({

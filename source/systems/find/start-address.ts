@@ -31,7 +31,7 @@ export async function discoverFromAddresses(
   addresses: readonly StartAddress[],
   project: string | null,
 ): Promise<DiscoveredStack> {
-  const searches = addresses.map(followAddress);
+  const searches = addresses.map(findClusterWithLogin);
   // Wait for all searches, so that each records whether it needs a password before the first error is thrown.
   await Promise.allSettled(searches);
 
@@ -54,10 +54,13 @@ export async function discoverFromAddresses(
   return { topology: { stack, profile: null, containers: [], members }, access };
 }
 
-/** Records whether the address asks for a password, for the screen. @throws StackError */
-async function followAddress(address: StartAddress): Promise<ListedCluster> {
+/**
+ * Finds an address's cluster with any password that the user typed, and records whether the screen must ask for one.
+ * @throws StackError
+ */
+async function findClusterWithLogin(address: StartAddress): Promise<ListedCluster> {
   try {
-    const cluster = await followCluster(addTypedPassword(address));
+    const cluster = await findCachedCluster(addTypedPassword(address));
     recordAddressLogin(address, null);
     return cluster;
   } catch (error) {
@@ -108,7 +111,7 @@ function removeRepeatedMembers(all: readonly MemberAccess[]): readonly MemberAcc
  * Returns the cluster of one server. Members are never dropped, because a dead one disappears from its peers' lists.
  * @throws StackError if the cluster has never been found
  */
-async function followCluster(address: StartAddress): Promise<ListedCluster> {
+async function findCachedCluster(address: StartAddress): Promise<ListedCluster> {
   const key = JSON.stringify(address);
   const entry = clusters.get(key) ?? { cluster: findCluster(address, null), askedAt: performance.now() };
   clusters.set(key, entry);
@@ -131,6 +134,7 @@ async function followCluster(address: StartAddress): Promise<ListedCluster> {
   return previous;
 }
 
+/** Asks each system that knows the address's scheme, until one recognises the server. `known` is the earlier result. */
 async function findCluster(address: StartAddress, known: ListedCluster | null): Promise<ListedCluster> {
   const search: ClusterSearch = {
     address,

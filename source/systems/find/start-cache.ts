@@ -27,7 +27,7 @@ export function cachePerContainerStart<T, Args extends readonly unknown[]>(
       const cached = entries.get(id);
       const now = Date.now();
 
-      // Do not reload for a stopped container, because the engine is slow to read from it.
+      // A stopped container (`startedAt` is null) keeps its last value, because the engine is slow to read from it.
       const isSameStart = cached !== undefined && (startedAt === null || cached.startedAt === startedAt);
       if (isSameStart) {
         const isSettled = startedAt === null || cached.readAt - startedAt >= waits.settledAfterMs;
@@ -35,6 +35,7 @@ export function cachePerContainerStart<T, Args extends readonly unknown[]>(
       }
 
       const value = load(platform, details, ...args).catch((error: unknown) => {
+        // A failure is not cached: the entry goes back to the earlier value of this start, if there is one.
         if (!isSameStart) entries.delete(id);
         else entries.set(id, cached);
         if (isSameStart && error instanceof StackError) return cached.value;

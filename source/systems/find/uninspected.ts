@@ -48,10 +48,12 @@ export function addUninspected(stack: DiscoveredStack, uninspected: readonly Uni
     containers.push(container);
     if (container.role === null || container.role === 'backend') continue;
 
-    const isOnlyReplica =
-      [...topology.containers.filter(({ id }) => id !== ''), ...uninspected.map((other) => other.container)].filter(
-        ({ service }) => service === container.service,
-      ).length === 1;
+    // As in discovery, a member is named after its service unless that is scaled. A placeholder has an empty id.
+    const existing = [
+      ...topology.containers.filter(({ id }) => id !== ''),
+      ...uninspected.map((other) => other.container),
+    ];
+    const isOnlyReplica = existing.filter(({ service }) => service === container.service).length === 1;
     const name = (isOnlyReplica ? container.service : null) ?? container.name;
     const addresses = listed.networks.map(({ address }) => address).filter((address) => address !== null);
     const aliases = [...new Set([name.toLowerCase(), container.name.toLowerCase(), ...addresses])];

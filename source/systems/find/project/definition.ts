@@ -13,7 +13,7 @@ export type Definition = {
   readonly times: FileTimes;
 };
 
-/** Until `isDone`, `latest` is the result of the previous load. */
+/** One reading of the files, which may still be in progress. Until `isDone`, `latest` is the previous reading's result. */
 export type DefinitionLoad = {
   latest: Definition | null;
   isDone: boolean;
@@ -21,9 +21,11 @@ export type DefinitionLoad = {
   readonly result: Promise<Definition>;
 };
 
+/** The cache is emptied when it has this many projects. */
 const maxLoads = 20;
 const loads = new Map<string, DefinitionLoad>();
 
+/** Returns the current load, and starts a new one only if there is none, or if the files have changed since it ended. */
 export function loadDefinition(files: ComposeFilePaths, name: string, env: NodeJS.ProcessEnv): DefinitionLoad {
   const key = JSON.stringify([files, name]);
   const known = loads.get(key);
@@ -55,6 +57,7 @@ async function readDefinition(
     return { project, problem: null, times };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
+    // Files that are gone, or that only a missing Compose could read, are not at fault.
     const isInvalid = existsSync(files.path) && error.code !== 'precondition.no-compose';
     return { project: previous?.project ?? null, problem: isInvalid ? error.message : null, times };
   }

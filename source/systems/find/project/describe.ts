@@ -1,4 +1,7 @@
-/** Combines a project's definition with its containers. Pure. */
+/**
+ * Compares the services that a project's Compose files declare with its containers, to tell which are absent and why.
+ * Pure.
+ */
 
 import type { Container, ProjectFacts, ServiceFacts, Topology } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
@@ -20,7 +23,11 @@ type Input = {
   readonly projectFile: ProjectFile | null;
 };
 
-/** Lists the services that get a row although they have no container. */
+/**
+ * Sorts the services that have no container into three kinds. A `missing` one is needed by others, and is a problem.
+ * One that is `notStarted` has an active profile, but nothing needs it. An `inactive` one belongs to a profile that is
+ * off. The first two kinds get a row.
+ */
 export function describeServices(input: Input): ExpectedServices & { readonly facts: ProjectFacts } {
   const { project, lastStart } = input;
   const { file } = project;
@@ -74,6 +81,7 @@ const toExpected = ({ declared, role }: DeclaredService) => ({ service: declared
 function listServices({ project, containers: all, projectFile, lastStart }: Input): readonly DeclaredService[] {
   const byService = Map.groupBy(all, ({ container }) => container.service);
   const remembered = lastStart?.services ?? [];
+  // The stored start describes these containers only if one of them was created by it.
   const isSameStart = remembered.some((service) => all.some(({ createdAt }) => createdAt === service.createdAt));
   return project.file.services.map((declared) => {
     const containers = byService.get(declared.name) ?? [];
@@ -87,7 +95,7 @@ function listServices({ project, containers: all, projectFile, lastStart }: Inpu
 }
 
 /** Lists the active profiles' containers that exited with 0 and may be jobs. The verdict decides whether they are. */
-export function listEndedWell(
+export function listPossibleFinishedJobs(
   file: ComposeFile,
   profiles: readonly string[],
   all: readonly ContainerDetails[],
@@ -101,6 +109,10 @@ export function listEndedWell(
   });
 }
 
+/**
+ * Adds to each container what the Compose file says about its service, such as its dependencies and whether it is a
+ * job.
+ */
 export function withServiceFacts(
   { containers }: Topology,
   file: ComposeFile,
@@ -114,6 +126,7 @@ export function withServiceFacts(
     const required = declared?.dependsOn.filter(({ isRequired, condition }) => isRequired && condition !== 'completed');
     const exited =
       container.state === 'exited' ? allDetails.find((other) => other.container.id === container.id) : undefined;
+    // The `sign` helps the verdict to tell a finished job from a server that has stopped.
     const sign =
       declared && exited && findServiceSign({ file, declared, details: exited, all: allDetails, startsServer });
     return {

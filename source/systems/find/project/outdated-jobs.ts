@@ -21,9 +21,12 @@ export type OutdatedJobs = {
 /** How long a reading is reused. The images must be polled, because a build causes no container event. */
 const maxAgeMs = 15_000;
 
+/** Caches which finished jobs have an outdated image, and tells the monitor when that changes. */
 export class JobImageWatch {
+  /** The newest reading, which may be in progress. `#latest` is the last result that has arrived. */
   #reading: Promise<OutdatedJobs> = Promise.resolve({ ids: [] });
   #latest: OutdatedJobs = { ids: [] };
+  /** The IDs of the jobs and containers for which `#reading` was started. */
   #key = '';
   #readAt = 0;
   #hasThrown = false;

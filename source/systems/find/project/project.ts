@@ -1,4 +1,7 @@
-/** The part of discovery that reads a stack's Compose files. */
+/**
+ * The part of discovery that reads a stack's Compose files. They show what the containers cannot: which services are
+ * missing, and which containers no longer match their definition.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, ProjectFacts, ServiceFacts } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
@@ -13,7 +16,7 @@ import type { ContainerDetails, UninspectedContainer } from '../../../platform/c
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
 import { type Definition, loadDefinition } from './definition.ts';
-import { describeServices, listEndedWell, withServiceFacts } from './describe.ts';
+import { describeServices, listPossibleFinishedJobs, withServiceFacts } from './describe.ts';
 import { areFilesUntouched, type ProjectWatch } from './watch.ts';
 
 type Query = {
@@ -25,7 +28,9 @@ type Query = {
   /** The containers of the whole engine. */
   readonly all: readonly ContainerDetails[];
   readonly projectFile: ProjectFile | null;
+  /** What the monitor remembers between discoveries; undefined for a single discovery. */
   readonly watch: ProjectWatch | undefined;
+  /** Do not wait for files that only Compose can parse, but ask for another discovery soon. */
   readonly skipSlowCompose: boolean;
 };
 
@@ -44,6 +49,7 @@ export type DiscoveredProject = {
 /** How long a quick discovery waits for the files: enough for paws-top's own parser, but not for running Compose. */
 const quickLoadMs = 150;
 
+/** Returns what the project's files add to its containers; null if no files are known. */
 export async function discoverProject(query: Query): Promise<DiscoveredProject | null> {
   const selection = await findSelection(query);
   if (!selection?.files) return null;
@@ -72,6 +78,7 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   };
 }
 
+/** Finds the project's files. A watch keeps the last ones that were found, because Compose forgets them at `down`. */
 async function findSelection({ name: project, containers, uninspected = [], watch }: Query): Promise<Selection | null> {
   const selection = await selectProject({ project, containers: [...containers, ...uninspected], env: process.env });
   if (watch === undefined) return selection;
@@ -82,7 +89,10 @@ async function findSelection({ name: project, containers, uninspected = [], watc
 
 type Advice = Pick<ProjectFacts, 'upCommand' | 'notice'>;
 
-/** A running project gets no notice, because nothing is about to be started from its files. */
+/**
+ * For a project with containers, finds the command that applies its files. For one that is down, returns a notice of
+ * how its next start would differ from Compose's own. `loadedAt` changes whenever the files are read again.
+ */
 async function readAdvice(
   selection: Selection,
   { name, containers, all, watch }: Query,
@@ -101,6 +111,7 @@ async function readAdvice(
   return notices.length === 0 ? {} : { notice: notices.join(' ') };
 }
 
+/** Compares the parsed files with the containers. If the files have never been readable, it adds only their problem. */
 async function applyDefinition(
   { project, problem, times }: Definition,
   query: Query,
@@ -122,11 +133,12 @@ async function applyDefinition(
     watch?.compare({ platform, project: { ...project, explicit }, containers, times });
 
   const fileProblem = problem ?? watch?.comparison.problem;
+  // A missing service differs from the files if it was added to them after the running project was started.
   const isAdded = ({ service }: Container): boolean =>
     containers.length > 0 && lastStart?.services.every(({ name }) => name !== service) === true;
   const differs = (container: Container): boolean =>
     container.state === 'missing' ? isAdded(container) : watch?.comparison.changedIds.has(container.id) === true;
-  const jobs = project.isShipped ? [] : listEndedWell(project.file, facts.profiles, containers);
+  const jobs = project.isShipped ? [] : listPossibleFinishedJobs(project.file, facts.profiles, containers);
   const jobSubject = { platform, jobs, containers };
   const outdated = (await watch?.jobImages.read(jobSubject)) ?? { ids: [] };
   const hasOldImage = ({ id }: Container): boolean =>

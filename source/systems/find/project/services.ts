@@ -56,13 +56,17 @@ function isOnlyServerOf(
   return isNamed(server) && !alternatives.some(isNamed);
 }
 
+/**
+ * Whether the existing service `other` forms one cluster with the absent one, so that the cluster is incomplete without
+ * it.
+ */
 function isSameCluster(absent: DeclaredService, other: DeclaredService): boolean {
   if (!isMemberRole(absent.role) || !isMemberRole(other.role)) return false;
 
   const system: System = systems[absent.role];
   const canStandAlone = system.replicationSets !== undefined;
   if (absent.role === other.role) return !canStandAlone || isMissedBy(absent, other.declared);
-  // Sentinels exist for their Redis, and Patroni cannot do without its etcd.
+  // The two belong to different systems. Sentinels exist for their Redis, and Patroni cannot do without its etcd.
   if (canStandAlone) return system.dependsOn?.includes(other.role) === true;
   const otherSystem: System = systems[other.role];
   return otherSystem.replicationSets === undefined && otherSystem.dependsOn?.includes(absent.role) === true;
@@ -84,8 +88,8 @@ function isMissedBy({ declared: absent, wasStarted }: DeclaredService, other: Co
   if (!isStandby && mentionsReplication(other) && words.includes(absent.name)) return true;
   if (!wasStarted && absent.profiles.length === 0) return false;
 
-  const stemOf = ({ name }: ComposeService): string => name.replace(/[-_]?\d+$/, '');
-  return waitsForOther || stemOf(absent) === stemOf(other) || mentionsReplication(absent);
+  const nameWithoutNumber = ({ name }: ComposeService): string => name.replace(/[-_]?\d+$/, '');
+  return waitsForOther || nameWithoutNumber(absent) === nameWithoutNumber(other) || mentionsReplication(absent);
 }
 
 /** Lists the unmet `depends_on` conditions that delay a start (docker/compose, pkg/compose/convergence.go). */

@@ -1,4 +1,8 @@
-/** What one monitor knows about its project between discoveries. Compose runs only after a file or a container changed. */
+/**
+ * Remembers what a monitor knows about its Compose project between discoveries. Its main job is to find, in the
+ * background, the containers that differ from the files. That runs Compose, so it is repeated only after a file or a
+ * container has changed. It also records how the project was started, so that paws-top can start it the same way.
+ */
 
 import { existsSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
@@ -42,16 +46,20 @@ export class ProjectWatch {
   /** The command that starts the project. Finding it reads every project's state, so it is kept until `key` changes. */
   upCommand: { readonly key: string; readonly text: string } | null = null;
   readonly jobImages = new JobImageWatch();
+  /** The result of the last comparison that has ended. */
   comparison = unchanged;
   /** Resolves when the comparison in progress has ended; null if there is none. */
   comparing: Promise<void> | null = null;
 
+  /** Whether to store how the project was started. Only a continuous monitor does. */
   readonly #remembersStart: boolean;
   /** Reused between comparisons, so that the Compose program is searched for only once. */
   #engine: ProjectEngine | null = null;
+  /** Identifies the file times and the containers of the last comparison. */
   #comparedKey = '';
   /** The containers that Compose found to match the files, and the times that the files had then. */
   #matched: { readonly times: string; readonly ids: ReadonlySet<string> } | null = null;
+  /** An unexpected error of the last comparison. It ran in the background, so the next call of `compare` throws it. */
   #failure: { readonly error: unknown } | null = null;
 
   constructor({ remembersStart }: { readonly remembersStart: boolean }) {
@@ -105,7 +113,7 @@ export class ProjectWatch {
     const engine = this.#engine;
     const launch = await readLaunch(engine, project, containers);
     // Do not record a start if no container was created from the files that the user has named.
-    if (this.#remembersStart && !containers.every((details) => isOverruled(details, project))) {
+    if (this.#remembersStart && !containers.every((details) => isFromOtherFiles(details, project))) {
       const { rememberWatchedLaunch } = await import('../../../platform/compose/project/remember.ts');
       await rememberWatchedLaunch(process.env, launch).catch(fallbackOnStackError(undefined));
     }
@@ -131,7 +139,7 @@ export class ProjectWatch {
 }
 
 /** Whether the user has set other files than those that the container was created from. */
-function isOverruled(details: ContainerDetails, { explicit = {} }: ComposeProject): boolean {
+function isFromOtherFiles(details: ContainerDetails, { explicit = {} }: ComposeProject): boolean {
   const files = readComposeFileLabels(details);
   return files !== null && !areSameFiles(omitDeletedFiles(files), applyExplicitFiles(files, explicit));
 }
@@ -140,7 +148,7 @@ function isOverruled(details: ContainerDetails, { explicit = {} }: ComposeProjec
 export function areFilesUntouched(details: ContainerDetails, project: ComposeProject, times: FileTimes): boolean {
   const files = readComposeFileLabels(details);
   if (files === null || Math.max(...times.values()) > (details.createdAt ?? 0)) return false;
-  return listComposePaths(files).every(existsSync) && !isOverruled(details, project);
+  return listComposePaths(files).every(existsSync) && !isFromOtherFiles(details, project);
 }
 
 /** Whether a comparison could find a difference. podman-compose leaves no hash to compare. */
