@@ -1,3 +1,4 @@
+/** Helps code to treat all systems alike: it lists them, finds a member's system, and splits a snapshot into clusters. */
 import type { SystemName as Name } from '../base/topology.ts';
 import type { BySystem, ProbeResults } from '../model/by-system.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -7,7 +8,7 @@ import { coreSystems, systemByName, systems } from './systems.ts';
 
 export const systemNames = Object.keys(systems) as readonly Name[];
 
-/** The systems that drills and stack-wide actions cover. The others often have nothing to do with the rest. */
+/** The systems that drills and stack-wide actions cover. It omits plain PostgreSQL, which `mayBeUnrelated` to the rest. */
 export const relatedSystemNames = systemNames.filter((name) => !systems[name].mayBeUnrelated);
 
 export const listRelatedDependencies = (name: string): readonly Name[] =>

@@ -1,3 +1,4 @@
+/** The contract that each monitored system, such as etcd or Redis, implements. Start reading at the type `System`. */
 import type { ChangeEvent, EventInput, Fact, PushNotification } from '../base/events.ts';
 import type { Level } from '../base/levels.ts';
 import type { TypesBySystem } from '../base/system-types.ts';
@@ -103,7 +104,7 @@ type Pollable<S extends SystemTypes> = {
   readonly slowProbes?: readonly string[];
   /** Names the replicas whose state and lag their primary reports. All of their probes count as slow. */
   readonly listReportedReplicas?: (snapshot: Snapshot) => readonly string[];
-  /** Additional report fields that change on every poll and therefore do not count as a change of state. */
+  /** The names of further report fields that change on every poll, so that their change is no change of state. */
   readonly counters?: readonly string[];
   /** Subscribes to the system's events for the timeline. It calls `pollFaster` to request faster polling of other systems. */
   readonly subscribe?: (emit: EmitPushNotification, pollFaster: () => void) => Promise<EventSubscription>;
@@ -112,7 +113,10 @@ type Pollable<S extends SystemTypes> = {
     connections: MemberAccessList,
     emit: EmitPushNotification,
   ) => Promise<FailoverSubscription>;
-  /** Members report a change up to `ms` late. `of` is the system they learn it from, such as Sentinel for Redis. */
+  /**
+   * Members report a change up to `ms` late. `of` is the system from which they learn of it, such as Sentinel for
+   * Redis.
+   */
   readonly reportingDelay?: { readonly ms: number; readonly of?: Name };
 };
 
@@ -120,7 +124,10 @@ type Pollable<S extends SystemTypes> = {
 type Assessable<S extends SystemTypes> = {
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot, clustersOf: (dependency: Name) => readonly Cluster[]): readonly Cluster[];
-  /** For servers that may stand alone: groups the names of those that are meant to hold the same data. Pure. */
+  /**
+   * Groups the names of the servers that are meant to hold the same data. Only a system whose servers may also stand
+   * alone has this function. Pure.
+   */
   replicationSets?(snapshot: Snapshot): readonly (readonly string[])[];
   /** Pairs each member that replicates at this moment with its source. The monitor remembers that as `seenSources`. Pure. */
   listLiveLinks?(snapshot: Snapshot): readonly ReplicationLink[];
@@ -132,7 +139,7 @@ type Assessable<S extends SystemTypes> = {
   locateSettings?(snapshot: Snapshot, member: string | undefined): readonly SettingPlace[];
   /** How many members can fail at once without an outage; null if a provider handles that. Omit it if it does not apply. */
   canLose?(report: S['report']): number | null;
-  /** What `canLose` would be if a failover that may stall works, which a drill may test; null if none is in doubt. */
+  /** What `canLose` would be if a doubtful failover works, which a drill may test; null if no failover is in doubt. */
   canLoseAtBest?(report: S['report']): number | null;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
   leader?(report: S['report']): string | null;
@@ -218,8 +225,9 @@ export type DirectWriteSupport = {
   readonly ledger: () => Promise<(connections: MemberAccessList, run: string) => LedgerStore>;
   /** How `paws-top measure` writes to it; absent if that is not supported. */
   readonly clientRoute?: ClientRouteSupport;
-  /** The maximum allowed write downtime in ms. `loss` specifies whether acknowledged writes may be lost. */
+  /** The recovery deadline: the longest allowed write downtime, in ms. */
   readonly targetMs: number;
+  /** Whether a failover may lose acknowledged writes. */
   readonly loss: DrillExpectation['loss'];
   /** `heartbeat` overwrites one value every second; `testWrite` makes a single test write that leaves no data behind. */
   readonly heartbeat?: () => Promise<OpenHeartbeatConnection>;

@@ -1,3 +1,4 @@
+/** Helps a system to group its members into clusters, and to find the test writes that belong to one cluster. */
 import type { HeartbeatState } from '../../base/heartbeat.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Member, SystemName } from '../../base/topology.ts';
@@ -44,7 +45,10 @@ export function listKnownSets(members: readonly SetMember[]): readonly (readonly
 
 export const firstSortedName = (names: readonly string[]): string => names.toSorted()[0] ?? '';
 
-/** Returns the fields that remove the system's heartbeat from a cluster's snapshot if it was written to another cluster. */
+/**
+ * A system has one heartbeat, which writes to one of its clusters. For each other cluster, this returns the `heartbeat`
+ * field without it, to be spread over that cluster's snapshot.
+ */
 export function dropOtherClustersHeartbeat(
   { heartbeat }: Snapshot,
   system: SystemName,

@@ -10,13 +10,22 @@ import type { OrderStart } from './actions/start-order.ts';
 
 /** What the guard against data loss needs to know about a system that stores data. `Report` is one cluster's report. */
 export type DataRules<Report = never> = {
-  /** Asks the running server if it can, and else reads the configuration. @throws StackError */
+  /**
+   * Finds where a member keeps its data. It asks the running server if it can, and else reads the configuration.
+   * @throws StackError
+   */
   locate(member: LocatedMember): Promise<DataLocation>;
   /** The data directory that these settings select, unless a configuration file overrides it; null if they select none. */
   findDeclaredDirectory(settings: ServerSettings): string | null;
-  /** Finds the data's place from the configuration file or the start script too. Null if only `settings` decide it. */
+  /**
+   * Finds where the server would look for its data, using its configuration file and start script too. Null if its
+   * command and variables alone decide that.
+   */
   readSetup(settings: ServerSettings, read: ReadContainerFile): Promise<DataSetup | null>;
-  /** For a system whose servers may share a directory: asks a running one. Null if it does not tell. @throws StackError */
+  /**
+   * Asks a running server for the same facts, for a system whose servers may share a directory. Null if the server does
+   * not tell. @throws StackError
+   */
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
@@ -26,19 +35,28 @@ export type DataRules<Report = never> = {
     read: ReadDataFiles,
     readLastRun: () => Promise<LastRun | null>,
   ): Promise<IgnoredData | null>;
-  /** For a system whose members may overwrite each other's data when they return. */
+  /** Loads the rule that orders the members' start, for a system whose members may overwrite each other's data. */
   loadStartOrder?(): Promise<OrderStart>;
-  /** Reads the last lines of a run. Null if they show no clean shutdown. Pure. */
+  /** Finds how a server's last run ended, from the end of its log. Null if the lines show no clean shutdown. Pure. */
   readShutdown?(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
   isEmpty?(access: MemberAccess): Promise<boolean>;
-  /** Completes "a crash of NAME" with what the system discards by design; null if nothing. @throws StackError */
+  /**
+   * Says which data the system discards by design in a crash, in words that follow "a crash of NAME". Null if it
+   * discards none. @throws StackError
+   */
   describeCrashLoss?(access: MemberAccess): Promise<string | null>;
-  /** For a system that may keep its data only in memory: asks a member without a container. Null if it does not tell. */
+  /**
+   * Does the job of `locate` for a member without a container, in a system that may keep its data only in memory. Null
+   * if the server does not tell.
+   */
   ask?(access: MemberAccess): Promise<DataLocation | null>;
-  /** Whether a member that starts without its data copies it from its peers. */
+  /**
+   * Whether a member that starts without its data copies it from its peers by itself. `keepsFiles` means that its files
+   * survive, and only the data that was in memory is lost.
+   */
   refills(report: Report, keepsFiles: boolean): 'yes' | 'no' | 'unknown';
   /** Asks the servers why a member could not copy its data from `source` now; null if nothing shows that. @throws StackError */
   findCopyObstacle?(member: ExaminedMember, source: MemberAccess): Promise<string | null>;
@@ -56,7 +74,10 @@ export type DataRules<Report = never> = {
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
 
-/** `loss` is worded to follow the member's name, and ends with a remedy. `doubt` says what could not be checked. */
+/**
+ * Stored data that a start would not load. `loss` is worded to follow the member's name, and ends with a remedy.
+ * `doubt` says what could not be checked.
+ */
 export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
 
 /** A server's last run, timed by the engine's clock. `wasAppendOnly`: it was writing an append-only file at its end. */

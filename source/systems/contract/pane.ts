@@ -1,3 +1,4 @@
+/** Defines a pane of the overview, and the columns, cells and problem texts that the tables of all systems share. */
 import { formatAge, formatCount, formatDuration, formatElapsed, formatList } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -182,6 +183,7 @@ export function parseMemberRowKey(key: string): { readonly system: SystemName; r
   return { system: member.slice(0, end) as SystemName, name: member.slice(end + 1) };
 }
 
+/** Builds the table of a system's members. A member whose last poll failed shows its problem in place of its figures. */
 export function memberTable<Row extends MemberRowBase>(
   system: SystemName,
   { columns, rows }: { readonly columns: readonly Column<Row>[]; readonly rows: readonly Row[] },
@@ -194,7 +196,8 @@ export function memberTable<Row extends MemberRowBase>(
   );
   const listProblems = (row: Row): readonly Finding[] =>
     problems.filter(({ member, members }) => member === row.name || members?.includes(row.name));
-  const isFailing = (row: Row): boolean => !isStarting && listProblems(row).some((problem) => isFault(problem, view));
+  const isFailing = (row: Row): boolean =>
+    !isStarting && listProblems(row).some((problem) => marksAsFailing(problem, view));
 
   function listMessages(row: Row): readonly TextSpan[] | null {
     const texts = listProblemTexts(row, view, now);
@@ -218,8 +221,11 @@ export function memberTable<Row extends MemberRowBase>(
 
 const isAboutStart = ({ code }: Finding): boolean => conditionOf(code) === 'member-starting';
 
-/** A member is not at fault if its state is unknown, if it is starting, or if its project was stopped. */
-function isFault(problem: Finding, { report: { project } }: StackView): boolean {
+/**
+ * A problem does not mark its member as failing if the member's state is unknown, if it is starting, or if its project
+ * was stopped.
+ */
+function marksAsFailing(problem: Finding, { report: { project } }: StackView): boolean {
   const isStopped = project?.state === 'stopped' || project?.state === 'stopping';
   return problem.level !== 'unknown' && !isAboutStart(problem) && !isStopped;
 }

@@ -1,3 +1,7 @@
+/**
+ * The types for a server's clients: the queries that a system offers (`ClientQueries`), and the rows that the screen
+ * shows. It also builds the trees that show which session blocks which.
+ */
 import type { SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ClientLibrary, ClientRemedy, ClientRuntime } from '../../model/drills/client-libraries.ts';
@@ -147,8 +151,11 @@ export type SessionsState = {
 };
 
 export type SessionMonitor = {
-  /** Polls all members for the view's data once a second, except while `isHeld`. Returns a function that stops polling. */
-  watch(view?: SessionView, isHeld?: () => boolean, isInBackground?: () => boolean): () => void;
+  /**
+   * Polls all members for the view's data once a second, except while `isPaused`. While `isInBackground`, it polls less
+   * often. Returns a function that stops polling.
+   */
+  watch(view?: SessionView, isPaused?: () => boolean, isInBackground?: () => boolean): () => void;
   fullQuery(row: QueryRow): Promise<string>;
   explain(row: QueryRow): Promise<string>;
   /** `get` returns null until a member has answered. */

@@ -61,6 +61,7 @@ export class AmountWindow<Field extends string> {
     }
   }
 
+  /** Adds a period's amounts to the totals, or subtracts them. A key is dropped with the last period that has it. */
   #apply(amounts: ReadonlyMap<string, Amounts<Field>>, sign: 1 | -1): void {
     for (const [key, amount] of amounts) {
       const occurrences = (this.#occurrences.get(key) ?? 0) + sign;

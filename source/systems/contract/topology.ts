@@ -29,7 +29,10 @@ export type DescribedCluster = {
   readonly members: readonly DescribedMember[];
 };
 
-/** Describes one cluster for the topology view. Pure. It is declared as a method to make `report` bivariant. */
+/**
+ * Describes one cluster for the topology view. Pure. It is declared as a method, because TypeScript then lets a
+ * function for one system's report stand in a list for all systems.
+ */
 export type DescribeTopology<Report> = {
   describe(report: Report, state: StackState): DescribedCluster;
 }['describe'];

@@ -1,3 +1,8 @@
+/**
+ * A cold start brings a stack up from its stored data. If the requested profile is smaller than the one that ran last,
+ * its members may be unable to elect a leader. Through these types, a system names the other members that must start
+ * too.
+ */
 import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';

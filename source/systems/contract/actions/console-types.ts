@@ -1,3 +1,4 @@
+/** The types through which the screen opens consoles, lists connection strings, and asks for missing passwords. */
 import type { Problem } from '../../../base/errors.ts';
 import type { ProjectCommand } from '../../../base/project-command.ts';
 import type { ActionTarget } from './types.ts';

@@ -1,3 +1,4 @@
+/** Lets an action wait until a member, or its whole system, has recovered from what the action did. */
 import type { SystemName } from '../../../base/topology.ts';
 import { problemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';

@@ -70,7 +70,10 @@ export type DumpOperations = {
   }>;
   /** Validates a file before any connection is made. @throws StackError `precondition` unless it is a complete dump */
   readonly check: (file: string, database: string | undefined, signal: AbortSignal) => Promise<unknown>;
-  /** Returns the error, with the steps to take instead, if the server has no container. @throws StackError as `check` does */
+  /**
+   * For a server that is known only by address, into which paws-top does not restore: returns the error with the steps
+   * to take instead. Null if the server has a container. @throws StackError as `check` does
+   */
   readonly findAddressRefusal: (
     state: StackState | null,
     request: RestoreSettings & { readonly file: string; readonly signal: AbortSignal },

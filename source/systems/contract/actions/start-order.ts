@@ -19,7 +19,7 @@ export type StoredMember = {
   readonly aliases: readonly string[];
   /** `suspended`: it is paused or cut off from its network, and keeps what it has in memory. */
   readonly state: 'running' | 'suspended' | 'stopped';
-  /** The planned change will start, unpause or reconnect it. */
+  /** The planned change will start, unpause or reconnect it. This does not say whether it runs now; `state` does. */
   readonly isStarted: boolean;
   /** It runs, but is not healthy, and the change would wait for it. */
   readonly isAwaited?: boolean;
@@ -28,6 +28,7 @@ export type StoredMember = {
   readonly run: { readonly startedAt: number; readonly endedAt: number | null; readonly isCleanExit: boolean } | null;
   /** Its first named volume, if none of the named volumes that it declares exists; otherwise null. */
   readonly missingVolume: string | null;
+  /** Reads one of its configuration files. */
   readonly readSettings: ReadContainerFile;
   /** Takes absolute paths. A missing file is null. */
   readonly readFiles: (paths: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
@@ -57,12 +58,14 @@ export type StartOrder = {
   /** Sentences for the plan. `losses` need the user's consent. */
   readonly effects: readonly string[];
   readonly losses: readonly string[];
+  /** For the guard: the harm that the start would do, and what could not be checked. */
   readonly dangers: readonly Danger[];
   readonly doubts: readonly DataDoubt[];
   /** The members among which the user must choose, because the evidence does not show which has the newest data. */
   readonly candidates: readonly string[];
 };
 
+/** The members may start in any order, and there is nothing to warn of. */
 export const anyOrder: StartOrder = { stages: [], effects: [], losses: [], dangers: [], doubts: [], candidates: [] };
 
 /** `members` has the members of all systems. `leader` is the one with the newest data, according to the user. */

@@ -1,3 +1,4 @@
+/** The types of the doctor: a check, its findings, and the output of `paws-top doctor`. */
 import type { Level } from '../../../base/levels.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { Finding, FindingCode, FindingId, Fix } from '../../../model/finding.ts';

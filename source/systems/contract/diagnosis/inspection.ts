@@ -25,13 +25,19 @@ export type SystemInspection = {
   listCandidates?(context: InspectionContext): readonly string[];
   /** Returns the directory in the container whose disk must not fill up; null if it is unknown. */
   dataDirectory?(platform: Platform, details: ContainerDetails): Promise<string | null>;
-  /** Returns what a leader holds that a failover could lose; null if that is not known right now. Pure. */
+  /**
+   * Lists what a leader holds, so that a later inspection can tell what a failover lost. Null if it is not known now.
+   * Pure.
+   */
   inventory?(snapshot: Snapshot, leader: string): Inventory | null;
-  /** @throws StackError */
+  /** Reads the leader's settings. A drill records what it has tested, and compares the next leader's. @throws StackError */
   readSettings?(leader: MemberAccess, snapshot: Snapshot): Promise<LeaderSettings>;
   /** Reads the settings in effect that do not depend on a member's role. They may hold secrets. @throws StackError */
   readMemberSettings?(member: MemberAccess): Promise<Readonly<Record<string, string>>>;
-  /** Returns the steps that should end by themselves, by the code of the reason that is shown meanwhile. Pure. */
+  /**
+   * Returns the phases of a recovery that should end by themselves, such as an election. The key of each is the code of
+   * the finding that is shown while it lasts. Pure.
+   */
   steps?(snapshot: Snapshot): Partial<Record<FindingCode, TransitionalStep>>;
   /** Connects to a member, or to a proxy in front of it, as a client would. @throws StackError */
   probeAsClient?(access: MemberAccess, purpose: EntryPoint['purpose']): Promise<ProbeOutcome>;
@@ -39,10 +45,11 @@ export type SystemInspection = {
   readonly clientProtocol?: ClientProtocol | 'tcp';
   /** Connects with an application's settings to a proxy that is no member. @throws StackError */
   probeProxy?(access: MemberAccess, settings: ClientSettings): Promise<ProbeOutcome>;
+  /** Checks whether the member would accept an application that can reach its port. */
   checkLink?(attempt: LinkAttempt): Promise<LinkCheck>;
-  /** Tells whether a statement that keeps failing ever succeeds, and why not. */
+  /** Loads the queries that tell whether a statement that keeps failing ever succeeds, and why not. */
   readonly loadStatementWork?: () => Promise<StatementWork>;
-  /** @throws StackError */
+  /** Reads the error counters of a server that does not log its clients' errors. @throws StackError */
   countCommands?(access: MemberAccess): Promise<CommandCounts>;
   /** Lists the addresses to which its members refer their clients, as a Sentinel does to its master. Pure. */
   listReferrals?(snapshot: Snapshot): readonly string[];
@@ -76,7 +83,10 @@ export type InspectionContext = StackState & {
   readonly inspections: ReadonlyMap<SystemName, SystemInspection>;
   /** Whether polling has already found a problem with a member, so that probing it would only add to its log. */
   readonly hasKnownProblem: (system: SystemName, member: string) => boolean;
-  /** Whether to look for failover obstacles. It is false for a while after none was found. */
+  /**
+   * Whether this inspection runs the expensive checks for failover obstacles. It is false for a while after none was
+   * found.
+   */
   readonly checksCandidates: boolean;
   /** Collects what could not be checked, and why. */
   readonly unchecked: ReadFailureCollector;
@@ -148,9 +158,10 @@ export type LogRules = {
   /** Adds a fix to a recurring line of a working member. `knownCauses` is not used there: its fixes may destroy data. */
   readonly recurringCauses?: readonly CrashCause[];
   /**
-   * Each line that matches `pattern` is one attempt at work that is needed once, such as a full copy. `end` matches its
-   * success. The attempt's source is the first group of `pattern`, or else that of the last line that matched `source`.
-   * `server` tells apart the servers that share a log.
+   * Detects work that is needed once, such as a full copy of the data, but keeps starting over. A line that matches
+   * `pattern` begins an attempt, and one that matches `end` shows its success. The server that is copied from is the
+   * first group of `pattern`, or else that of the last line that matched `source`. `server` tells apart the servers
+   * that share a log.
    */
   readonly attempt?: Readonly<{
     pattern: RegExp;
@@ -181,6 +192,7 @@ export type TransitionalStep = {
   readonly advice: string;
 };
 
+/** What a leader holds. `describeLosses` compares two of these from before and after a failover. */
 export type Inventory = {
   /** Changes when another server, or another run of the same server, leads. */
   readonly instance: string;

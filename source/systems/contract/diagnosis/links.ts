@@ -1,3 +1,7 @@
+/**
+ * What a system needs in order to check a link: the connection from an application to the member that its settings
+ * name.
+ */
 import { type ClientSettings, nameSetting, type SettingPart } from '../../../config/clients/settings.ts';
 import type { ErrorRow } from '../../../model/errors.ts';
 import type { Link, LinkProblem } from '../../../model/link.ts';

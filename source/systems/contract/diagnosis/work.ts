@@ -1,4 +1,8 @@
-/** What a server can tell about the statements that fail. These readings are plain data, so they can be replayed. */
+/**
+ * A failing statement need not mean that an application is broken: it may expect the error. These types describe what a
+ * server can tell about that, such as whether the table still gets new rows, and what in the catalog causes the error.
+ * The readings are plain data, so they can be replayed.
+ */
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ErrorOutcome } from '../../../model/errors.ts';
 
@@ -33,6 +37,7 @@ export type TableCounters = {
   readonly storage?: number | null;
 };
 
+/** One reading of a failed statement's table: its counters, and its definition in the `catalog`. */
 export type WorkReading<Catalog = unknown> = {
   /** The session that had the error; null if it has ended. */
   readonly session: Readonly<{ role: string; application: string; address: string | null }> | null;
@@ -51,14 +56,15 @@ export type WorkReading<Catalog = unknown> = {
 /** `isProof` means that no application could expect this error, so it counts as a failure whatever the counters say. */
 export type CatalogCause = NonNullable<ErrorOutcome['cause']> & { readonly isProof?: boolean };
 
+/** Whether the reason for an error, such as a missing table, still exists. */
 export type CauseState = 'in-place' | 'gone' | 'unknown';
 
 export type StatementWork<Catalog = unknown> = {
-  /** `pid` is the server's process that had the error. @throws StackError */
+  /** Reads the target's counters and catalog. `pid` is the server's process that had the error. @throws StackError */
   read(access: MemberAccess, target: StatementTarget, pid: string | undefined): Promise<WorkReading<Catalog>>;
-  /** Pure. */
+  /** Explains the error from the catalog; undefined if the catalog shows no cause. Pure. */
   findCause(failure: FailedStatement, reading: WorkReading<Catalog>): CatalogCause | undefined;
-  /** Pure. */
+  /** Tells whether the statement would still fail in this way. Pure. */
   checkCause(failure: FailedStatement, reading: WorkReading<Catalog>): CauseState;
 };
 

@@ -19,8 +19,8 @@ export type DrillSupport = {
   /** Returns system-specific reasons why a drill involving this system cannot run. The verdict is checked separately. */
   readonly blockers?: (state: StackState) => readonly string[];
   /**
-   * The system has no failover of its own. Its leader's drills may then exceed the tolerance, and a Kubernetes operator
-   * may switch it over.
+   * The system has no failover of its own. A drill that takes its leader down may then exceed the tolerance, and a
+   * Kubernetes operator may be asked for a switchover.
    */
   readonly mayLackFailover?: true;
   /** Says what would limit the loss of acknowledged writes in a failover, and what that costs. */

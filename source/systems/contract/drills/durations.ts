@@ -66,6 +66,7 @@ export const appLimitMs = ({ drill }: DrillPlan): number =>
 /** Adds `maxAppWaitMs`, by which applications may prolong the fault. The watchdog and the confirmation use it. */
 export function withAppWait(plan: DrillPlan, apps: readonly HealthCheckedApp[]): DrillPlan {
   if (apps.length === 0 || plan.breaks.every(({ fault }) => isNetworkDegradation(fault))) return plan;
+  // An application with a write check may also allow time for its read to show that write.
   const withinMs = Math.max(...apps.map((app) => ('write' in app ? (app.read?.withinMs ?? 0) : 0)));
   // For an imitated failover, `maxFaultHoldMs` already includes the applications' recovery time.
   const recoveryMs = isImitation(plan.drill) ? 0 : appLimitMs(plan) + appSteadyMs;

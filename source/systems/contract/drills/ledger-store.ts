@@ -26,7 +26,10 @@ export type LedgerConnection = {
   /** Makes the first write after a promotion faster. Call only after `check`. Stores nothing, and never rejects. */
   warmUp?(): Promise<void>;
   isDead(): boolean;
-  /** Returns the last period in which the connection budget may have hidden a recovery. */
+  /**
+   * Returns the last period in which paws-top's own limit on connections delayed an attempt, and so may hide a
+   * recovery.
+   */
   heldBack?(): HeldBack | undefined;
   /** Stops waiting, without cancelling a request that was sent. */
   close(): void;

@@ -1,3 +1,7 @@
+/**
+ * The parts from which a system predicts a drill's downtime: it lists the steps of its recovery, and their times are
+ * added.
+ */
 import type { SystemName } from '../../../base/topology.ts';
 import type { DominantSetting, DowntimePrediction } from '../../../model/drills/report.ts';
 import type { StackState } from '../../../model/view.ts';

@@ -1,3 +1,4 @@
+/** The types of a drill, from its definition (`Drill`) through its plan and its journal entry to its progress. */
 import type { HealthCheckedApp } from '../../../base/app.ts';
 import type { ProcessIdentity } from '../../../base/process/identity.ts';
 import type { SystemName } from '../../../base/topology.ts';
@@ -12,7 +13,10 @@ import type { CleanupUndo, PlatformUndo } from '../../../platform/faults/undo-st
 import type { Platform } from '../../../platform/platform.ts';
 import type { ActionUndo } from '../actions/types.ts';
 
-/** A fault that can be injected into a member: by its platform, or by a request that a system defines and names. */
+/**
+ * A fault that can be injected into a member: by its platform, or by a request that a system defines. The kind of such
+ * a request is `crash`, or has a hyphen, as in `etcd-move-leader`.
+ */
 export type Fault = PlatformFault | { readonly kind: 'crash' } | { readonly kind: `${string}-${string}` };
 
 /** Selects targets by their current role, such as `patroni.leader`, or by member name. */
@@ -76,6 +80,7 @@ export type DrillPlan = {
   readonly tolerance: Readonly<Partial<Record<SystemName, number>>>;
   /** Messages about unmet preconditions; empty if the drill can run. */
   readonly missing: readonly string[];
+  /** The error codes of those preconditions. */
   readonly missingCodes?: readonly string[];
   /** What the guard allows, but the user should know, such as that it cannot tell where a member's data is. */
   readonly warnings?: readonly string[];

@@ -3,20 +3,20 @@ import type { Socket } from 'node:net';
 import type { ClientLogin } from './attach-support.ts';
 import type { HostAndPort, RelayTarget } from './types.ts';
 
-/** How a connection began. `tls`: the client began a handshake unasked. */
+/** How a client's connection began: in plain text with a login, with a TLS handshake, or not at all because it `left`. */
 export type Greeting = { readonly kind: 'plain'; readonly login: ClientLogin } | { readonly kind: 'left' | 'tls' };
 
 export type ProtocolReader = Pick<RelayTarget, 'startSession' | 'describe'>;
 
-/** It also runs in the helper container, on Node.js 20 and without any client library. */
+/** A system's protocol code. It also runs in the relay's helper container, on Node.js 20 and without any client library. */
 export type AttachedProtocol = {
-  /** Leaves the socket paused, and its first request unread. */
+  /** Reads how the client begins. It leaves the socket paused, and the client's first request unread. */
   greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting>;
   /** Connects without logging in. `onSocket` receives each new socket at once. */
   connect(server: HostAndPort, asksForTls: boolean, onSocket: (socket: Socket) => void): Promise<Socket>;
   /** Returns the server's words if its first answer rejects the kind of connection, as opposed to a password. */
   readRejection?(answer: Buffer): string | null;
-  /** `facts` is the result of `readFacts`, or null if no member has answered. */
+  /** `facts` is the result of `AttachSupport.readFacts`, or null if no member has answered. */
   createReader(facts: unknown): ProtocolReader;
 };
 

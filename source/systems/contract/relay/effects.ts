@@ -11,7 +11,10 @@
  */
 export type ChangeAction = 'add' | 'adjust' | 'set' | 'remove' | 'opaque';
 
-/** `exactKey`, `selector` and `values` are the application's data. They must reach no report and no file. */
+/**
+ * One change that a command makes. `exactKey`, `selector` and `values` are the application's data, and must reach no
+ * report and no file.
+ */
 export type Change = {
   readonly action: ChangeAction;
   /** Such as UPDATE or LPUSH. */
@@ -49,7 +52,10 @@ export type StatementEffect = {
   readonly commands: readonly (readonly Change[])[];
 };
 
-/** `unknown`: the server may have run it, but the relay did not see the answer. */
+/**
+ * What became of a command's changes. `open`: its transaction has not ended. `unknown`: the server may have run it, but
+ * the relay did not see the answer.
+ */
 export type Fate = 'open' | 'committed' | 'rolled-back' | 'unknown';
 
 /** The server's answer to one command. */

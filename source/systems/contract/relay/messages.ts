@@ -10,7 +10,7 @@ export const maxHeadBytes = 131_072;
 export const maxStatementLength = 8_192;
 /** The answers to further statements in one pipeline are forwarded without being observed. */
 export const maxPendingStatements = 1_000;
-/** A demoted connection is closed if this many of its answers are waiting to be changed. */
+/** A connection that imitates a replica has its answers rewritten. It is closed if this many rewrites are pending. */
 export const maxPendingChanges = 100_000;
 
 /** Consumes `chunk` from `start`. Returns the index after the current message, or -1 if that continues. */
@@ -20,8 +20,9 @@ export const malformedMessageError = (problem: string): StackError =>
   new StackError('garbage', `malformed message: ${problem}`);
 
 /**
- * `handleHead` gets the beginning of each message, and returns what to forward in its place. The rest follows
- * unchanged. With null, the whole message is dropped.
+ * Returns a function that takes a stream's chunks. `handleHead` gets the beginning of each message, up to
+ * `maxHeadBytes`, and returns what to forward in its place. The rest follows unchanged. With null, the whole message is
+ * dropped.
  */
 export function createMessageFilter(
   findEnd: FindMessageEnd,

@@ -25,7 +25,10 @@ export type RowReading = { readonly changes: readonly RowChange[]; readonly unre
 
 export type WritingStatement = { readonly text: string; readonly changes: readonly Change[] };
 
-/** Called once the moment of a reading is fixed, so that no statement before that moment is left out. */
+/**
+ * Lists the writing statements so far. A reader calls it after it has fixed the moment that it reads, so that no
+ * earlier statement is left out.
+ */
 export type ListStatements = () => Promise<readonly WritingStatement[]>;
 
 export type RowReader = {
@@ -39,13 +42,13 @@ export type RowReader = {
   close(): void;
 };
 
-/** The value of a key is a column without a name. */
+/** A Redis key's value appears in its row as a column with this name. */
 export const keyValueColumn = '';
-/** Each reading replaces the snapshot, so this also limits how long one is held. */
+/** Each reading replaces the reader's PostgreSQL snapshot, so this also limits how long a snapshot is held. */
 export const readingIntervalMs = 2_000;
 /** The limit for one reading. PostgreSQL also ends an idle snapshot after this time, in case paws-top is suspended. */
 export const readingTimeoutMs = 10_000;
-/** For one table in one reading. */
+/** The most changed rows that one reading returns for one table. */
 export const maxChangedRows = 5_000;
 
 export const removeSchema = (table: string): string => table.replace(/^.*\./, '');

@@ -12,22 +12,26 @@ export type RelayedStatement = {
   readonly text: string;
   /** The server only queues the statement, as Redis does after MULTI, so the answer says nothing about its effect. */
   readonly isQueued: boolean;
-  /** The statements of one transaction share this object. */
+  /** These two objects serve only as identities: the statements of one transaction or connection share the same one. */
   readonly transaction: object;
   readonly connection: object;
   /** One for each of the statement's commands that has ended. The session appends them. */
   readonly results: CommandResult[];
 };
 
-/** `bytes` are the beginning of a message, and valid only during the call. */
+/**
+ * Is told of each statement that passes, and decides where the relay injects a failure. `bytes` are the beginning of a
+ * message, and are valid only during the call.
+ */
 export type StatementObserver = {
+  /** Whether to close the connection instead of sending the statement to the server. */
   shouldCutBefore(statement: RelayedStatement, bytes: Buffer): boolean;
   /** Called after `shouldCutBefore`. Nothing more reaches the server on this connection until the promise resolves. */
   findDelay?(statement: RelayedStatement): Promise<void> | null;
-  /** Called for each part of an answer. `hasData` is false for a part such as "no rows". */
+  /** Whether to withhold the server's answer. It is called for each part; `hasData` is false for one such as "no rows". */
   shouldLoseAnswer(statement: RelayedStatement, bytes: Buffer, hasData: boolean): boolean;
   onCopyData?(statement: RelayedStatement, bytes: Buffer): void;
-  /** The statement has a new result, or the fate of one has changed. */
+  /** The statement has a new result, or one of its results has been committed, rolled back or left unknown. */
   onProgress?(statement: RelayedStatement): void;
 };
 
@@ -60,6 +64,7 @@ export type RelaySession = {
 
 export type HostAndPort = { readonly host: string; readonly port: number };
 
+/** The server behind a relay, with the code that speaks its protocol. */
 export type RelayTarget = {
   readonly server: HostAndPort;
   /** Connects without logging in. `onSocket` receives each new socket at once. */
