@@ -1,3 +1,4 @@
+/** Reads the last log lines of failing containers, in which the doctor's checks look for the cause. */
 import { sanitizeLine } from '../../base/format.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';

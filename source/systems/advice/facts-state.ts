@@ -1,3 +1,4 @@
+/** Helps the doctor's checks to read their input, `DoctorFacts`. */
 import { clip } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ProbedMember, ProbeResults } from '../../model/by-system.ts';

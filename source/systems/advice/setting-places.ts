@@ -1,3 +1,4 @@
+/** Makes a general fix specific to the stack: it says where a setting must be changed, and fills in names. */
 import { formatList } from '../../base/format.ts';
 import type { Member } from '../../base/topology.ts';
 import { findUpCommand } from '../../model/presence.ts';

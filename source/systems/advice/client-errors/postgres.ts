@@ -1,3 +1,4 @@
+/** Recognises the errors that PostgreSQL's clients get, and gives the fix where the error shows one. */
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import { explainRole, type FixContext, type KnownClientError } from './known-error.ts';
 import { listTablePrivileges } from './privileges.ts';
@@ -11,6 +12,7 @@ const runAsSuperuser = (context: FixContext, sql: string): string =>
   `As a superuser in ${nameDatabase(context)}, run: ${sql};`;
 const grantToRole = (context: FixContext, privileges: string): string =>
   explainRole(runAsSuperuser(context, `GRANT ${privileges} TO ${nameRole(context)}`), context);
+/** Returns a fix that grants these privileges on the object that the error names. */
 const grant = (privileges: string) => (context: FixContext) =>
   grantToRole(context, `${privileges} ${quoteIdentifier(context.name)}`);
 

@@ -1,3 +1,4 @@
+/** Finds the members that a client's error may have come from. */
 import type { Member, SystemName } from '../../../base/topology.ts';
 import type { ErrorRow } from '../../../model/errors.ts';
 import type { Link } from '../../../model/link.ts';

@@ -5,6 +5,10 @@ import type { FailedStatement, StatementTarget } from '../../contract/diagnosis/
 export const listTokens = (sql: string): readonly SqlToken[] =>
   tokenizeSql(sql).filter(({ kind }) => kind !== 'space' && kind !== 'comment');
 
+/**
+ * Returns the name that a token spells, as the catalog stores it: unquoted, or folded to lower case. Null if it is no
+ * name.
+ */
 function toName(token: SqlToken | undefined): string | null {
   if (token?.kind === 'identifier') return token.text.slice(1, -1).replaceAll('""', '"');
   return token?.kind === 'word' ? token.text.toLowerCase() : null;
@@ -15,6 +19,7 @@ function findOperation(first = '', second = ''): StatementTarget['operation'] | 
   if (second === 'into') return first === 'insert' ? 'insert' : 'other';
   if (second === 'from') return first === 'delete' ? 'delete' : 'select';
   if (second === 'copy') return 'other';
+  // In FOR UPDATE, DO UPDATE, FOR NO KEY UPDATE, ON UPDATE and THEN UPDATE, no table follows the word.
   return second === 'update' && !['for', 'do', 'key', 'on', 'then'].includes(first) ? 'update' : null;
 }
 
@@ -22,6 +27,7 @@ function findOperation(first = '', second = ''): StatementTarget['operation'] | 
 export function listTargets(sql: string, { withJoins = false } = {}): readonly StatementTarget[] {
   const tokens = listTokens(sql).filter(({ text }) => text.toLowerCase() !== 'only');
   const words = tokens.map(({ text }) => text.toLowerCase());
+  // A WITH clause defines a name as in `recent AS (` or `recent AS [NOT] MATERIALIZED`. That name is no table.
   const isQueryName = (index: number): boolean =>
     words[index + 1] === 'as' && ['(', 'materialized', 'not'].includes(words[index + 2] ?? '');
   const queryNames = new Set(tokens.filter((_, index) => isQueryName(index)).map(toName));
@@ -33,7 +39,9 @@ export function listTargets(sql: string, { withJoins = false } = {}): readonly S
     const isJoined = withJoins && words[index - 1] === 'join';
     const operation = isJoined ? 'select' : findOperation(words[index - 2], words[index - 1]);
     const name = toName(token);
-    if (operation === null || name === null || words[index - 4] === 'extract') continue;
+    // In `EXTRACT(field FROM column)`, FROM is followed by a column.
+    const isInExtract = words[index - 4] === 'extract';
+    if (operation === null || name === null || isInExtract) continue;
 
     if (words[index + 1] === '.') targets.push({ operation, schema: name, table: toName(tokens[index + 2]), depth });
     else if (operation !== 'select' || !queryNames.has(name))
@@ -70,6 +78,7 @@ export function findStatementTarget({ text, statement, context = '' }: FailedSta
   const target = candidates.find(({ operation }) => operation !== 'select') ?? candidates[0];
   if (target === undefined) return { operation: 'other', schema: null, table };
 
+  // A query may join several tables, and the error may be about any of them.
   const faulty = target.operation === 'select' ? findFaultyTable({ text, statement }) : null;
   if (faulty === null) return target;
   return listTargets(statement ?? '', { withJoins: true }).find((joined) => joined.table === faulty) ?? target;
@@ -93,18 +102,20 @@ function readList(tokens: readonly SqlToken[], start: number): readonly (SqlToke
 export function isLeftToDefault(sql: string, column: string, columns: readonly string[]): boolean {
   const tokens = listTokens(sql);
   const words = tokens.map(({ text }) => text.toLowerCase());
-  const insert = words.indexOf('insert');
-  const source = words.findIndex((word, index) => index > insert && ['values', 'select'].includes(word));
-  if (insert < 0 || source < 0) return false;
+  const insertAt = words.indexOf('insert');
+  const sourceAt = words.findIndex((word, index) => index > insertAt && ['values', 'select'].includes(word));
+  if (insertAt < 0 || sourceAt < 0) return false;
 
-  const list = words.indexOf('(', insert);
-  const listed = list >= 0 && list < source ? readList(tokens, list).map(toName) : columns;
+  // Without a list of columns before VALUES or SELECT, the statement fills the table's columns in order.
+  const listAt = words.indexOf('(', insertAt);
+  const listed = listAt >= 0 && listAt < sourceAt ? readList(tokens, listAt).map(toName) : columns;
   if (!listed.includes(column)) return true;
-  if (words[source] === 'select') return false;
-  const value = readList(tokens, source + 1)[listed.indexOf(column)];
+  if (words[sourceAt] === 'select') return false;
+  const value = readList(tokens, sourceAt + 1)[listed.indexOf(column)];
   return value === undefined || /^(?:default|nextval)$/i.test(value.text);
 }
 
+/** Whether the statement certainly uses a single table: its FROM clause has no list, subquery or join. */
 export function hasOneTable(statement: string): boolean {
   const fromClause = /\bfrom\b.*?(?:\b(?:where|group|order|limit|returning)\b|$)/is.exec(statement)?.[0] ?? '';
   return listTargets(statement).length === 1 && !/[,(]|\b(?:join|using)\b/i.test(fromClause);

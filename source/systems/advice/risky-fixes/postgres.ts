@@ -37,6 +37,7 @@ export type PrimaryUse = {
 };
 
 export const postgresRiskyFixes = {
+  /** For a standby whose replay of WAL is paused. */
   resumeReplay: defineRiskyFix<{ member: string; wasRequested: boolean; hasPrimarySettings: boolean }>({
     precondition: ({ wasRequested, hasPrimarySettings }) => wasRequested && hasPrimarySettings,
     advice: ({ member }) => `The replay was paused on request, so you can resume it on ${member}.`,

@@ -24,12 +24,15 @@ type Failover = Restart & {
 /** `address` is `HOST PORT`. */
 type Server = { readonly name: string; readonly address: string };
 
+/** A plan to end a split brain, in which all nodes end up as replicas of one master. */
 type Join = {
   /** The node that remains a master. */
   readonly target: Server | undefined;
   /** The master whose data `target` copies first; undefined if `target` has the later writes. */
   readonly source: Server | undefined;
+  /** Whether it is known which master has the later writes. */
   readonly isNewestKnown: boolean;
+  /** The nodes that must become replicas of `target`. */
   readonly others: readonly string[];
 };
 
@@ -113,6 +116,7 @@ export const redisRiskyFixes = {
       `Wait until Redis has a master again. To list the peers, run: SENTINEL SENTINELS ${masterName}`,
   }),
 
+  /** For Sentinels that monitor an address at which no member is any more. */
   monitorAgain: defineRiskyFix<Redirection>({
     precondition: ({ leadsNowhere }) => leadsNowhere,
     advice: ({ masterName, master }) =>
