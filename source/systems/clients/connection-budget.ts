@@ -1,9 +1,13 @@
 /**
- * Limits the connections that paws-top leaves waiting at one endpoint. Every connection to PostgreSQL, PgBouncer, Redis
- * or Sentinel takes a slot here.
+ * Limits the connections that paws-top leaves waiting at one endpoint, so that it cannot use up the connections of a
+ * server that hangs. Every connection to PostgreSQL, PgBouncer, Redis or Sentinel has a `ConnectionSlot`, which waits
+ * in a `Share` of the endpoint's budget until there is room.
  *
  * Closing a socket frees nothing on a server that is frozen, paused or waiting for a lock, because that server does not
  * read it. So an abandoned connection is only half closed, and counts until the server closes its side.
+ *
+ * The limit must not hide a recovery from a drill. So a connection stops counting once it is known to wait for a server
+ * that the endpoint no longer leads to, and a wait that may have hidden a recovery is reported as `heldBack`.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import dns from 'node:dns/promises';
@@ -35,6 +39,10 @@ type ShareName = keyof typeof shares;
 const maxProbePauseMs = { usual: 30_000, crowded: 300_000 };
 const crowdedConnections = 32;
 
+/**
+ * Returns how long a full share waits before it admits one more connection, given how many are `waiting` for the
+ * server.
+ */
 function computePauseMs(name: ShareName, waiting: number): number {
   const { limit, firstPauseMs } = shares[name];
   const doubledMs = firstPauseMs * 2 ** (waiting - limit);
@@ -51,13 +59,14 @@ const shareByPurpose: Readonly<Record<ConnectionPurpose, ShareName>> = {
 
 /** A TCP handshake that takes longer is not counted: it has probably met a black hole, and costs no server anything. */
 const handshakeMs = 100;
-/** How long a test connection may go without a single byte while others need its slot. */
+/** How long a connection for test writes may go without a single byte while others need its slot. */
 const silenceMs = { oldest: 1_000, others: 75 };
 /** A shorter wait for a slot is within the accuracy of a measurement. */
 const negligibleWaitMs = 150;
 /** If another server takes the address over, it resets the connection when the first keepalive arrives. */
 const keepAliveMs = 1_000;
 
+/** The `kind` under which a connection's login is tracked. */
 export const loginRequest = 'login';
 
 /** paws-top stopped waiting for a request. */
@@ -75,6 +84,7 @@ const reserveScope = new AsyncLocalStorage<true>();
 export const withReservedConnections = <T>(work: () => Promise<T>): Promise<T> => reserveScope.run(true, work);
 
 type Request = { readonly kind: string; readonly sentAt: number; readonly reject: (error: Error) => void };
+/** A slot in the queue. `addresses` are those that the endpoint's host name resolves to now; empty if unknown. */
 type Waiter = { readonly admit: () => void; addresses: readonly string[] };
 
 const activeShares = new Map<string, Share>();
@@ -89,13 +99,17 @@ class Share {
   readonly #key: string;
   readonly #name: ShareName;
   readonly #endpoint: Endpoint;
+  /** The slots that have been admitted. `#queue` has those that wait for room. */
   readonly #slots = new Set<ConnectionSlot>();
   readonly #queue = new Map<ConnectionSlot, Waiter>();
   #timer: NodeJS.Timeout | undefined;
   #lastAdmittedAt = 0;
   #lastAnswerAt = 0;
+  /** A silent connection is given at least this long, and is never abandoned before some login has succeeded. */
   #fastestLoginMs = Number.POSITIVE_INFINITY;
+  /** The last period in which a slot had to wait, so that a recovery of the server could have gone unnoticed. */
   heldBack: HeldBack | undefined;
+  /** Admits the next slot at once, even beyond the limit. */
   skipsPause = false;
 
   constructor(key: string, name: ShareName, endpoint: Endpoint) {
@@ -182,6 +196,7 @@ class Share {
       if (!this.#hasRoom(slot, waiter.addresses)) continue;
 
       const now = performance.now();
+      // If there is room only because the name now leads to another server, the budget has delayed nothing.
       const hasNameMoved = !this.#hasRoom(slot, []);
       const start = Math.max(this.#lastAdmittedAt, this.#lastAnswerAt);
       if (!hasNameMoved && now - start > negligibleWaitMs) this.heldBack = { start, end: now };
@@ -227,14 +242,19 @@ type SlotOptions = {
 export class ConnectionSlot {
   readonly login: string;
   readonly purpose: ConnectionPurpose;
+  /** When the share let it connect, in monotonic ms; infinite until then. */
   admittedAt = Number.POSITIVE_INFINITY;
 
   readonly #options: SlotOptions;
   readonly #sockets: Socket[] = [];
   readonly #requests = new Set<Request>();
   #share: Share | null = null;
-  /** The server may still hold a connection that is `half-closed` or `awaiting-answer`. */
+  /**
+   * After `close`, the server may still hold the connection. It is `half-closed` if we have sent our end of the stream,
+   * and `awaiting-answer` if we keep it open until the server answers.
+   */
   #state: 'open' | 'half-closed' | 'awaiting-answer' | 'closed' = 'open';
+  /** A later request of the same kind has succeeded elsewhere, so this one waits for a lost server and does not count. */
   #isOvertaken = false;
 
   constructor(options: SlotOptions) {
@@ -289,8 +309,9 @@ export class ConnectionSlot {
   }
 
   /**
-   * Rejects the pending requests. With `awaitsAnswer`, the peer is not told: a pooler would close its side at once, and
-   * leave the server's process waiting. A tunnel does the same.
+   * Rejects the pending requests. The slot stays taken for as long as the server may still work on one. With
+   * `awaitsAnswer`, the peer is not told: a pooler would close its side at once, and leave the server's process
+   * waiting. A tunnel does the same.
    */
   close({ awaitsAnswer = false } = {}): void {
     if (this.isClosed()) return;
@@ -303,6 +324,7 @@ export class ConnectionSlot {
       return;
     }
 
+    // Bytes that arrive from now on show that the server has answered the abandoned request after all.
     const { bytesRead } = socket;
     socket.unref().setKeepAlive(true, keepAliveMs);
     socket.once('close', () => {

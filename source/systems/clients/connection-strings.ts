@@ -1,3 +1,4 @@
+/** Helps each system to build the connection strings and variables that applications use, such as for `paws-top env`. */
 import { findMemberByAddress } from '../../base/members.ts';
 import { compareByName, isTunnel, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';

@@ -1,3 +1,4 @@
+/** Defines a probe, the repeated query with which a member is polled, and keeps a probe's connection open between polls. */
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { withMemberTimeout } from '../../base/timeout.ts';
@@ -55,6 +56,7 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
   return {
     async query(hints) {
       const startedAt = performance.now();
+      // The connection that this query has used. It is in an object because `poll` sets it.
       const used: { connection: C | null } = { connection: null };
 
       // The wait for a shared connection counts towards the timeout, so that it does not delay the notice of a hang.

@@ -37,7 +37,7 @@ export type MemberHttpClient = {
 export const basicAuthorization = (username: string, password: string): string =>
   `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
 
-const maxBytes = 1024 * 1024;
+const maxResponseBytes = 1024 * 1024;
 
 /** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
 export function openMemberHttpClient(
@@ -47,6 +47,7 @@ export function openMemberHttpClient(
   authorization: () => string | null = () => null,
 ): MemberHttpClient {
   const needsTrust = Boolean(tls && endpoint.needsTrust);
+  // A resumed TLS session presents no certificate, so none is resumed if we must check the certificate ourselves.
   const agentOptions = { keepAlive: true, maxSockets: 4, ...(needsTrust && { maxCachedSessions: 0 }) };
   const agent = tls ? new TlsAgent({ ...agentOptions, ...memberTlsOptions(tls, endpoint) }) : new Agent(agentOptions);
   const send = tls ? tlsRequest : request;
@@ -145,7 +146,7 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
     incoming.setEncoding('utf8');
     incoming.on('data', (chunk: string) => {
       text += chunk;
-      if (text.length > maxBytes)
+      if (text.length > maxResponseBytes)
         incoming.destroy(createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB'));
       // Finish as soon as the JSON is complete. Patroni sends no length, and waiting for the connection to close would
       // cost a second when containerd forwards it.
@@ -198,7 +199,7 @@ async function readLines(incoming: IncomingMessage, subject: string, onLine: OnL
   for await (const chunk of incoming as AsyncIterable<string>) {
     const lines = (partialLine + chunk).split('\n');
     partialLine = lines.pop() ?? '';
-    if (partialLine.length > maxBytes)
+    if (partialLine.length > maxResponseBytes)
       throw createProbeError('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
     for (const line of lines) {
       if (line.trim() !== '') await onLine(parseJsonLine(line, subject));

@@ -40,9 +40,11 @@ export class MemberReader<Connection extends ProbeConnection> {
   /** The keys of the requests that have held up a poll. They do not get the connection again. */
   readonly #slowKeys = new Set<string>();
   #connection: Connection | null = null;
+  /** The number of polls in progress. They take precedence over all other requests. */
   #pendingPolls = 0;
   /** The key of the request that has the connection. */
   #pendingKey: string | null = null;
+  /** Resolved and replaced at each change of the fields above, to wake those that wait for the connection. */
   #changed = Promise.withResolvers<void>();
 
   constructor(pollTimeoutMs: number, onUsableChange: (isUsable: boolean) => void) {
@@ -132,6 +134,7 @@ export class MemberReader<Connection extends ProbeConnection> {
       if (mayBeRecalled && this.#pendingPolls === 0 && this.connection === connection) this.remember(key, answer);
       return { answer };
     } catch (error) {
+      // If the shared connection was lost meanwhile, the error is not the request's, and the caller sends it again.
       if (this.connection === connection) throw error;
       return null;
     } finally {

@@ -14,7 +14,10 @@ export function rememberOwnStatement(kind: string, text: string): void {
   if (sentTexts.size < maxTexts && !sentTexts.has(kind)) sentTexts.set(kind, { text });
 }
 
-/** Reduces a statement to its first letters. Constants are dropped, as pg_stat_statements replaces them with parameters. */
+/**
+ * Reduces a statement to its first letters, by which it is compared. Constants are dropped, because pg_stat_statements
+ * replaces them with parameters.
+ */
 const toSignature = (sql: string): string =>
   sql.replace(/'[^']*'|\b(?:true|false|null|epoch)\b|[^a-z]/gi, '').slice(0, signatureLength.max);
 
@@ -25,6 +28,7 @@ export function isOwnStatement(text: string): boolean {
   if (signature.length < signatureLength.min) return false;
 
   for (const sent of sentTexts.values()) {
+    // The server lists each statement of a text with several separately.
     sent.signatures ??= [sent.text, ...sent.text.split(';')].map(toSignature);
     if (sent.signatures.includes(signature)) return true;
   }

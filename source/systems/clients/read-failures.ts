@@ -19,6 +19,7 @@ export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeout
   return {
     async attempt(what, work, timeoutMs = defaultTimeoutMs) {
       try {
+        // The extra 100 ms let the work's own timeout fire first.
         return await withMemberTimeout(work(), timeoutMs + 100, what);
       } catch (error) {
         reportIfBug('make a check', error);

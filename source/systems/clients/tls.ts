@@ -21,6 +21,7 @@ import { findTerminal } from '../../trust/terminal.ts';
  * the first write.
  */
 export function memberTlsOptions(client: TlsSetting, { host, ssl, needsTrust }: Endpoint): ConnectionOptions {
+  // `client` is a boolean, or the client certificate to present.
   const certificate = typeof client === 'object' ? client : null;
   const { serverName, omitsSni, minVersion, maxVersion, crl } = ssl?.libpq ?? {};
   const servername = serverName ?? host;

@@ -1,4 +1,6 @@
 /**
+ * Watches keys on all etcd members at once, so that no change is missed when one of them fails.
+ *
  * etcd numbers every change with a revision, and a watch can start from any revision that has not been compacted
  * (discarded). One loop runs for each member, and all loops share one `WatchedRange`: the first to receive an event
  * delivers it, and the others skip it. Events from a gap in which no watch was open arrive late, and are marked so.
@@ -47,6 +49,7 @@ export async function watchEtcdRangeWithRetry(options: RangeWatchOptions): Promi
   let failures = 0;
   while (!signal.aborted) {
     let wasOpen = false;
+    // Set if this watch failed to end an earlier gap, which then keeps its original start time.
     let continuedGapSince: number | null = null;
     const onMessage = (result: UnknownRecord): void => {
       const at = performance.now();
