@@ -79,8 +79,7 @@ async function runDrill(scenario: Scenario, failure: { fault: EngineFault; posit
   return requests;
 }
 
-async function checkScenario(scenario: Scenario, fault: EngineFault): Promise<void> {
-  const requests = await runDrill(scenario, null);
+async function checkScenario(scenario: Scenario, fault: EngineFault, requests: readonly string[]): Promise<void> {
   expect(requests.length).toBeGreaterThan(0);
 
   const failures = [1, Infinity].flatMap((times) => requests.map((_, position) => ({ fault, position, times })));
@@ -91,7 +90,10 @@ async function checkScenario(scenario: Scenario, fault: EngineFault): Promise<vo
 test.each(engineFaults)(
   'every fault is healed after "%s" at any request, once or for good',
   async (fault) => {
-    await Promise.all(scenarios.map((scenario) => checkScenario(scenario, fault)));
+    // The undisturbed drills run alone. Among the others, one could time out and repeat a request, which would count.
+    const usualRequests = new Map<Scenario, readonly string[]>();
+    for (const scenario of scenarios) usualRequests.set(scenario, await runDrill(scenario, null));
+    await Promise.all([...usualRequests].map(([scenario, requests]) => checkScenario(scenario, fault, requests)));
   },
   600_000,
 );
