@@ -1,4 +1,8 @@
-/** Finds out whether clients have changed a node's data since its start. Functions throw StackError. */
+/**
+ * Finds out whether clients have changed a node's data since its start, because a sync with its master would erase
+ * those writes. paws-top's own writes and those of a health check do not count; all others are *foreign*. Functions
+ * throw StackError.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -22,7 +26,10 @@ const untracedCommand = /^(flushall|function)/;
 /** The engine reports a health check only when it has ended. A longer wait would let the Sentinels demote the node. */
 const healthReportDelayMs = 1_000;
 
-/** Lists the write commands of other clients, unless they are seen to have changed no data. The node must be fenced. */
+/**
+ * Lists the write commands of other clients, unless they are seen to have changed no data. The node must be fenced
+ * (fence.ts), so that no further write arrives.
+ */
 export async function listForeignWrites(
   platform: Platform,
   node: RedisNodeHandle,
@@ -36,12 +43,14 @@ export async function listForeignWrites(
   const info = parseInfoReply(String(reply));
   const increments = calls.get('incr') ?? 0;
   const check = increments > 0 ? await readHealthCheck(platform, node) : null;
-  const checkRuns = increments <= (check?.increments ?? 0) ? increments : 0;
-  const names = [...calls.keys()].filter((name) => name !== 'incr' || checkRuns === 0);
+  // INCR is excused only if the health check accounts for every call.
+  const excusedIncrements = increments <= (check?.increments ?? 0) ? increments : 0;
+  const names = [...calls.keys()].filter((name) => name !== 'incr' || excusedIncrements === 0);
   if (names.length === 0) return [];
 
+  // A write command may have changed nothing, as DEL does for a missing key. Each of these three tests proves that.
   const isUnchanged =
-    hasOnlyChanges(info, countOwnChanges(own) + checkRuns) ||
+    hasAtMostChanges(info, countOwnChanges(own) + excusedIncrements) ||
     isLogUnchanged(info, baseline) ||
     (baseline.isEmpty && (await hasOnlyKeys(node, info, check === null ? probeKeys : [...probeKeys, check.key])));
   const isHarmless = isUnchanged && !names.some((name) => untracedCommand.test(name));
@@ -54,8 +63,9 @@ function countOwnCalls({ member }: RedisNodeHandle, { ownCommands }: Baseline): 
 }
 
 /**
- * The statistics include the commands of scripts, but not the replay of an append-only file, or the expiry of keys
- * (src/server.c, call). A Sentinel's hello message is a PUBLISH, which is no write command.
+ * Counts the successful write commands of other clients. The statistics include the commands of scripts, but not the
+ * replay of an append-only file, or the expiry of keys (src/server.c, call). A Sentinel's hello message is a PUBLISH,
+ * which is no write command.
  */
 async function countForeignCalls({ session }: RedisNodeHandle, own: CallsByCommand): Promise<CallsByCommand> {
   const [statistics] = await session.send(['info', 'commandstats']);
@@ -99,7 +109,10 @@ function parseCounter(output: string): number | null {
   return digits === undefined ? null : Number(digits);
 }
 
-/** A heartbeat changes one field. A test write sets a key, and deletes it. */
+/**
+ * Counts the changes that paws-top has made. A heartbeat changes one field (HSET). A test write sets a key, and deletes
+ * it.
+ */
 function countOwnChanges(own: CallsByCommand): number {
   const sets = own.get('set') ?? 0;
   return (own.get('hset') ?? 0) + sets + Math.min(sets, own.get('del') ?? 0);
@@ -109,7 +122,7 @@ function countOwnChanges(own: CallsByCommand): number {
  * Whether the server has counted at most `count` changes, and no save (`rdb_saves`, from 7.0 on) has reset the counter.
  * The counter omits expiries and a loaded snapshot, but includes a replayed append-only file (measured with Redis 7.0).
  */
-const hasOnlyChanges = (info: Info, count: number): boolean =>
+const hasAtMostChanges = (info: Info, count: number): boolean =>
   info.get('rdb_saves') === '0' && Number(info.get('rdb_changes_since_last_save')) <= count;
 
 /** Every change and every expiry is appended to the append-only file, so an unchanged size proves that there was none. */
@@ -118,6 +131,7 @@ const isLogUnchanged = (info: Info, { logBytes }: StoredState): boolean =>
   info.get('aof_buffer_length') === '0' &&
   Number(info.get('aof_current_size')) === logBytes;
 
+/** Whether the node has no other keys than these. */
 async function hasOnlyKeys({ session }: RedisNodeHandle, info: Info, keys: readonly string[]): Promise<boolean> {
   const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
   const total = databases.reduce((sum, [, counts]) => sum + Number(/^keys=(\d+)/.exec(counts)?.[1]), 0);

@@ -31,13 +31,17 @@ const events = {
   demoted: /REPLICAOF \S+ enabled/,
   copied: /sync: Finished with success|Successful partial resynchronization with/,
 };
+/** Matches any of the `events`. */
 export const historyLine = new RegExp(
   Object.values(events)
     .map(({ source }) => source)
     .join('|'),
 );
 
-/** Each line begins with the process id and the role, as in `1:M` (src/server.c, serverLogRaw). */
+/**
+ * Each line begins with the process id and the role, as in `1:M` for a master, or `1:S` for a replica (src/server.c,
+ * serverLogRaw).
+ */
 const readRole = ({ text }: TimedLine): string | undefined => /^\d+:([MS]) /.exec(text)?.[1];
 
 /** `startedAt` is the container's last start. Returns null if the lines show neither a master nor a synchronisation. */
@@ -68,7 +72,8 @@ export function readHistory(lines: readonly TimedLine[], startedAt: number): Nod
     return { kind: 'led', since, promotedAt, isMaster: false, emptyAt, isFenced: true };
   }
 
-  const isMaster = lines.map(readRole).findLast(Boolean) === 'M';
+  const lastRole = lines.map(readRole).findLast(Boolean);
+  const isMaster = lastRole === 'M';
   if (isMaster) return { kind: 'led', since: Math.max(promotedAt ?? 0, startedAt), promotedAt, isMaster, emptyAt };
   if (promotedAt !== null) return { kind: 'led', since: promotedAt, promotedAt, isMaster, emptyAt };
   return copiedAt === null ? null : { kind: 'copied', at: copiedAt };

@@ -1,4 +1,9 @@
-/** Decides which node of a replication group has the newest data. Pure. */
+/**
+ * Decides which node of a replication group has the newest data, so that a start does not let older data overwrite it.
+ * That is the last master, unless it has lost its data or one of its copies is ahead. All functions are pure.
+ *
+ * A *copy* is a node that got its data from a master. A node has *led* if it has been a master.
+ */
 import type { StoredMember } from '../../contract/actions/start-order.ts';
 import type { ReplicationPosition } from '../snapshot-keys.ts';
 import type { NodeHistory } from './history.ts';
@@ -16,6 +21,7 @@ export type StoredData = {
   readonly position: ReplicationPosition | null;
 };
 
+/** What is known about a node before a start. `isStarted` means that the planned change will start it. */
 export type NodeFacts = Pick<
   StoredMember,
   'name' | 'container' | 'project' | 'state' | 'isStarted' | 'isAwaited' | 'run' | 'missingVolume'
@@ -24,6 +30,7 @@ export type NodeFacts = Pick<
   readonly startsAsMaster: boolean | null;
   /** Its role is in a file that Redis rewrites, so the role that it starts in is the one that it had last. */
   readonly isRoleSaved: boolean;
+  /** Whether the node was last a master or a copy; null if that is unknown. */
   readonly history: NodeHistory | null;
   /** The replication offset that a running node has reported, if it was asked. */
   readonly livePosition?: ReplicationPosition | null;
@@ -38,9 +45,12 @@ export type NodeFacts = Pick<
   readonly hasConflict?: boolean;
   /** If `data` is unknown: the files in the places where images usually keep them. */
   readonly likelyData?: StoredData | null;
-  /** If no data was found there either: it has no container, and its mounts have files that may be its data. */
+  /** If `likelyData` is null too: the node has no container, and its mounts have files that may be its data. */
   readonly hasMountedFiles?: boolean;
-  /** `volatile`: it saves nothing, by design. `unknown`: its settings do not show where it saves. */
+  /**
+   * `missing`: its data files do not exist. `volatile`: it saves nothing, by design. `unknown`: its settings do not
+   * show where it saves.
+   */
   readonly data: StoredData | 'missing' | 'volatile' | 'unknown';
 };
 
@@ -59,6 +69,8 @@ export type NewestData =
 
 /** Two files that were written at the same moment may differ by this much. */
 const fileTimeErrorMs = 1_000;
+/** The time of something that is still going on, which sorts after every real time. */
+const ongoing = Number.MAX_SAFE_INTEGER;
 
 const filesOf = ({ data }: NodeFacts): StoredData | null => (typeof data === 'string' ? null : data);
 const historyAsMaster = ({ history }: NodeFacts) => (history?.kind === 'led' ? history : null);
@@ -68,6 +80,7 @@ const undecided = (nodes: readonly NodeFacts[]): NewestData => ({ kind: 'undecid
 export const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
   state !== 'stopped' && history?.kind === 'copied' && history.at >= (run?.startedAt ?? 0);
 
+/** Whether the node may have keys. An append-only file is always up to date, so it decides alone. */
 export const holdsKeys = (node: NodeFacts): boolean => {
   const files = filesOf(node);
   return files?.isAppendOnly ? files.hasKeys : isLiveCopy(node) || files?.hasKeys === true || node.data === 'unknown';
@@ -81,12 +94,16 @@ function startedWithoutKeysOf(node: NodeFacts, other: NodeFacts): boolean {
   return files.hasKeys && files.modifiedAt + fileTimeErrorMs < emptyAt && other.state !== 'running';
 }
 
-/** Being empty is not enough, because a master whose keys were all deleted has lost nothing. */
+/**
+ * Whether the node has lost the data that it once had. Being empty is not enough, because a master whose keys were all
+ * deleted has lost nothing.
+ */
 export function hasLostData(node: NodeFacts, nodes: readonly NodeFacts[]): boolean {
   if (node.state === 'stopped' && (node.data === 'missing' || node.data === 'volatile')) return true;
   return nodes.some((other) => other !== node && startedWithoutKeysOf(node, other));
 }
 
+/** Finds the last master, and then checks whether another node has data that this master lacks. */
 export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster | null): NewestData {
   const candidates = listPossibleMasters(nodes, saved);
   if (candidates === null) return { kind: 'unknown' };
@@ -96,6 +113,7 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
 
   const others = nodes.filter((node) => node !== lastMaster);
   if (hasLostData(lastMaster, nodes)) {
+    // The master may have accepted writes after its loss. It then has the later keys, and its copies the earlier ones.
     const hasNewKeys = lastMaster.state === 'stopped' && filesOf(lastMaster)?.hasKeys === true;
     if (hasNewKeys) return undecided([lastMaster, ...others.filter(holdsKeys)]);
     // Beside a master that saves nothing, a snapshot may be only what a full synchronisation has left behind.
@@ -112,17 +130,18 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
 }
 
 /**
- * For nodes of which none is known to have led: lists those with data if a start in the declared roles may overwrite
- * some of it. `mayHaveFailedOver`: something could have promoted a replica.
+ * Use this if no node is known to have led. Lists the nodes with data if a start in the declared roles may overwrite
+ * some of it, and otherwise none. `mayHaveFailedOver`: something could have promoted a replica.
  */
-export function listDisputedNodes(unknown: readonly NodeFacts[], mayHaveFailedOver: boolean): readonly NodeFacts[] {
-  const nodes = unknown.map((node) => ({ ...node, data: node.likelyData ?? node.data }));
+export function listDisputedNodes(facts: readonly NodeFacts[], mayHaveFailedOver: boolean): readonly NodeFacts[] {
+  const nodes = facts.map((node) => ({ ...node, data: node.likelyData ?? node.data }));
   // A new container has no data outside its mounts.
   const mayHoldKeys = (node: NodeFacts): boolean =>
     node.data === 'unknown' ? node.run !== null || node.hasMountedFiles === true : holdsKeys(node);
   const holders = nodes.filter(mayHoldKeys);
   const masters = nodes.filter(({ startsAsMaster }) => startsAsMaster !== false);
   const mayMasterBeEmpty = masters.some(({ missingVolume }) => missingVolume !== null) || !masters.some(mayHoldKeys);
+  // An empty master would erase the data of every node that copies it.
   if (masters.length > 0 && mayMasterBeEmpty) return holders;
   if (!mayHaveFailedOver || holders.length < 2) return [];
 
@@ -138,9 +157,12 @@ export function listDisputedNodes(unknown: readonly NodeFacts[], mayHaveFailedOv
   return isDisputed ? holders : [];
 }
 
-/** Returns null if nothing is known but the roles that the nodes were given at first. */
+/**
+ * Lists the nodes that may have been the last master: those that are known to have led, or else those that are declared
+ * as masters. Returns null if none is known to have led and the data of one is unknown too.
+ */
 function listPossibleMasters(nodes: readonly NodeFacts[], saved: SavedMaster | null): readonly NodeFacts[] | null {
-  // A node that has copied a master since is no master, whatever an older state says.
+  // A node whose log ends with copying a master is no master, whatever the Sentinels or its settings say.
   const uncopied = nodes.filter(({ history }) => history?.kind !== 'copied');
   const hasLed = (node: NodeFacts): boolean =>
     historyAsMaster(node) !== null || node === saved?.node || (node.isRoleSaved && node.startsAsMaster === true);
@@ -162,19 +184,22 @@ function findSuccessor(
   }
 
   const promoted = masters.find((node) => masters.every((other) => other === node || wasPromotedAfter(node, other)));
-  // Clients may have kept writing to the former master, unless the Sentinels sent them elsewhere.
-  const promotedAt = (promoted && historyAsMaster(promoted)?.promotedAt) ?? 0;
-  const isUndisputed = masters.every((other) => other === promoted || !mayHaveWrittenAfter(other, promotedAt));
-  if (promoted !== undefined && isUndisputed) return promoted;
+  if (promoted !== undefined) {
+    // Clients may have kept writing to the former master, unless the Sentinels sent them elsewhere.
+    const promotedAt = historyAsMaster(promoted)?.promotedAt ?? 0;
+    const isUndisputed = masters.every((other) => other === promoted || !mayHaveWrittenAfter(other, promotedAt));
+    if (isUndisputed) return promoted;
+  }
   // Epoch 0 proves nothing, because Sentinels that have forgotten a failover have it too.
   if (saved !== null && saved.epoch > 0 && masters.includes(saved.node)) return saved.node;
 
+  // If at most one master still has its data, there is nothing to choose between.
   const holders = masters.filter((node) => !hasLostData(node, nodes));
   return holders.length > 1 ? null : (holders[0] ?? masters[0] ?? null);
 }
 
 function mayHaveWrittenAfter(node: NodeFacts, time: number): boolean {
-  if (filesOf(node)?.isAppendOnly) return wasLoggedAfter(node, time);
+  if (filesOf(node)?.isAppendOnly) return wasAppendedAfter(node, time);
   return node.state !== 'stopped' || (node.run?.endedAt ?? 0) > time;
 }
 
@@ -188,7 +213,8 @@ export function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
   return first && second && first.id === second.id ? first.offset - second.offset : null;
 }
 
-const wasLoggedAfter = (node: NodeFacts, time: number): boolean =>
+/** Whether the node's append-only file certainly got a command after `time`. */
+const wasAppendedAfter = (node: NodeFacts, time: number): boolean =>
   (filesOf(node)?.loggedAt ?? 0) > time + fileTimeErrorMs;
 
 /** Says whether a copy has writes that the last master lacks. `isConfirmed`: the Sentinels rule out a later failover. */
@@ -202,7 +228,7 @@ function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes
   const copiedAt = copy.history?.kind === 'copied' ? copy.history.at : null;
   if (!stored.isAppendOnly && master.run?.isCleanExit === false) {
     const hasCopiedSince = (copiedAt ?? 0) > stored.modifiedAt + fileTimeErrorMs;
-    if (hasCopiedSince || wasLoggedAfter(copy, stored.modifiedAt)) return 'yes';
+    if (hasCopiedSince || wasAppendedAfter(copy, stored.modifiedAt)) return 'yes';
     return isLiveCopy(copy) && !filesOf(copy)?.isAppendOnly ? 'maybe' : 'no';
   }
 
@@ -213,25 +239,31 @@ function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes
 /** A master stores each write before its replicas do, so a later write suggests a failover that left no other trace. */
 function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
   const copied = filesOf(copy);
-  if (copied === null || copied.isAppendOnly) return wasLoggedAfter(copy, master.modifiedAt);
+  if (copied === null || copied.isAppendOnly) return wasAppendedAfter(copy, master.modifiedAt);
   // Every shutdown writes a snapshot, so a later time counts only if the copy is in another replication stream.
   const isOfOtherStream = copied.position !== null && master.position !== null;
   return isOfOtherStream && copied.modifiedAt > master.modifiedAt + fileTimeErrorMs;
 }
 
-/** A replica's files change only with what it gets from its master. Returns null if they do not show when that ended. */
+/**
+ * Returns when a replica last got data from its master; null if that is unknown. Its files change only with what it
+ * gets, so their time tells, unless it has newer data in memory.
+ */
 function findLastCopyTime(node: NodeFacts): number | null {
   const files = filesOf(node);
   if (files?.isAppendOnly || !isLiveCopy(node)) return files?.modifiedAt ?? null;
-  return node.state === 'running' ? Number.MAX_SAFE_INTEGER : null;
+  return node.state === 'running' ? ongoing : null;
 }
 
+/**
+ * Picks the node with the highest replication offset. Where offsets do not decide, it picks the one that got data last,
+ * and then the one that ran last.
+ */
 function pickNewestCopy(nodes: readonly NodeFacts[], lastMaster: NodeFacts | null): NewestData {
   const holders = nodes.filter(holdsKeys);
   if (holders.length > 1 && holders.some((node) => findLastCopyTime(node) === null)) return undecided(holders);
 
-  const endOf = ({ state, run }: NodeFacts): number =>
-    state === 'running' ? Number.MAX_SAFE_INTEGER : (run?.endedAt ?? 0);
+  const endOf = ({ state, run }: NodeFacts): number => (state === 'running' ? ongoing : (run?.endedAt ?? 0));
   const [node] = holders.toSorted(
     (a, b) => comparePositions(b, a) || (findLastCopyTime(b) ?? 0) - (findLastCopyTime(a) ?? 0) || endOf(b) - endOf(a),
   );

@@ -1,7 +1,10 @@
 /**
  * Orders the start of Redis nodes that replicate. A replica overwrites its data with its master's, and the Sentinels
  * promote whichever replica answers (redis.io, "High availability with Redis Sentinel"). So the node with the newest
- * data must be the master before any other node returns.
+ * data, called the *source*, must be the master before any other node returns.
+ *
+ * The result is a list of stages, a refusal, or `anyOrder` if the order does not matter. This file only plans:
+ * newest.ts finds the source, and the tasks of roles.ts change the roles between the stages.
  */
 import { formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
@@ -42,6 +45,7 @@ export type SentinelFacts = Pick<StoredMember, 'name' | 'container' | 'state' | 
 export type GroupFacts = {
   readonly nodes: readonly NodeFacts[];
   readonly sentinels: readonly SentinelFacts[];
+  /** The group is that of the stack that comes with paws-top, whose start scripts find the master by themselves. */
   readonly isIncluded: boolean;
 };
 
@@ -51,6 +55,7 @@ const isActive = ({ state, isStarted }: Active): boolean => isStarted || state =
 const formatNames = (members: readonly { readonly name: string }[]): string =>
   formatList(members.map(({ name }) => name));
 
+/** `leader` is the node that the user has named with `--leader`, or null. */
 export const orderRedisStart: OrderStart = async (members, leader) => {
   const nodes = members.filter(({ system }) => system === 'redis');
   const sentinels = members.filter(({ system }) => system === 'sentinel');
@@ -59,9 +64,9 @@ export const orderRedisStart: OrderStart = async (members, leader) => {
   if (nodes.length < 2 || (leader === null && !isAffected)) return anyOrder;
 
   const isIncluded = nodes.every(({ startup }) => startup.origin.isShipped);
-  // The rules of a profile decide whether its only node may run without the others (last-master.ts).
-  const [only, ...others] = all.filter(isActive);
-  if (isIncluded && others.length === 0 && only?.missingVolume === null) return anyOrder;
+  // If only one member of the included stack will run, last-master.ts decides whether it may run alone.
+  const [firstActive, ...otherActive] = all.filter(isActive);
+  if (isIncluded && otherActive.length === 0 && firstActive?.missingVolume === null) return anyOrder;
 
   const [setups, monitored] = await Promise.all([
     Promise.all(nodes.map(readNodeSetup)),
@@ -112,6 +117,7 @@ function describeSentinel(
   return { name, container, state, isStarted, missingVolume, master, epoch: own?.epoch ?? null };
 }
 
+/** Returns the master in the saved state with the highest epoch, which every failover raises. */
 function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
   const saved = sentinels.filter(({ epoch }) => epoch !== null);
   const [newest] = saved.toSorted((a, b) => (b.epoch ?? 0) - (a.epoch ?? 0));
@@ -120,7 +126,10 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
   return { node, epoch: newest?.epoch ?? 0, isComplete: saved.length === sentinels.length };
 }
 
-/** A `diverged` node's container runs only its start script, so the role in its log is that of an earlier run. */
+/**
+ * A node that is marked `diverged` refuses to copy its master, and its container runs only the start script. So the
+ * role in its log is that of an earlier run.
+ */
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
@@ -128,11 +137,17 @@ const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
 const awaitsChoice = (nodes: readonly NodeFacts[]): boolean =>
   nodes.some(({ isAwaited, marker }) => isAwaited && marker === 'diverged') && nodes.filter(holdsKeys).length > 1;
 
-/** Whether an earlier start has stopped the node to save its writes from a sync, and the user has not chosen a side yet. */
+/**
+ * Whether an earlier start has fenced the node (made it reject writes) and stopped it, because a sync would have erased
+ * its writes. That is a *conflict*, which lasts until the user chooses whose data to keep.
+ */
 const isFenced = ({ history, hasConflict }: NodeFacts): boolean =>
   hasConflict === true || (history?.kind === 'led' && history.isFenced === true);
 
-/** Pure, apart from the tasks that it returns. */
+/**
+ * Orders one replication group by the user's choice of `leader`, or else by the evidence. Pure, apart from the tasks
+ * that it returns.
+ */
 export function orderGroup(group: GroupFacts, leader: string | null): StartOrder {
   const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
@@ -143,9 +158,9 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const order = orderByEvidence(group);
   // The user may accept the dangers. The included stack's nodes and fenced ones never give up their data by themselves,
   // so the stages must then appoint a master.
-  const needsHeir = isIncluded || nodes.some(isFenced);
-  const heir = needsHeir && order.dangers.length > 0 ? findHeir(group) : undefined;
-  return heir === undefined ? order : { ...order, stages: listStages(heir, group, 'chosen') };
+  const needsAppointment = isIncluded || nodes.some(isFenced);
+  const appointed = needsAppointment && order.dangers.length > 0 ? pickFallbackMaster(group) : undefined;
+  return appointed === undefined ? order : { ...order, stages: listStages(appointed, group, 'chosen') };
 }
 
 function orderByEvidence(group: GroupFacts): StartOrder {
@@ -163,6 +178,8 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   // Masters that all run already are a split brain, which the verdict reports.
   if (newest.kind === 'undecided')
     return newest.nodes.every(isRunningMaster) ? anyOrder : refuseUndecided(newest.nodes);
+
+  // From here on, neither files nor logs show which node was the last master.
   if (nodes.some(isRunningMaster)) return anyOrder;
 
   const disputed = listDisputedNodes(nodes, sentinels.length > 0);
@@ -179,14 +196,15 @@ function hasMarkedConflict(nodes: readonly NodeFacts[], newest: NewestData): boo
   return nodes.some(isMarked) && nodes.filter(holdsKeys).length > 1;
 }
 
-/** Returns the best master among the nodes that will run. */
-function findHeir(group: GroupFacts): NodeFacts | undefined {
+/** Returns the best master among the nodes that will run, for a user who starts them despite a refusal. */
+function pickFallbackMaster(group: GroupFacts): NodeFacts | undefined {
   const active = group.nodes.filter(isActive);
   // A fenced node has the latest files, but may have nothing else than its few writes.
   const unfenced = active.filter((node) => !isFenced(node));
   const nodes = !group.isIncluded && unfenced.some(holdsKeys) ? unfenced : active;
   const newest = findNewestData(nodes, findSavedMaster({ ...group, nodes }));
-  return nodes.find(isRunningMaster) ?? (newest.kind === 'found' ? newest.node : (nodes.find(holdsKeys) ?? nodes[0]));
+  const newestNode = newest.kind === 'found' ? newest.node : undefined;
+  return nodes.find(isRunningMaster) ?? newestNode ?? nodes.find(holdsKeys) ?? nodes[0];
 }
 
 /** Applies `--leader` to the included stack, even if nothing starts: a running node may be waiting for that choice. */
@@ -239,44 +257,52 @@ function askForLeader(problem: string, nodes: readonly NodeFacts[]): StartOrder 
   return { ...refuseStart(`${problem}; ${fix}`), candidates: nodes.map(({ name }) => name) };
 }
 
-/** Orders the start so that `source` leads, or refuses it if another node could overwrite the data of `source`. */
+/**
+ * Orders the start so that `source` leads, or refuses it if another node could overwrite the data of `source`. `reason`
+ * completes "Starts it first, because".
+ */
 function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis: 'newest' | 'chosen'): StartOrder {
   const { nodes, sentinels } = group;
   const others = nodes.filter((node) => node !== source);
   const started = others.filter(({ isStarted }) => isStarted);
   const rival = others.find(isRunningMaster);
   if (!isActive(source)) {
-    const mayLead = sentinels.some(isActive) || started.some(({ startsAsMaster }) => startsAsMaster !== false);
-    return started.length > 0 && mayLead ? refuseStaleStart(started, source, group) : anyOrder;
+    // The source stays down, so the others may start only if none of them can become the master.
+    const mayAnotherLead = sentinels.some(isActive) || started.some(({ startsAsMaster }) => startsAsMaster !== false);
+    return started.length > 0 && mayAnotherLead ? refuseStaleStart(started, source, group) : anyOrder;
   }
   if (rival !== undefined && source.isStarted) {
     const problem = `${rival.name} is running as the master without the data of ${source.name}, and would overwrite it`;
     return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
   }
+  // The source and the rival both run already, so no order can protect the source's data.
   if (rival !== undefined) return anyOrder;
   if (source.state === 'stopped' && source.needsDeclaredMaster) return judgeDeclaredOrder(source, others);
 
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const sentinelsWithoutState = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
-  const empty = describeEmptyMembers([...emptied, ...sentinelsWithoutState], `It follows ${source.name}.`);
+  const emptyNotes = describeEmptyMembers([...emptied, ...sentinelsWithoutState], `It follows ${source.name}.`);
   // Only the full stages confirm that every node has copied the chosen one, which ends the conflict.
   const endsConflict = basis === 'chosen' && !group.isIncluded && nodes.some(isFenced);
   if (!endsConflict && needsNoOrder(source, group)) {
     const { stages, effects } = orderDemotions(source, group, basis);
-    return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
+    return { ...anyOrder, stages, effects: [...emptyNotes.losses, ...effects] };
   }
 
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isOnlyMaster = source.startsAsMaster === true && !others.some(mayReturnAsMaster);
-  const isRoutine = !endsConflict && isOnlyMaster && isNamedByAll(source, group);
+  const isRoutine = !endsConflict && isOnlyMaster && isNamedByAllSentinels(source, group);
   const stages = listStages(source, group, isRoutine ? 'routine' : basis);
-  if (isRoutine) return { ...anyOrder, stages, effects: [...empty.losses, ...effects] };
+  if (isRoutine) return { ...anyOrder, stages, effects: [...emptyNotes.losses, ...effects] };
 
   if (!group.isIncluded) effects.push(describeRoles(source, group));
-  return { ...anyOrder, stages, effects: [...empty.effects, ...effects], losses: empty.losses };
+  return { ...anyOrder, stages, effects: [...emptyNotes.effects, ...effects], losses: emptyNotes.losses };
 }
 
-/** Beside a master that the Sentinels watch, only a node that starts as a second master needs our attention. */
+/**
+ * For a start that needs no order. If Sentinels watch a running source, the only danger left is a node that starts as a
+ * second master, so this plans its demotion.
+ */
 function orderDemotions(source: NodeFacts, group: GroupFacts, basis: Basis): StartOrder {
   const { nodes, sentinels, isIncluded } = group;
   const isWatched = isRunningMaster(source) && sentinels.some(({ state }) => state === 'running');
@@ -292,7 +318,10 @@ function orderDemotions(source: NodeFacts, group: GroupFacts, basis: Basis): Sta
 const mayReturnAsMaster = ({ isStarted, startsAsMaster, history }: NodeFacts): boolean =>
   isStarted && (startsAsMaster !== false || history?.kind === 'led');
 
-const isNamedByAll = (source: NodeFacts, { sentinels, isIncluded }: GroupFacts): boolean =>
+/**
+ * Whether every Sentinel that will run names the source as master. In the included stack, one may also name none yet.
+ */
+const isNamedByAllSentinels = (source: NodeFacts, { sentinels, isIncluded }: GroupFacts): boolean =>
   sentinels.filter(isActive).every(({ master }) => master === source.container || (isIncluded && master === null));
 
 /** Whether the source is, or will be, the master in whatever order the others return. */
@@ -311,10 +340,16 @@ function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
   );
 }
 
-/** For a source that waits for its declared master, and so cannot start first. That is safe if the master lacks nothing. */
+/**
+ * Judges a start whose source waits for its declared master, and so cannot start first. The start is safe only if that
+ * master lacks nothing.
+ */
 function judgeDeclaredOrder(source: NodeFacts, others: readonly NodeFacts[]): StartOrder {
   const declared = others.filter(({ isStarted, needsDeclaredMaster }) => isStarted && !needsDeclaredMaster);
-  const doubtful = declared.filter((node) => (comparePositions(node, source) ?? -1) < 0);
+  const doubtful = declared.filter((node) => {
+    const leadBytes = comparePositions(node, source);
+    return leadBytes === null || leadBytes < 0;
+  });
   if (doubtful.length === 0) return anyOrder;
 
   const names = formatNames(doubtful);
@@ -327,11 +362,9 @@ function judgeDeclaredOrder(source: NodeFacts, others: readonly NodeFacts[]): St
   return { ...refuseStart(`${problem}; ${fix}; ${choice}`), candidates: [copy.name] };
 }
 
-const includedSentinelMajority = 2;
-
 function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
-  const heir = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';
-  return `Uses REPLICAOF to make the other nodes copy ${source.name}. After that, ${heir} is the master. A swap of roles pauses writes briefly, and disconnects the former master's clients.`;
+  const finalMaster = sentinels.length === 0 ? 'the declared master' : 'the node that the Sentinels name';
+  return `Uses REPLICAOF to make the other nodes copy ${source.name}. After that, ${finalMaster} is the master. A swap of roles pauses writes briefly, and disconnects the former master's clients.`;
 }
 
 function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { isIncluded }: GroupFacts): StartOrder {
@@ -348,21 +381,24 @@ const describeStoredState = (node: NodeFacts): StoredState => ({
   logBytes: typeof node.data === 'string' ? null : (node.data.logBytes ?? null),
 });
 
+/** The included stack has three Sentinels. */
+const includedSentinelMajority = 2;
+
 function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: GroupFacts, basis: Basis): RoleKeeper {
   const informed = sentinels.filter((sentinel) => isActive(sentinel) && sentinel.master !== null);
   const others = nodes.filter((node) => node !== source);
   // A node that the plan replaces still runs, and its files may change.
   const stopped = others.filter(({ state, run }) => state === 'stopped' && run?.endedAt !== null);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
+  const isRunningReplica = (node: NodeFacts): boolean =>
+    isIncluded ? mayBePromoted(node) : node.state === 'running' && node.history?.kind !== 'led';
   return new RoleKeeper({
     project: source.project,
     nodes: nodes.map(({ container }) => container),
     sentinels: sentinels.map(({ container }) => container),
     stored: new Map(stopped.map((node) => [node.container, describeStoredState(node)])),
     source,
-    successors: others
-      .filter((node) => (isIncluded ? mayBePromoted(node) : node.state === 'running' && node.history?.kind !== 'led'))
-      .map(({ container }) => container),
+    successors: others.filter(isRunningReplica).map(({ container }) => container),
     declaredMaster: declaredMaster?.container ?? null,
     isRoutine: basis === 'routine',
     isChosen: basis === 'chosen',
@@ -382,14 +418,14 @@ function listStages(source: NodeFacts, group: GroupFacts, basis: Basis): readonl
   const others = nodes.filter((node) => node !== source);
   const roles = createRoleKeeper(source, group, basis);
   const areSentinelsEarly = isIncluded || sentinels.some(({ state }) => state === 'running');
-  const early = areSentinelsEarly ? listStartedContainers(sentinels) : [];
-  const late = areSentinelsEarly ? [] : listStartedContainers(sentinels);
+  const earlySentinels = areSentinelsEarly ? listStartedContainers(sentinels) : [];
+  const lateSentinels = areSentinelsEarly ? [] : listStartedContainers(sentinels);
   const running = sentinels.filter(({ state, isStarted }) => state === 'running' && !isStarted);
-  const awaited = [...early, ...running.map(({ container }) => container)];
+  const awaitedSentinels = [...earlySentinels, ...running.map(({ container }) => container)];
   const returning = listStartedContainers(others);
   return [
-    { containers: [...listStartedContainers([source]), ...early], task: roles.lead(awaited) },
+    { containers: [...listStartedContainers([source]), ...earlySentinels], task: roles.lead(awaitedSentinels) },
     { containers: returning, task: isRoutine ? undefined : roles.join(returning) },
-    { containers: late, task: isRoutine || isIncluded ? undefined : roles.align(late) },
+    { containers: lateSentinels, task: isRoutine || isIncluded ? undefined : roles.align(lateSentinels) },
   ];
 }

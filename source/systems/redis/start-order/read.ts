@@ -1,4 +1,8 @@
-/** Reads the facts that order a start: from files and logs, recorded conflicts, and running nodes. Throws StackError. */
+/**
+ * Reads the facts from which order.ts plans a start: the files and logs of nodes and Sentinels, the recorded conflicts,
+ * and the replies of running nodes. Functions throw StackError. In names, `log` means the append-only file, except in
+ * `member.readLog`.
+ */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import type { FileEntry } from '../../../platform/files.ts';
@@ -51,8 +55,9 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
   const isUnknown = data === 'unknown' && history === null;
   const likelyData = isUnknown ? await readLikelyData(member, setup) : null;
   const hasMountedFiles = isUnknown && likelyData === null && (await member.hasMountedFiles?.()) === true;
-  const startsAsMaster = findFirstRole({ member, setup, master });
-  // Bitnami's script waits for that master's port (bitnami/containers, libredis.sh, redis_configure_replication).
+  const startsAsMaster = doesStartAsMaster({ member, setup, master });
+  // A master that is not in the server's own settings comes from Bitnami's variables. Bitnami's script waits for that
+  // master's port (bitnami/containers, libredis.sh, redis_configure_replication).
   const needsDeclaredMaster = master !== null && setup.master === undefined;
   return {
     name,
@@ -75,12 +80,13 @@ async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<Node
 }
 
 /** Returns whether the node starts as a master; null if that is unknown. */
-function findFirstRole({ member, setup, master }: NodeSetup): boolean | null {
+function doesStartAsMaster({ member, setup, master }: NodeSetup): boolean | null {
   if (master !== null || setup.isCertain) return master === null;
   // An empty node of the included stack waits for the others.
   return member.startup.origin.isShipped ? false : null;
 }
 
+/** Whether the node's role comes from a file that Redis rewrites, and no option on the command line overrides it. */
 async function readIsRoleSaved({ startup, readSettings }: StoredMember, { source, isCertain }: DataSetup) {
   if (source === null || !isCertain) return false;
   if (startup.origin.isShipped) return true;
@@ -116,22 +122,28 @@ async function askPosition(member: StoredMember): Promise<ReplicationPosition | 
   return status === null || id === undefined ? null : { id, offset: status.offset };
 }
 
-/** Adds the recorded conflicts. Removes the record of one that has ended, because one side's data is gone. */
+/**
+ * Marks the nodes that an earlier start stopped because they had writes that their leader lacked (conflicts.ts).
+ * Removes the record of a conflict that has ended, because one side's data is gone.
+ */
 async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeFacts[]> {
   // A node that has not stopped has its data in memory, even without a file.
-  const isReplaced = ({ state, data, history }: NodeFacts): boolean =>
+  const isOwnDataGone = ({ state, data, history }: NodeFacts): boolean =>
     (state === 'stopped' && data === 'missing') || history?.kind === 'copied';
   async function addConflict(node: NodeFacts): Promise<NodeFacts> {
     const key = { project: node.project, name: node.container };
     if (!hasSavedConflict(key)) return node;
-    const hasEnded = isReplaced(node) || nodes.every((other) => other === node || isReplaced(other));
+    const hasEnded = isOwnDataGone(node) || nodes.every((other) => other === node || isOwnDataGone(other));
     if (hasEnded) await clearConflict(key);
     return { ...node, hasConflict: !hasEnded };
   }
   return Promise.all(nodes.map(addConflict));
 }
 
-/** Asking running nodes for offsets takes a discovery, so it is done only to compare with a stopped node's snapshot. */
+/**
+ * Reads the facts of a replication group's nodes. Asking running nodes for their offsets takes a discovery, so it is
+ * done only to compare them with a stopped node's snapshot.
+ */
 export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly NodeFacts[]> {
   const nodes = await addConflicts(await Promise.all(setups.map(readNodeFacts)));
   const hasSnapshot = nodes.some(
@@ -161,12 +173,14 @@ async function readNodeData(member: StoredMember, setup: DataSetup): Promise<Pic
   // The included stack's settings are unknown only if the volume with their file is empty.
   if (stored === null) return { data: isCertain || isShipped ? 'missing' : 'unknown' };
 
-  const [diverged, unconfirmed] = entries.slice(names.length);
-  if (diverged) return { data: stored, marker: 'diverged' };
-  const hasOwnWrites = unconfirmed && (stored.loggedAt ?? 0) >= unconfirmed.modifiedAt;
+  const [divergedFile, unconfirmedFile] = entries.slice(names.length);
+  if (divergedFile) return { data: stored, marker: 'diverged' };
+  // The marker matters only if the node has stored a write since the marker was made.
+  const hasOwnWrites = unconfirmedFile && (stored.loggedAt ?? 0) >= unconfirmedFile.modifiedAt;
   return { data: stored, marker: hasOwnWrites ? 'unconfirmed' : null };
 }
 
+/** For a node whose settings do not show where it saves: looks for the default files in the usual directories. */
 async function readLikelyData(member: StoredMember, setup: DataSetup): Promise<StoredData | null> {
   const declared = setup.directory ?? member.startup.env.REDIS_DATA_DIR ?? '.';
   for (const directory of new Set([declared, ...usualDirectories])) {
@@ -185,8 +199,9 @@ function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
 }
 
 /**
- * Commands may follow a timestamp (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first of
- * them selects a database (src/aof.c, feedAppendOnlyFile).
+ * Whether a part of an append-only file has commands. It usually begins with one, but they may follow a timestamp
+ * (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first command selects a database
+ * (src/aof.c, feedAppendOnlyFile).
  */
 const hasCommands = ({ head }: FileEntry): boolean =>
   head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n');
@@ -208,13 +223,15 @@ async function readStoredData(
   const commands = log.filter(hasCommands);
   const loaded = log.length > 0 ? log.filter((file) => !isManifest(file)) : files;
   const modifiedAt = Math.max(...loaded.map((file) => file.modifiedAt), 0);
+  // The snapshot's position counts only if no append-only file is as new. Without one, `modifiedAt` is its own time.
+  const isSnapshotNewest = saved != null && saved.modifiedAt > (log.length > 0 ? modifiedAt : modifiedAt - 1);
   return {
     hasKeys: loaded.some((file) => hasCommands(file) || hasData(file)),
     isAppendOnly: log.length > 0,
     modifiedAt,
     loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),
     logBytes: log.length > 0 ? loaded.reduce((sum, file) => sum + file.size, 0) : null,
-    position: saved && saved.modifiedAt > modifiedAt - (log.length > 0 ? 0 : 1) ? readPosition(saved.head) : null,
+    position: isSnapshotNewest ? readPosition(saved.head) : null,
   };
 }
 
@@ -233,7 +250,7 @@ export async function readMonitoredMasters(member: StoredMember): Promise<readon
   return saved ?? parsed.find((masters) => masters.length > 0) ?? [];
 }
 
-/** The lines are those of src/sentinel.c, rewriteConfigSentinelOption. */
+/** Parses lines of the form `sentinel DIRECTIVE MASTER VALUE …` (src/sentinel.c, rewriteConfigSentinelOption). */
 export function parseMonitoredMasters(text: string): readonly MonitoredMaster[] {
   const lines = text.split('\n').map((line) => line.trim().replaceAll('"', '').split(/\s+/));
   const directives = lines.filter(([first]) => first?.toLowerCase() === 'sentinel');

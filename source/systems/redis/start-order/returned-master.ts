@@ -19,8 +19,8 @@ type ReturnedMaster = {
 };
 
 /**
- * Stops the node's writes, and returns if it may copy the leader.
- * @throws StackError `precondition`, after stopping the node, if that could erase a write without the user's consent
+ * Stops the node's writes, and resolves only if it may copy the leader. If a copy could erase a write without the
+ * user's consent, this stops the node instead. @throws StackError `precondition` in that case
  */
 export async function releaseReturnedMaster(context: StartContext, request: ReturnedMaster): Promise<void> {
   const { node, leader, isChosen } = request;

@@ -1,6 +1,10 @@
 /**
- * Gives the nodes their roles between the stages of a start. The *source* is the node with the newest data, and the
- * *leader* is the node that the others must copy: the source, unless the Sentinels promote a running replica first.
+ * Gives the nodes their roles between the stages of a start, so that none overwrites the newest data. The *source* is
+ * the node with that data. The *leader* is the node that the others must copy: the source, unless the Sentinels promote
+ * a running replica first.
+ *
+ * A full start runs three tasks: `lead` makes the source the master, `join` makes the other nodes copy it, and `align`
+ * hands the role on to the node that clients are sent to. If the master runs already, only `demote` is needed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
@@ -28,7 +32,7 @@ export type StartedGroup = {
   readonly project: string | null;
   readonly nodes: readonly string[];
   readonly sentinels: readonly string[];
-  /** The nodes that are stopped when the plan is made. */
+  /** By container: what the files held of each node that was stopped when the plan was made. */
   readonly stored: ReadonlyMap<string, StoredState>;
   /** The node with the newest data. */
   readonly source: { readonly name: string; readonly container: string };
@@ -51,6 +55,7 @@ type Opinion = { readonly master: SentinelMaster; readonly named: Node | null };
 
 const intervalMs = 200;
 
+/** Returns the node's INFO; null unless its last poll succeeded. */
 const statusOf = (node: Node | null | undefined) => (node?.reading.status === 'ok' ? node.reading.value : null);
 
 const isMasterNode = (node: Node): boolean => statusOf(node)?.role === 'master';
@@ -58,8 +63,10 @@ const isMasterNode = (node: Node): boolean => statusOf(node)?.role === 'master';
 /** Whether the node runs, but its role is unknown for now. */
 const hasMissedPoll = ({ reading }: Node): boolean => reading.status === 'stale' || reading.status === 'failed';
 
+/** A rejected login counts as an answer too, so a member that has answered may still have no status. */
 const hasAnswered = (member: Polled | undefined): boolean => member !== undefined && isAnswer(member.reading);
 
+/** Splits `IP:PORT` at the colon before the port, and removes the brackets around an IPv6 address. */
 function toAddress({ address }: SentinelMaster): RedisAddress {
   const [ip = '', port = ''] = address.split(/:(?=\d+$)/);
   return { ip: ip.replace(/^\[|\]$/g, ''), port };
@@ -135,10 +142,11 @@ export class RoleKeeper {
     for (const container of this.#group.nodes) this.#ownCommands.set(container, readOwnSuccesses(container));
   }
 
-  /** Makes the source the master, once no running Sentinel would turn it into a replica again. */
+  /** Makes the source the master, once none of these Sentinels would turn it into a replica again. */
   lead(sentinels: readonly string[]): StartTask {
     const { source, isRoutine } = this.#group;
     return this.#createTask(`${source.name} is the master`, async (view, context) => {
+      // The other nodes start right after this task, so the last counts from here are those before their start.
       this.#noteOwnCommands();
       if (view.hasExited(source.container)) throw createStartError(`${source.name} has exited`, source.name);
       if (view.listSilent([source.container]).length > 0) return `there is no answer from ${source.name}`;
@@ -146,30 +154,32 @@ export class RoleKeeper {
       const node = view.find(source.container);
       const status = statusOf(node);
       if (node === undefined || status === null) {
+        // A routine start needs no command, so it can go on without access to the source.
         if (isRoutine) return null;
         throw createStartError(`cannot query ${source.name}: ${node?.reading.problem?.message}`, source.name);
       }
       if (status.loading) return `${source.name} is loading its data`;
-      return this.#acceptSuccessor(view) ? null : this.#establish(context, view, node, view.listSilent(sentinels));
+      if (this.#acceptSuccessor(view)) return null;
+      return this.#establishMaster(context, view, node, view.listSilent(sentinels));
     });
   }
 
   /** Promotes the node if it may be. Returns what it still waits for, or null when the node is the undisputed master. */
-  async #establish(
+  async #establishMaster(
     context: StartContext,
     view: GroupView,
     node: Node,
-    silent: readonly string[],
+    silentSentinels: readonly string[],
   ): Promise<string | null> {
     const isMaster = statusOf(node)?.role === 'master';
-    if (!isMaster && this.#mayPromote(view, node, silent)) {
-      await this.#send(context, node, ['replicaof', 'no', 'one']);
+    if (!isMaster && this.#mayPromote(view, node, silentSentinels)) {
+      await this.#connectAndSetRole(context, node, ['replicaof', 'no', 'one']);
       context.log(`promoted ${node.name}`);
     }
     const { isChosen, findsOwnRoles } = this.#group;
     if (isMaster && isChosen && findsOwnRoles && !(await announceChoice(context, node)))
       return `the start script of ${node.name} has not finished`;
-    if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
+    if (silentSentinels.length > 0) return `there is no answer from ${formatList(silentSentinels)}`;
     if (isMaster) return this.#findObjection(view, node);
     return view.needsFailover(node) ? describeDispute(view, node) : `${node.name} has not been promoted`;
   }
@@ -183,8 +193,9 @@ export class RoleKeeper {
   }
 
   /**
-   * Whether paws-top may promote the node itself. The included stack's start script keeps the Sentinels from promoting
-   * its node, and tells them if something else does. Other Sentinels would undo a promotion that they have not made.
+   * Whether paws-top may promote the node itself. Sentinels would undo a promotion that they have not made, so as a
+   * rule none may list the node as a replica. The included stack has exceptions: its start script keeps the Sentinels
+   * from promoting its node, and tells them if something else does.
    */
   #mayPromote(view: GroupView, node: Node, silentSentinels: readonly string[]): boolean {
     const { successors, isRoutine, findsOwnRoles, canSentinelsDecide } = this.#group;
@@ -213,18 +224,18 @@ export class RoleKeeper {
       if (leader === undefined || statusOf(leader)?.role !== 'master')
         return this.#group.isRoutine && silent.length === 0 ? null : `${this.#leader} does not answer as the master`;
 
-      const unread = view.nodes.find(
+      const unreadable = view.nodes.find(
         (node) => returned.includes(node.container) && hasAnswered(node) && !statusOf(node),
       );
-      if (unread !== undefined && !view.hasExited(unread.container))
-        return `cannot query ${unread.name}: ${unread.reading.problem?.message}`;
+      if (unreadable !== undefined && !view.hasExited(unreadable.container))
+        return `cannot query ${unreadable.name}: ${unreadable.reading.problem?.message}`;
 
       const others = view.nodes.filter((node) => node !== leader && statusOf(node) !== null);
       // A node that is loading its data rejects REPLICAOF.
       const strays = others.filter((other) => !view.follows(other, leader) && !statusOf(other)?.loading);
-      for (const node of this.#orderAdmissions(strays, returned)) {
+      for (const node of this.#orderNewReplicas(strays, returned)) {
         assertNoSecondMaster(node, returned);
-        await this.#admit(context, view, node, leader);
+        await this.#makeReplicaSafely(context, view, node, leader);
       }
 
       if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
@@ -236,6 +247,10 @@ export class RoleKeeper {
     });
   }
 
+  /**
+   * Removes the records of conflicts (conflicts.ts) for the nodes that have copied the leader. The leader's own
+   * record goes only if the user has chosen its data.
+   */
   async #endConflicts(leader: Node, copies: readonly Node[]): Promise<void> {
     const { project, isChosen } = this.#group;
     const settled = isChosen ? [leader, ...copies] : copies;
@@ -247,7 +262,7 @@ export class RoleKeeper {
    * before anything changes. A master that has just returned comes last: if it is stopped to keep its writes, no replica
    * follows it any more.
    */
-  #orderAdmissions(nodes: readonly Node[], returned: readonly string[]): readonly Node[] {
+  #orderNewReplicas(nodes: readonly Node[], returned: readonly string[]): readonly Node[] {
     if (this.#group.findsOwnRoles) return nodes;
     function rank(node: Node): number {
       if (!isMasterNode(node)) return 1;
@@ -267,6 +282,7 @@ export class RoleKeeper {
       const silent = view.listAwaitedSentinels(this.#group.sentinels);
       if (silent.length > 0) return `there is no answer from ${formatList(silent)}`;
 
+      // Demote nothing unless the leader is a master, and the Sentinels name it too.
       const leader = view.find(this.#leader);
       if (leader === undefined || statusOf(leader)?.role !== 'master' || view.opinions[0]?.named !== leader)
         return null;
@@ -274,18 +290,22 @@ export class RoleKeeper {
       for (const container of pending) {
         const node = view.find(container);
         if (view.listSilent([container]).length > 0 || statusOf(node)?.loading) continue;
-        if (node !== undefined && statusOf(node)?.role === 'master') await this.#admit(context, view, node, leader);
+        if (node !== undefined && statusOf(node)?.role === 'master')
+          await this.#makeReplicaSafely(context, view, node, leader);
         pending.delete(container);
       }
       return pending.size === 0 ? null : `there is no answer from ${formatList([...pending])}`;
     });
   }
 
-  /** Makes a node a replica of the leader, unless that would erase writes. `findsOwnRoles` leaves that to the node. */
-  async #admit(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
+  /**
+   * Makes a node a replica of the leader, unless that would erase writes that the node has accepted as a master. In the
+   * included stack, the node's own start script makes that check.
+   */
+  async #makeReplicaSafely(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
     const { project, isChosen, findsOwnRoles } = this.#group;
-    if (findsOwnRoles && !isChosen && (await mustCheckGaps(context, node, leader))) return;
-    if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#follow(context, view, node, leader);
+    if (findsOwnRoles && !isChosen && (await mustCompareDataItself(context, node, leader))) return;
+    if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#makeReplica(context, view, node, leader);
 
     // This can fail, so it precedes the fence in `releaseReturnedMaster`, after which the node has no role.
     const command = await prepareToFollow(context, view, node, leader);
@@ -298,8 +318,12 @@ export class RoleKeeper {
     context.log(`made ${node.name} a replica of ${leader.name}`);
   }
 
-  /** Hands the master's role to the node that the Sentinels name, or else the declared master, once it has caught up. */
+  /**
+   * Hands the master's role to the *heir*, once it has caught up. That is the node that the Sentinels name, or else the
+   * declared master.
+   */
   align(sentinels: readonly string[]): StartTask {
+    // The leader's offset at the first attempt. The heir must reach it before writes are paused for the rest.
     let awaitedOffset: number | null = null;
     return this.#createTask('clients are sent to the Redis master', async (view, context) => {
       const silent = new Set([...view.listSilent(sentinels), ...view.listAwaitedSentinels(this.#group.sentinels)]);
@@ -313,12 +337,12 @@ export class RoleKeeper {
 
       awaitedOffset ??= statusOf(leader)?.offset ?? null;
       const status = statusOf(heir);
-      const isClose = status?.link === 'up' && status.offset >= (awaitedOffset ?? Infinity);
-      if (!isClose || !(await this.#handOver(context, view, leader, heir)))
+      const isNearlyCaughtUp = status?.link === 'up' && status.offset >= (awaitedOffset ?? Infinity);
+      if (!isNearlyCaughtUp || !(await this.#handOver(context, view, leader, heir)))
         return `${heir.name} has not caught up with ${leader.name}`;
 
       const others = view.nodes.filter((node) => node !== heir && node !== leader && statusOf(node) !== null);
-      for (const node of others) await this.#follow(context, view, node, heir);
+      for (const node of others) await this.#makeReplica(context, view, node, heir);
       return null;
     });
   }
@@ -340,6 +364,7 @@ export class RoleKeeper {
     );
   }
 
+  /** Creates a task that polls the stack and repeats `step`, until it reports no obstacle or the time is up. */
   #createTask(what: string, step: Step): StartTask {
     const run = async (context: StartContext): Promise<void> => {
       const { dependencies, signal } = context;
@@ -361,12 +386,12 @@ export class RoleKeeper {
     return { what, run };
   }
 
-  async #follow(context: StartContext, view: GroupView, node: Node, master: Node): Promise<void> {
-    await this.#send(context, node, await prepareToFollow(context, view, node, master));
+  async #makeReplica(context: StartContext, view: GroupView, node: Node, master: Node): Promise<void> {
+    await this.#connectAndSetRole(context, node, await prepareToFollow(context, view, node, master));
     context.log(`made ${node.name} a replica of ${master.name}`);
   }
 
-  #send(context: StartContext, node: Node, command: RedisCommand): Promise<void> {
+  #connectAndSetRole(context: StartContext, node: Node, command: RedisCommand): Promise<void> {
     return withNode(context, node, (handle) => this.#setRole(handle, command));
   }
 
@@ -424,8 +449,11 @@ async function withNode<Result>(
 /** A busy node needs longer for a change of role and a rewrite of its file than for a poll. */
 const commandTimeoutMs = 10_000;
 
-/** The included stack's start scripts publish their state in these settings (compose/redis/survey). */
-const labelSetting = 'cluster-announce-hostname';
+/**
+ * The included stack's start scripts publish their phase and their gaps in these settings, which have no effect outside
+ * Redis Cluster (compose/redis/survey).
+ */
+const phaseSetting = 'cluster-announce-hostname';
 const gapSetting = 'cluster-announce-human-nodename';
 
 const readSetting = (context: StartContext, node: Node, setting: string): Promise<string> =>
@@ -434,24 +462,31 @@ const readSetting = (context: StartContext, node: Node, setting: string): Promis
     return String(arrayOrEmpty(reply)[1] ?? '');
   });
 
-const isWaiting = async (context: StartContext, node: Node): Promise<boolean> =>
-  (await readSetting(context, node, labelSetting)).startsWith('waiting.');
+/** Whether the node's start script has yet to give it a role. */
+const isWaitingForRole = async (context: StartContext, node: Node): Promise<boolean> =>
+  (await readSetting(context, node, phaseSetting)).startsWith('waiting.');
 
-/** Whether the master has led without some nodes. Only their start scripts compare the data then (compose/redis/gaps). */
-const mustCheckGaps = async (context: StartContext, node: Node, master: Node): Promise<boolean> =>
-  (await readSetting(context, master, gapSetting)) !== '' && (await isWaiting(context, node));
+/**
+ * Whether the role of a waiting node must be left to its start script. A *gap* records that the master began to lead
+ * without some node, and only that node's script can compare their data (compose/redis/gaps).
+ */
+const mustCompareDataItself = async (context: StartContext, node: Node, master: Node): Promise<boolean> =>
+  (await readSetting(context, master, gapSetting)) !== '' && (await isWaitingForRole(context, node));
 
 /**
  * Lets the included stack's nodes copy this master although they have other data (compose/redis/survey). Returns false
  * while its own start script has yet to write the same setting.
  */
 async function announceChoice(context: StartContext, master: Node): Promise<boolean> {
-  if (await isWaiting(context, master)) return false;
-  await withNode(context, master, ({ session }) => session.send(['config', 'set', labelSetting, 'chosen']));
+  if (await isWaitingForRole(context, master)) return false;
+  await withNode(context, master, ({ session }) => session.send(['config', 'set', phaseSetting, 'chosen']));
   return true;
 }
 
-/** A node that was declared as the master may have no login with which to replicate. */
+/**
+ * Gives the node paws-top's login for the master, unless it has one. A node that was declared as the master may have no
+ * login with which to replicate.
+ */
 async function lendLogin(context: StartContext, node: Node, master: Node): Promise<void> {
   const { username, password } = await withNode(context, master, async ({ access }) => access.credentials);
   if (password === null) return;
