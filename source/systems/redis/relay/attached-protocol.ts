@@ -1,4 +1,7 @@
-/** Redis through an attached relay. A Sentinel needs none, because the addresses that it gives out are redirected. */
+/**
+ * Speaks Redis for a relay that is attached to a running client's container. A Sentinel needs no relay of its own,
+ * because the connections to the addresses that it gives out are redirected too.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type AttachedProtocol, peek, tlsHandshakeByte } from '../../contract/relay/attached.ts';

@@ -10,11 +10,14 @@ export const isConnectionCommand = (name: string): boolean =>
 export const isScript = (name: string): boolean => /^(EVAL|EVALSHA|FCALL)$/.test(name);
 export const isBlocking = (text: string): boolean => /^(B[LRZ]\w+|WAIT\w*|XREAD.* BLOCK) /i.test(text);
 
-/** For a user who may not run COMMAND. */
+/** Recognises the usual write commands, for a user who may not ask the server with COMMAND. */
 const commonWrites =
   /^([HLMP]?SET|H?INCR|DECR|[HX]?DEL|UNLINK|APPEND|GET(SET|DEL|EX)|P?EXPIRE(AT)?$|PERSIST|RENAME|HMSET|[LR]PUSH|B?[LRSZ]M?(POP|MOVE)|[LSZ]REM|[LX]TRIM|LINSERT|(S|Z|X|PF|GEO)ADD|ZINCRBY|X(ACK|READGROUP|GROUP|(AUTO)?CLAIM)|\w+STORE$|FLUSH)/;
 
-/** Each entry of COMMAND's reply has the name first, the flags third, and since Redis 7 the subcommands tenth. */
+/**
+ * Builds the test for write commands from the reply to COMMAND. Each entry has the name first, the flags third, and
+ * since Redis 7 the subcommands tenth.
+ */
 export function parseWriteCommands(reply: unknown): IsWrite {
   if (!Array.isArray(reply)) return (name) => commonWrites.test(name);
   const commands = reply.map(arrayOrEmpty);
@@ -26,7 +29,10 @@ export function parseWriteCommands(reply: unknown): IsWrite {
 
 const maxWordLength = 200;
 
-/** A library sends a script's text once on each connection, and then its hash. Both become the same statement. */
+/**
+ * Returns a command's text. A library sends a script's text once on each connection (EVAL), and then its hash
+ * (EVALSHA), so both get the same text. `args` has one character for each byte, and the result is decoded as UTF-8.
+ */
 export function formatCommand(name: string, args: readonly string[]): string {
   if (name === 'EVAL') {
     const [script = '', ...rest] = args;
@@ -43,6 +49,7 @@ function hideIds(key: string): string {
 }
 
 const uuid = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/gi;
+/** Whether a part of a key is a short lower-case or camelCase word, or the `?` that has replaced an id. */
 const isWord = (text: string): boolean => text.length <= 24 && /^(\?|[a-z]*|[a-z]{3,}([A-Z][a-z]{3,})+)$/.test(text);
 
 /** Names a key in reports. Unlike `hideIds`, it keeps long prefixes, as in `celery-task-meta-?` and `productCache::?`. */
@@ -51,6 +58,10 @@ export function nameKey(key: string): string {
   return parts.map((part) => (part.split(/[-_.{}]/).every(isWord) ? part : '?')).join(':');
 }
 
+/**
+ * Reduces a command to what is the same in each execution: its name, its script if any, and its first key without ids,
+ * as in `SET user:?`. A script's hash is cut to seven characters.
+ */
 export function toCommandShape(command: string): string {
   const [name = '', first = '', keyCount = '0', firstKey = ''] = command.split(' ');
   if (isScript(name)) {

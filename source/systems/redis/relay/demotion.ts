@@ -27,9 +27,10 @@ function refuse(error: string, substitute = 'PING'): DemotedCommand {
   return { head: Buffer.from(`*1\r\n${formatBlob(substitute)}`), isRefused: true, changeAnswer: () => `-${error}\r\n` };
 }
 
-/** The commands since MULTI. `changes` is by their place in the answer to EXEC. */
+/** The commands since MULTI. `changes` says how to rewrite their answers, by their position in the answer to EXEC. */
 type Queue = { length: number; hasWrite: boolean; hasRefusal: boolean; readonly changes: Map<number, ChangeAnswer> };
 
+/** Follows one connection's commands. While `isActive` is set, it changes them as a demotion to a replica would. */
 export class RedisDemotion {
   isActive = false;
   readonly #isWrite: IsWrite;
@@ -39,7 +40,10 @@ export class RedisDemotion {
     this.#isWrite = isWrite;
   }
 
-  /** Call it for every command, because a transaction may span either end of a demotion. Null means no change. */
+  /**
+   * Call it for every command, because a transaction may span either end of a demotion. `head` is the beginning of the
+   * command, and `words` has its name and first arguments. Null means no change.
+   */
   changeCommand(head: Buffer, name: string, words: readonly string[]): DemotedCommand | null {
     const queue = this.#queue;
     if (name === 'MULTI') this.#queue ??= { length: 0, hasWrite: false, hasRefusal: false, changes: new Map() };
@@ -59,6 +63,7 @@ export class RedisDemotion {
     return demoted;
   }
 
+  /** Aborts a transaction with a refused command, or with a write that was queued before the demotion. */
   #changeExec(head: Buffer, { hasWrite, hasRefusal, changes }: Queue): DemotedCommand | null {
     if (hasRefusal) return refuse('EXECABORT Transaction discarded because of previous errors.', 'DISCARD');
     if (hasWrite && this.isActive)
@@ -76,9 +81,10 @@ function demoteCommand(head: Buffer, typedName: string, isWrite: boolean): Demot
   if (isWrite) return refuse(readOnlyText);
   if (name === 'WAIT') return refuse('ERR WAIT cannot be used with replica instances.');
   if (isScript(name)) {
-    // With the read-only variant, the server decides whether the script writes.
+    // With the read-only variant, such as EVAL_RO, the server decides whether the script writes.
     const original = head.toString('latin1');
-    if (!original.startsWith('*')) return refuse(readOnlyText);
+    const isInlineCommand = !original.startsWith('*');
+    if (isInlineCommand) return refuse(readOnlyText);
     const renamed = original.replace(formatBlob(typedName), () => formatBlob(`${name}_RO`));
     return { head: Buffer.from(renamed, 'latin1'), isRefused: false, changeAnswer: changeScriptError };
   }
@@ -86,6 +92,7 @@ function demoteCommand(head: Buffer, typedName: string, isWrite: boolean): Demot
   return changeAnswer === undefined ? null : { head, isRefused: false, changeAnswer };
 }
 
+/** Turns the error of a script's read-only variant into the one that a replica gives. */
 function changeScriptError(answer: string): string {
   if (!answer.startsWith('-')) return answer;
   // The server has refused the variant itself: the script declares writes, or the server is older than Redis 7.
@@ -105,6 +112,7 @@ function changeInfo(answer: string): string {
   return answer.replace('\nrole:master', '\nrole:slave').replace(/\d+/, (length) => String(Number(length) - 1));
 }
 
+/** Rewrites single elements in the answer to EXEC. */
 function changeElements(answer: string, changes: Queue['changes']): string {
   if (!answer.startsWith('*')) return answer;
   const bytes = Buffer.from(answer, 'latin1');

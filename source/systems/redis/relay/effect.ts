@@ -1,11 +1,17 @@
-/** Describes one execution of a Redis command (redis.io/docs/latest/commands). */
+/**
+ * Describes what one execution of a Redis command does to the data, so that a rehearsal can judge what a second
+ * execution would do (redis.io/docs/latest/commands).
+ */
 import type { Change, ChangeAction, StatementEffect } from '../../contract/relay/effects.ts';
 import { type IsWrite, isScript, nameKey, toCommandShape } from './commands.ts';
 import { readWords } from './wire.ts';
 
 const maxWords = 64;
 
-/** The first match counts. Any other write, such as that of a module, is opaque. */
+/**
+ * The kind of change that each command makes. The first match counts. Any other write, such as that of a module, is
+ * `opaque`, which means that its effect is unknown.
+ */
 const actions: readonly (readonly [ChangeAction, RegExp])[] = [
   ['add', /^([LR]PUSHX?|LINSERT|XADD|SADD)$/],
   ['adjust', /^([HZ]?(INCR|DECR)\w*|APPEND)$/],
@@ -13,13 +19,20 @@ const actions: readonly (readonly [ChangeAction, RegExp])[] = [
   ['set', /^([HLMP]?SET\w*|HMSET|GET(SET|EX)|P?EXPIRE(AT)?|PERSIST|[LX]TRIM|(Z|PF|GEO)ADD|\w+STORE|RENAME\w*)$/],
 ];
 
+/**
+ * Returns the position of the first key in `args`. It is 0, except in `XREADGROUP … STREAMS key`, `EVAL script count
+ * key`, `BLMPOP timeout count key` and `LMPOP count key`.
+ */
 function findKeyIndex(name: string, args: readonly string[]): number {
   if (name === 'XREADGROUP') return args.findIndex((word) => word.toUpperCase() === 'STREAMS') + 1;
   if (isScript(name) || /^B[LZ]MPOP$/.test(name)) return 2;
   return /^[LZ]MPOP$/.test(name) ? 1 : 0;
 }
 
-/** Separates what chooses a field or a member from what is stored in it. */
+/**
+ * Splits the arguments after the key into the `selector`, which chooses a hash's field or a sorted set's member, and
+ * the `values` that are stored. For INCR and DECR, the value is the signed step.
+ */
 function splitArguments(name: string, args: readonly string[]): Pick<Change, 'selector' | 'values'> {
   const [first = '1', second = ''] = args;
   if (name.startsWith('INCR')) return { selector: [], values: [first] };
@@ -31,12 +44,15 @@ function splitArguments(name: string, args: readonly string[]): Pick<Change, 'se
 
 function readChanges(name: string, args: readonly string[]): readonly Change[] {
   const keyIndex = findKeyIndex(name, args);
+  // A script's second argument is its number of keys.
   const hasKey = !isScript(name) || args[1] !== '0';
   const key = hasKey ? (args[keyIndex] ?? '') : '';
   const rest = args.slice(keyIndex + 1);
   const options = name === 'SET' ? rest.slice(1).map((word) => word.toUpperCase()) : [];
   const isIncrement = name === 'ZADD' && rest.slice(0, -2).some((word) => /^incr$/i.test(word));
   const action = isIncrement ? 'adjust' : (actions.find(([, pattern]) => pattern.test(name))?.[0] ?? 'opaque');
+  // The answer to these commands shows whether they have written. With the option GET, SET answers with the old value
+  // instead.
   const isConditional = name.endsWith('NX') || (name === 'SET' && !options.includes('GET'));
   const { selector, values } = splitArguments(name, rest);
 
@@ -51,7 +67,9 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
     isCounted: action === 'add' || action === 'remove' || isConditional,
     expires: /EXPIRE|ETEX$/.test(name) || options.some((word) => /^[EP]X(AT)?$/.test(word)),
   };
-  if (!/^(B?RPOPLPUSH|B?LMOVE|SMOVE)$/.test(name)) return [change];
+  const movesElement = /^(B?RPOPLPUSH|B?LMOVE|SMOVE)$/.test(name);
+  if (!movesElement) return [change];
+
   const [destination = ''] = rest;
   return [
     change,

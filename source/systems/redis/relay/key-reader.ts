@@ -1,7 +1,10 @@
 /**
- * Reads the keys that have changed. Redis has no snapshots, so the reader keeps a copy of the values. Since Redis 6, the
- * server names each key that any client or script changes, though not its database (Redis documentation, "Client-side
- * caching reference", on the broadcasting mode).
+ * Finds the keys that change during a rehearsal, and reports them as changed rows of a table, as for PostgreSQL. A key
+ * without its ids is the table. A string or a hash is one row, and other types have a row for each element.
+ *
+ * Redis cannot read past values, so the reader keeps a copy of them. Since Redis 6, the server names each key that any
+ * client or script changes, though not its database (Redis documentation, "Client-side caching reference", on the
+ * broadcasting mode).
  */
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
@@ -28,9 +31,14 @@ const maxCopiedCharacters = 32_000_000;
 const maxStringBytes = 262_144;
 const keysPerBatch = 100;
 
+/** A key's rows, each with a name that is unique within the key. That name is empty for a string or a hash. */
 type Rows = readonly (readonly [element: string, row: Row])[];
 /** `rows` is null if the key cannot be read. */
 type Content = { readonly rows: Rows | null; readonly ttlMs: number | null; readonly characters: number };
+/**
+ * `size` and `read` are the commands that measure and read a key of this type. The key is inserted as their first
+ * argument.
+ */
 type KeyType = { readonly size: string; readonly read: RedisCommand; toRows(reply: unknown): Rows };
 
 const absent: Content = { rows: [], ttlMs: null, characters: 0 };
@@ -72,6 +80,7 @@ const keyTypes: Readonly<Record<string, KeyType>> = {
   },
 };
 
+/** Compares two copies of a key. `place` is its database and its name. */
 function listChanges(place: string, exactKey: string, earlier: Content, later: Content): RowChange[] {
   const before = new Map(earlier.rows);
   const after = new Map(later.rows);
@@ -95,9 +104,11 @@ export class RedisKeyReader implements RowReader {
   /** By database and key. */
   readonly #copy = new Map<string, Content>();
   readonly #databases = new Set<string>();
+  /** The keys that the server has named since the last reading. */
   readonly #changedKeys = new Set<string>();
   #copiedCharacters = 0;
   #isStarted = false;
+  /** A flush or too many changes have made `#changedKeys` incomplete, so every further reading fails. */
   #hasMissedKeys = false;
 
   constructor(access: MemberAccess) {
@@ -106,16 +117,23 @@ export class RedisKeyReader implements RowReader {
     this.#subscriber = openRedisMemberClient(access, readingTimeoutMs, 'probe');
   }
 
+  /**
+   * The first call copies all keys, and reports nothing. Each later one reports the changes since the previous call.
+   */
   async read(): Promise<RowReading> {
     try {
-      return await withMemberTimeout(this.#isStarted ? this.#advance() : this.#start(), readingTimeoutMs, this.#name);
+      const reading = this.#isStarted ? this.#readChangedKeys() : this.#copyAllKeys();
+      return await withMemberTimeout(reading, readingTimeoutMs, this.#name);
     } catch (error) {
       if (error instanceof StackError || error instanceof TypeError) throw error;
       throw translateRedisError(error, this.#name) ?? error;
     }
   }
 
-  /** Commands such as DEL, MSET and RENAME have further keys among their arguments. */
+  /**
+   * Whether the statement can change the keys named `table`. Commands such as DEL, MSET and RENAME have further keys
+   * among their `values`. The name `?` stands for any id, so a value proves nothing about it.
+   */
   mayChange({ changes }: WritingStatement, table: string): boolean {
     return changes.some(
       ({ action, target, values }) =>
@@ -134,7 +152,7 @@ export class RedisKeyReader implements RowReader {
     return reply;
   }
 
-  async #start(): Promise<RowReading> {
+  async #copyAllKeys(): Promise<RowReading> {
     this.#isStarted = true;
     await this.#findDatabases();
     const id = await this.#send(['client', 'id'], this.#subscriber);
@@ -163,7 +181,7 @@ export class RedisKeyReader implements RowReader {
     for (const [, database = '0'] of found) this.#databases.add(database);
   }
 
-  async #advance(): Promise<RowReading> {
+  async #readChangedKeys(): Promise<RowReading> {
     // The answer to PING arrives after the notifications of all earlier changes, so `#changedKeys` is complete then.
     await this.#send(['ping'], this.#subscriber);
     if (this.#hasMissedKeys) throw new StackError('precondition', 'it was flushed, or too many keys changed');

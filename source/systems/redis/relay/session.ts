@@ -96,6 +96,10 @@ export class RedisRelaySession implements RelaySession {
     this.#link.onProgress?.(statement);
   }
 
+  /**
+   * Makes a planned cut once all answers have arrived. A blocking command may never be answered, so it is not awaited
+   * while answers are being lost anyway.
+   */
   #cutIfDue(): void {
     const isBlocked = this.#isLosingAnswers && this.#isBlocked();
     if (this.#isCutting && (this.#answered === this.#sent || isBlocked)) this.#link.cut();

@@ -24,7 +24,10 @@ function redirectingServerError(kind: string): StackError {
   return new StackError('precondition.relay-unsupported', `cannot relay ${kind}: ${why}; ${hint}`);
 }
 
-/** @throws StackError */
+/**
+ * Checks that a relay can stand in front of the Redis server in the user's address, and returns how to connect to it
+ * and read its traffic. @throws StackError
+ */
 export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTarget> {
   if (/^\w+[+-]sentinel:/i.test(source.text)) throw redirectingServerError('a Sentinel');
   const directory = createAddressDirectory(source);
@@ -45,7 +48,7 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
     server: endpoint,
     async connect(onSocket) {
       const address = { host: endpoint.host, port: endpoint.port };
-      // With `true`, no client certificate is presented.
+      // Passing `true` instead of the member's TLS settings presents no client certificate.
       const socket = tls ? connectTls({ ...address, ...memberTlsOptions(true, endpoint) }) : connect(address);
       onSocket(socket);
       await once(socket, tls ? 'secureConnect' : 'connect');
@@ -63,7 +66,10 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
   };
 }
 
-/** Only for a user who may not run INFO, because a single server counts both commands as errors. */
+/**
+ * Finds the server's mode from the command that it accepts. Use it only if INFO is forbidden, because a single server
+ * counts both commands as errors.
+ */
 async function probeMode(access: MemberAccess): Promise<string> {
   const [masters, slots] = await ask(access, [
     ['sentinel', 'masters'],

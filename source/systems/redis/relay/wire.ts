@@ -6,14 +6,20 @@ const maxRequestLineBytes = 65_536;
 /** Enough for a type and a length. */
 const keptLineLength = 24;
 
+// The first character of a value gives its type. A blob has a length and then that many bytes, a line type ends with
+// its line, and a collection has a count of entries. An entry of a map (%) or of attributes (|) has two values.
 const blobTypes = '$!=';
 const lineTypes = '+-:_#,(';
 const valuesPerEntry: Readonly<Record<string, number>> = { '*': 1, '~': 1, '>': 1, '%': 2, '|': 2 };
 
-/** Nesting needs no stack, because only the number of values that are still to come matters. */
+/**
+ * Creates a function that is fed a stream's chunks, and finds where each message ends. Nesting needs no stack, because
+ * only the number of values that are still to come matters.
+ */
 export function createEndFinder(side: 'requests' | 'answers'): FindMessageEnd {
   let valuesLeft = 0;
   let blobBytesLeft = 0;
+  // `line` keeps only the beginning of the current line, and `lineBytes` counts all of it.
   let line = '';
   let lineBytes = 0;
 
@@ -25,6 +31,7 @@ export function createEndFinder(side: 'requests' | 'answers'): FindMessageEnd {
 
     if (!/^[$!=*~>%|](-1|\d{1,10})\r\n$/.test(line)) throw malformedMessageError('invalid type or length');
     const length = Number(line.slice(1));
+    // A length of -1 is a null. A blob is followed by the two bytes of a line break.
     if (length < 0) return;
     if (blobTypes.includes(type)) blobBytesLeft = length + 2;
     else valuesLeft += length * (valuesPerEntry[type] ?? 0);
@@ -71,6 +78,8 @@ export function splitElements(list: Buffer): Buffer[] {
 
 /** Returns the name and the first arguments of a command, with one character for each byte. */
 export function readWords(head: Buffer, maxWords = 8): string[] {
+  // An inline command is a plain line of words. Any other is a list of blobs: `*COUNT`, then `$LENGTH` and a word for
+  // each.
   if (head.toString('latin1', 0, 1) !== '*') return head.toString('latin1').trim().split(/\s+/, maxWords);
 
   const words: string[] = [];
