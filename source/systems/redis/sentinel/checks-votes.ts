@@ -1,3 +1,7 @@
+/**
+ * The doctor's checks of how many Sentinels vote, and of their quorum. A *voter* is a Sentinel that counts towards the
+ * majority for one master.
+ */
 import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';

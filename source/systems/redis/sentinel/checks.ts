@@ -1,3 +1,7 @@
+/**
+ * The doctor's checks of the Sentinels' configuration. A `CauseSearch` runs such a check during an inspection, to
+ * confirm the cause of the findings that it `explains`.
+ */
 import { isIP } from 'node:net';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
@@ -239,14 +243,20 @@ function listTimingProblems({ name, downAfterMs, failoverTimeoutMs }: SentinelFa
   return problems;
 }
 
+/**
+ * Reports each replica or Sentinel that has long been down but is still listed. It skips the Sentinels if the verdict
+ * already reports stale ones.
+ */
 function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Finding[] {
-  const isReported = stackState?.report.verdict.reasons.some(
+  const areStaleSentinelsReported = stackState?.report.verdict.reasons.some(
     ({ code, level }) => code === 'sentinel.stale-peers' && level !== 'ok',
   );
   const allDownPeers = sentinel.flatMap(({ member, monitors }) =>
     monitors.flatMap(({ name, downPeers: peers }) => peers.map((peer) => ({ ...peer, name, member }))),
   );
-  const stalePeers = allDownPeers.filter(({ ms, kind }) => ms >= stalePeerMs && !(isReported && kind === 'sentinel'));
+  const stalePeers = allDownPeers.filter(
+    ({ ms, kind }) => ms >= stalePeerMs && !(areStaleSentinelsReported && kind === 'sentinel'),
+  );
   const groups = Object.values(Object.groupBy(stalePeers, ({ kind, address, name }) => `${kind} ${address} ${name}`));
   const isMasterUp =
     stackState?.report.redis?.master != null &&

@@ -104,10 +104,10 @@ class SentinelEventReader {
   }
 
   /**
-   * Compares a Sentinel's state after resubscribing with the last known state. `covered` means that another Sentinel
-   * stayed subscribed throughout, so no event can have been missed.
+   * Compares a Sentinel's state after resubscribing with the last known state, and returns the missed events and a
+   * note on the reconnection. `isGapCovered`: another Sentinel stayed subscribed throughout, so nothing was missed.
    */
-  compare(by: string, masters: readonly SentinelMaster[], covered: boolean): readonly SentinelEvent[] {
+  compare(by: string, masters: readonly SentinelMaster[], isGapCovered: boolean): readonly SentinelEvent[] {
     const missed: string[] = [];
     let monitorsStack = false;
     const events = masters.flatMap((reported) => {
@@ -124,7 +124,7 @@ class SentinelEventReader {
         ...this.#agreementEvents(group, by),
       ];
 
-      if (covered) return currentEvents();
+      if (isGapCovered) return currentEvents();
       if (master !== previousMaster) {
         missed.push(`${master} became master in the meantime`);
         return [this.#recordNewMaster(group, by, previousMaster, master), ...this.#agreementEvents(group, by)];
@@ -185,6 +185,7 @@ class SentinelEventReader {
     return { ...masterChangedEvent(to, from), by, mark: 'elected' };
   }
 
+  /** Handles one Sentinel's `+switch-master`. Every Sentinel sends it, but only the first reports a new master. */
   #recordSwitch(group: MasterGroup, by: string, from: string, to: string): readonly SentinelEvent[] {
     const { agreed } = group;
     group.views.set(by, to);
@@ -194,7 +195,10 @@ class SentinelEventReader {
     return [this.#recordNewMaster(group, by, from, to)];
   }
 
-  /** Returns an event when the first Sentinel flags a master as down and when the last one clears the flag. */
+  /**
+   * Returns an event when the first Sentinel flags a master as down and when the last one clears the flag. Also records
+   * that the change has been reported.
+   */
   #flagEvents(by: string, flag: SentinelDownFlag, master: string): readonly SentinelEvent[] {
     const topic = topicOf(flag, master);
     const isSet = (this.#flagged[flag].get(master)?.size ?? 0) > 0;

@@ -13,6 +13,7 @@ import type { CauseContext, CauseSearch } from '../../contract/diagnosis/cause-s
 /** Whether a Sentinel resolves names through the engine, which forgets a stopped container's name, unlike DNS. */
 export function mayLoseNames({ platform, details }: ExaminedMember): boolean {
   if (details === null || platform.hasChangingAddresses || details.origin.isReplaceable) return false;
+  // An entry of extra_hosts outlasts a stopped container. One such as host.docker.internal names no member.
   const hasFixedNames = details.extraHosts?.some((name) => !name.endsWith('.internal'));
   return !hasFixedNames && details.container.network !== 'host';
 }
@@ -85,12 +86,14 @@ function adviseOnName(host: string, { snapshot, report, memberNames }: CauseCont
 
   const sentinels = (snapshot.sentinel ?? []).filter(({ name }) => memberNames.includes(name));
   const masters = sentinels.flatMap(({ reading }) => reading.value?.masters ?? []);
-  const vacant = masters.filter(
-    ({ address }) => (findMemberByAddress(snapshot.redis ?? [], address)?.name ?? node) === node,
-  );
-  const [address = '', other] = new Set(vacant.map((master) => hostOfAddress(master.address)));
+  // A stopped container has given up its address, so an address that matches no member may be its last one.
+  const possibleMasters = masters.filter(({ address }) => {
+    const owner = findMemberByAddress(snapshot.redis ?? [], address)?.name;
+    return owner === undefined || owner === node;
+  });
+  const [address = '', otherAddress] = new Set(possibleMasters.map((master) => hostOfAddress(master.address)));
   const step =
-    isIP(address) !== 0 && other === undefined
+    isIP(address) !== 0 && otherAddress === undefined
       ? `run: echo ${address} ${host} >> /etc/hosts`
       : `add ${host} with its last address to /etc/hosts.`;
   return `As root on every Sentinel, ${step}\nWait for the failover. Only then start ${node}, and remove that line.`;

@@ -20,6 +20,7 @@ export const sentinelScaleDownRules: ScaleDownRules = {
       const text = `reset ${formatList(names)} to forget the removed members`;
       return { kind: 'sentinel-reset', names, text, literal };
     },
+    // Returns the remedy if a reset would end all of these findings, and otherwise null.
     resolves: (reasons) =>
       reasons.every(({ system, code }) => system === 'sentinel' && code !== 'sentinel.undiscovered-replica')
         ? 'running SENTINEL RESET NAME on each Sentinel in turn'

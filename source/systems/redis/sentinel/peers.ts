@@ -1,6 +1,7 @@
 /**
- * Finds Sentinels that miscount their peers. A Sentinel never forgets a peer, and counts each towards the majority
- * (redis.io, "Adding or removing Sentinels").
+ * Finds the two problems that make Sentinels miscount their votes. A *stale peer* is a Sentinel that no longer exists:
+ * the others never forget it, and count it towards the majority (redis.io, "Adding or removing Sentinels"). An
+ * *identity problem* is a Sentinel that shares its id, announces a wrong address, or counts itself twice.
  */
 
 import { isIP } from 'node:net';
@@ -35,7 +36,9 @@ export function countStalePeers(master: SentinelMaster | null | undefined, snaps
   function wasInStack({ address }: SentinelPeer): boolean {
     const host = hostOfAddress(address);
     if (findMemberByAddress(nodes, address) !== null) return true;
-    return isIP(host) === 4 ? networks.includes(networkOf(host)) : !/[.:]/.test(host) || host.includes('.svc');
+    if (isIP(host) === 4) return networks.includes(networkOf(host));
+    // A name without a domain is a container's, and one with `.svc` is a Kubernetes service's.
+    return !/[.:]/.test(host) || host.includes('.svc');
   }
 
   const down = peers.filter(({ sdown }) => sdown);
@@ -44,6 +47,7 @@ export function countStalePeers(master: SentinelMaster | null | undefined, snaps
 
 type View = { readonly node: { readonly name: string }; readonly master: SentinelMaster | null };
 
+/** Reports stale peers. The finding is only a note unless they raise the number of votes that a failover needs. */
 export function findStalePeers(views: readonly View[], snapshot: Snapshot): Finding | null {
   const counts = views.map(({ master }) => countStalePeers(master, snapshot));
   const affected = views.filter((_, index) => counts[index]);
@@ -87,6 +91,7 @@ export function listLostVoters(problem: Finding | null): readonly string[] {
   return problem?.code === 'sentinel.duplicate-id' ? members.slice(1) : members;
 }
 
+/** Adds the identity problem to the findings, and marks it as the cause of its `symptoms`. */
 export function withIdentityProblem(reasons: readonly Finding[], cause: Finding | null): readonly Finding[] {
   if (cause === null) return reasons;
 
@@ -109,6 +114,7 @@ function findSharedId(nodes: readonly Node[]): Finding | null {
 export const adviseOnSharedId = (file = 'the configuration file'): string =>
   `Delete the line "sentinel myid" from ${file} in each of them, and from any file that it is copied from. Each needs a file of its own. Then restart them.`;
 
+/** Finds the Sentinels that their peers list at an address that does not lead to them. */
 function findWrongAddresses(nodes: readonly Node[]): Finding | null {
   const peers = nodes.flatMap(({ status }) => status?.masters ?? []).flatMap(({ sentinels }) => sentinels);
   const members: string[] = [];

@@ -1,3 +1,7 @@
+/**
+ * Judges the Sentinels: which master they name, whether they have the votes for a failover, and what is wrong with
+ * them. The end of the file has the timeouts from which other code predicts a failover.
+ */
 import { formatDuration, formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { findWorstLevel } from '../../../base/levels.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
@@ -78,10 +82,12 @@ export function assessSentinel(
   const master = mostFrequent(trustedViews.map((view) => view.reportedMaster))?.value ?? null;
   const agreeing = current.filter((view) => view.master !== null && view.reportedMaster === master);
   const identityProblem = findIdentityProblem(nodes);
-  const identified = agreeing.filter(({ node }) => !listLostVoters(identityProblem).includes(node.name));
-  const votes = countVotes(nodes, trustedViews, identified, snapshot);
+  // A Sentinel with a duplicate id or a wrong address is not heard by the others, and so has no vote.
+  const heard = agreeing.filter(({ node }) => !listLostVoters(identityProblem).includes(node.name));
+  const votes = countVotes(nodes, trustedViews, heard, snapshot);
   const { size, needed, majority, voters, canLose, hasLostQuorum } = votes;
 
+  // Stale peers are Sentinels that no longer exist, but that the others still count towards the majority.
   const staleCount = Math.max(0, ...current.map((view) => countStalePeers(view.master, snapshot)));
   const observed = [
     ...quorumReasons(nodes, current, votes),
@@ -97,11 +103,10 @@ export function assessSentinel(
     ...peerReasons(current, size - staleCount, redis),
     ...undiscoveredReplicaReasons(current, redis),
   ];
-  const wouldElect = voters.length >= Math.max(needed, majorityOf(size - staleCount));
-  const reasons = withIdentityProblem(
-    withStalePeers(observed, findStalePeers(current, snapshot), wouldElect),
-    identityProblem,
-  );
+  const wouldElectWithoutStale = voters.length >= Math.max(needed, majorityOf(size - staleCount));
+  const stalePeerFinding = findStalePeers(current, snapshot);
+  const reasonsWithStalePeers = withStalePeers(observed, stalePeerFinding, wouldElectWithoutStale);
+  const reasons = withIdentityProblem(reasonsWithStalePeers, identityProblem);
 
   const report: SentinelReport = {
     verdict: hasLostQuorum ? 'down' : findWorstLevel(reasons),
@@ -116,7 +121,7 @@ export function assessSentinel(
     master,
     canElect: votes.canElect,
     survivor: hasLostQuorum ? voters[0]?.node.name : undefined,
-    obstacle: votes.canElect || identified.length === agreeing.length ? null : identityProblem,
+    obstacle: votes.canElect || heard.length === agreeing.length ? null : identityProblem,
     unusableReplicas: redis
       .map(({ name }) => name)
       .filter((name) => voters.some((view) => !canPromote(view, name, redis))),
@@ -288,7 +293,7 @@ function masterReasons(
   const isMasterReachable = redis.some((member) => member.name === master && member.reading.status === 'ok');
   const note = isMasterReachable ? ', although paws-top can reach it' : '';
   const failover = current.find((view) => view.master?.failoverInProgress === true)?.master;
-  const unusable = current.find(hasFailedQuorumCheck);
+  const withoutQuorum = current.find(hasFailedQuorumCheck);
 
   const reasons: Finding[] = [];
   const add = (code: FindingCode, text: string) => reasons.push(degraded(code, text));
@@ -300,8 +305,11 @@ function masterReasons(
   if (odown) add('sentinel.odown', `Sentinels agree that ${master} is down (o_down)${note}`);
   else if (sdown.length > 0) add('sentinel.sdown', `${withVerb(sdown, 'report')} ${master} as down (s_down)${note}`);
   if (failover) add('sentinel.failover-in-progress', `a failover of ${failover.name} is in progress`);
-  if (unusable?.master?.usable && !odown && sdown.length === 0)
-    add('sentinel.quorum-check-failed', `${nameOf(unusable)} cannot fail over: ${unusable.master.usable.text}`);
+  if (withoutQuorum?.master?.usable && !odown && sdown.length === 0)
+    add(
+      'sentinel.quorum-check-failed',
+      `${nameOf(withoutQuorum)} cannot fail over: ${withoutQuorum.master.usable.text}`,
+    );
   return reasons;
 }
 
@@ -344,10 +352,10 @@ function undiscoveredReplicaReasons(current: readonly MasterView[], redis: reado
     const known = [...listed, ...hiddenReplicas, reportedMaster];
     const follows = ({ reading: { value } }: RedisMember) =>
       findMemberByAddress(redis, value?.masterAddress ?? null)?.name === reportedMaster;
-    const unknown = streaming
+    const undiscovered = streaming
       .filter((replica) => follows(replica) && !known.includes(replica.name))
       .map(({ name }) => name);
-    if (unknown.length === 0) return [];
+    if (undiscovered.length === 0) return [];
 
     // An unreachable replica at an address that no member has may be this one, announcing the wrong address.
     const stray = master.replicas.find(({ sdown, address }) => sdown && findMemberByAddress(redis, address) === null);
@@ -355,11 +363,11 @@ function undiscoveredReplicaReasons(current: readonly MasterView[], redis: reado
       stray === undefined
         ? ''
         : `; it cannot reach a replica at ${sanitizeLine(stray.address)}: check replica-announce-ip`;
-    const pronoun = unknown.length > 1 ? 'them' : 'it';
-    const text = `${node.name} has not discovered ${formatList(unknown)} yet and cannot promote ${pronoun}${hint}`;
+    const pronoun = undiscovered.length > 1 ? 'them' : 'it';
+    const text = `${node.name} has not discovered ${formatList(undiscovered)} yet and cannot promote ${pronoun}${hint}`;
     const fix =
       stray &&
-      `If this lasts, set replica-announce-ip on ${formatList(unknown)} to an address that the Sentinels reach, or remove it.`;
+      `If this lasts, set replica-announce-ip on ${formatList(undiscovered)} to an address that the Sentinels reach, or remove it.`;
     return [createReason('sentinel.undiscovered-replica', 'degraded', node.name, text, fix)];
   });
 }
@@ -396,6 +404,10 @@ export function longestSentinelTimeouts({ snapshot, report }: StackState): Senti
   };
 }
 
+/**
+ * Estimates when the Sentinels will mark a failed master as down. Null if the master has not failed, if they have
+ * marked it already, or if they lack a quorum.
+ */
 export function findSentinelWait(state: StackState): FailoverWait | null {
   const { snapshot, report } = state;
   const { reasons } = report.verdict;

@@ -1,3 +1,7 @@
+/**
+ * Follows the Sentinels' messages during a drill, to time its failover. `maintainSentinelSubscription` also serves the
+ * permanent subscriptions in subscriptions.ts.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import { formatSeconds } from '../../../base/format.ts';
