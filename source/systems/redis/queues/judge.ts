@@ -38,14 +38,17 @@ export const isConsumingCommand = (command: string): boolean =>
 
 /** Commands that may add to a queue. Scripts and transactions count, because they hide the commands in them. */
 const producingCommand = /^(?:[lr]push|xadd|exec|eval(?:sha)?|fcall)$/;
+/** A worker that polls instead of blocking counts as waiting if its last command is at most this old. */
 const maxPollIntervalMs = 10_000;
 const maxProducerIdleMs = 60_000;
 
+/** Creates a test for whether a key's name has one of these words, or its plural, as a whole word. */
 const createWordTest = (words: string) => {
   const pattern = new RegExp(`(?<![a-z])(?:${words})s?(?![a-z])`, 'i');
   return ({ key }: Pick<Queue, 'key'>): boolean => pattern.test(key);
 };
 const hasQueueName = createWordTest('[a-z]{0,20}queue|job|celery|wait|dramatiq|huey|asynq');
+/** Whether the key's name, such as `jobs:active`, suggests the jobs that a worker has taken. */
 const isInProgress = createWordTest('active|processing|working|inprogress');
 /** Whether the key's name, such as `jobs:failed`, suggests a list that grows by design. */
 export const isArchive = createWordTest(
@@ -60,8 +63,11 @@ const listNames = (clients: readonly QueueClient[]): readonly string[] => [...ne
 export const hasWaitingWorker = (clients: readonly QueueClient[]): boolean => clients.some(isWaiting);
 export const holdsJobs = (queue: Queue): boolean => queue.hasJobFields || hasQueueName(queue);
 
-/** Whether every item that was ever added is still there. A few more arrive while the lengths are read. */
-function isUntouched({ member }: Queue, { queues, pushes }: QueueSample): boolean {
+/**
+ * Whether the server's queues still have every item that was ever added to them. `minQueueLength` also serves as the
+ * margin for items that arrive while the lengths are read.
+ */
+function hasKeptEveryItem({ member }: Queue, { queues, pushes }: QueueSample): boolean {
   const items = queues.filter((queue) => queue.member === member).reduce((sum, { length }) => sum + length, 0);
   const added = pushes[member] ?? 0;
   return added >= minQueueLength && items >= added && items <= added + minQueueLength;
@@ -74,17 +80,22 @@ function mayHaveReader(queue: Queue, sample: QueueSample): boolean {
   // A stream keeps the entries that were read, so any stream command but XADD counts as a sign of a reader.
   if (queue.type === 'stream' && local.some(({ command }) => /^x(?!add)/.test(command))) return true;
   if (sample.queues.some((other) => isSamePlace(other, queue) && isInProgress(other))) return true;
-  if (queue.type === 'list' && isUntouched(queue, sample)) return false;
-  // BullMQ's workers wait for a sorted set, also while a rate limit holds the list back.
+  if (queue.type === 'list' && hasKeptEveryItem(queue, sample)) return false;
+  // A worker that is not blocked may be busy with this queue. BullMQ's workers wait for a sorted set (BZPOPMIN), also
+  // while a rate limit holds the list back.
   if (consumers.some(({ isBlocked, command }) => !isBlocked || command.startsWith('bz'))) return true;
 
-  const others = listNames(local).filter((name) => !listNames(consumers).includes(name));
+  // One client is assumed to fill the queue. A further one that is no producer may be a worker in the middle of a job.
+  const nonConsumers = listNames(local).filter((name) => !listNames(consumers).includes(name));
   const producers = listNames(local.filter(({ command }) => producingCommand.test(command)));
-  return others.length > Math.max(1, producers.length);
+  return nonConsumers.length > Math.max(1, producers.length);
 }
 
-const listWorkers = ({ type }: Queue, { clients }: QueueSample): readonly QueueClient[] =>
-  clients.filter((client) => isWaiting(client) && client.command.startsWith('xread') === (type === 'stream'));
+/** Lists the waiting workers, in any database, that read this type of queue. */
+function listWorkers({ type }: Queue, { clients }: QueueSample): readonly QueueClient[] {
+  const typeReadBy = ({ command }: QueueClient): Queue['type'] => (command.startsWith('xread') ? 'stream' : 'list');
+  return clients.filter((client) => isWaiting(client) && typeReadBy(client) === type);
+}
 
 /** Lists the queues that no client seems to read although a worker is waiting, the longest first. */
 export const listUnreadQueues = (sample: QueueSample): readonly Queue[] =>
@@ -105,7 +116,7 @@ function describeGrowth(queue: Queue, sample: QueueSample, earlier: QueueSample 
       isSamePlace(client, queue) && producingCommand.test(client.command) && client.idleMs <= maxProducerIdleMs,
   );
   const text = `it has ${plural(queue.length, 'item')}, and none was taken since ${queue.member} started`;
-  return hasProducer && isUntouched(queue, sample) ? text : null;
+  return hasProducer && hasKeptEveryItem(queue, sample) ? text : null;
 }
 
 /** Reports one queue. A list that is not known to hold jobs may grow by design, and gets only a note. Pure. */

@@ -1,4 +1,7 @@
-/** Samples the masters' clients and queues. A limited number of keys is scanned, and only while a worker waits. */
+/**
+ * Samples the masters' clients and queues, so that judge.ts can find a queue that no worker reads. A limited number of
+ * keys is scanned, and only while a worker waits.
+ */
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
@@ -32,15 +35,18 @@ const maxDatabases = 8;
 const scan = { batches: 10, batchSize: '500', maxQueues: 50, maxOpened: 5 };
 /** The first inspection has no earlier sample, so it watches a suspect queue for this long. */
 const watchMs = 2_000;
+/** How long a sample is kept for comparison with later ones. */
 const historyMs = 120_000;
+/** Matches a JSON field that suggests that an item is a job. */
 const jobField = /"(?:jid|job|job_?id|task|args|queue|enqueued_?at|attempts|retries)"\s*:/i;
 
-type Memory = { samples: readonly (QueueSample & { readonly at: number })[]; refusal?: StackError };
-const memories = new WeakMap<Context['platform'], Memory>();
+/** What lasts from one inspection to the next: the recent samples, and the error of a denied command. */
+type QueueHistory = { samples: readonly (QueueSample & { readonly at: number })[]; refusal?: StackError };
+const historyByPlatform = new WeakMap<Context['platform'], QueueHistory>();
 
 export async function inspectQueues(masters: readonly MemberAccess[], context: Context): Promise<readonly Finding[]> {
-  const memory = memories.get(context.platform) ?? { samples: [] };
-  memories.set(context.platform, memory);
+  const history = historyByPlatform.get(context.platform) ?? { samples: [] };
+  historyByPlatform.set(context.platform, history);
   const servers = masters.map((access) => ({
     access,
     member: access.member.name,
@@ -49,12 +55,12 @@ export async function inspectQueues(masters: readonly MemberAccess[], context: C
 
   async function inspect(): Promise<Finding | null> {
     // Do not repeat a denied command, because it would add to the server's error counts at every inspection.
-    if (memory.refusal !== undefined) throw memory.refusal;
+    if (history.refusal !== undefined) throw history.refusal;
     try {
-      return await sampleAndJudge(servers, memory, context);
+      return await sampleAndJudge(servers, history, context);
     } catch (error) {
       if (error instanceof StackError && /NOPERM|unknown (?:sub)?command|syntax error/.test(error.message))
-        memory.refusal = error;
+        history.refusal = error;
       throw error;
     } finally {
       for (const { session } of servers) session.close();
@@ -65,15 +71,22 @@ export async function inspectQueues(masters: readonly MemberAccess[], context: C
   return finding === null ? [] : [finding];
 }
 
-async function sampleAndJudge(servers: readonly Server[], memory: Memory, context: Context): Promise<Finding | null> {
+async function sampleAndJudge(
+  servers: readonly Server[],
+  history: QueueHistory,
+  context: Context,
+): Promise<Finding | null> {
   const sample = await readSample(servers, context);
   const now = performance.now();
-  const earlier = memory.samples.filter(({ at }) => now - at <= historyMs);
-  memory.samples = [...earlier, { ...sample, clients: [], at: now }];
+  const earlier = history.samples.filter(({ at }) => now - at <= historyMs);
+  history.samples = [...earlier, { ...sample, clients: [], at: now }];
 
-  const finding =
-    [...earlier, undefined].map((old) => judgeQueues(sample, old)).find((found) => found !== null) ?? null;
-  if (finding?.level === 'degraded' || earlier.length > 0 || !listUnreadQueues(sample).some(holdsJobs)) return finding;
+  // Compare with each earlier sample, oldest first. Last, judge the sample by itself.
+  const findings = [...earlier, undefined].map((old) => judgeQueues(sample, old));
+  const finding = findings.find((found) => found !== null) ?? null;
+  const needsSecondSample =
+    finding?.level !== 'degraded' && earlier.length === 0 && listUnreadQueues(sample).some(holdsJobs);
+  if (!needsSecondSample) return finding;
 
   await sleep(watchMs);
   return judgeQueues(await readSample(servers, context), sample);
@@ -162,7 +175,7 @@ async function readQueues(
   return Promise.all(queues.map((queue) => (opened.includes(queue) ? readEnds(session, queue) : queue)));
 }
 
-/** Needs Redis 6.0, for TYPE. */
+/** Lists keys of one type in the selected database, within the limits of `scan`. The option TYPE needs Redis 6.0. */
 async function scanKeys(session: RedisSession, type: Queue['type']) {
   const keys = new Set<string>();
   let cursor = '0';
