@@ -1,3 +1,7 @@
+/**
+ * The connection to a Redis server or Sentinel that all other code builds on. It wraps ioredis, logs in, and counts
+ * paws-top's own commands and errors. This file also translates Redis's errors, and parses INFO.
+ */
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { AbstractConnector, Redis } from 'ioredis';
@@ -105,10 +109,12 @@ export function openRedisClient(
   purpose: ConnectionPurpose = 'probe',
 ): RedisClient {
   const { tls, credentials } = access;
+  // `slot` is this connection's place in the connection budget. `backoff` delays the repetition of a rejected login.
   const slot = new ConnectionSlot({ endpoint, login: credentials.username ?? '', purpose });
   const backoff = trackLogin(endpoint, credentials, { owner: loginOwnerOf(slot.purpose) });
   const redis = createRedis(endpoint, access, slot, timeoutMs);
   let firstConnectionError: Error | null = null;
+  // The first command connects and logs in. All others await the same promise.
   let connected: Promise<void> | null = null;
 
   // ioredis always rejects with "Connection is closed"; only this event carries the real cause.
@@ -118,7 +124,8 @@ export function openRedisClient(
     if (systemErrorCodeOf(error) === 'ECONNREFUSED') backoff.reset();
   });
 
-  const run = async (commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]> => {
+  /** Sends the commands, and counts them, so that paws-top's share can be subtracted from the server's statistics. */
+  const sendAndCount = async (commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]> => {
     for (const [name] of commands) countOwnCommand(access.member.name, name);
     // ioredis would take over a transaction that begins with its own `multi` method.
     const calls = commands.map((command) => (command[0] === 'multi' ? ['call', ...command] : [...command]));
@@ -154,7 +161,7 @@ export function openRedisClient(
 
     const auth = buildAuthCommands(credentials);
     // The first reply is that of AUTH or, without a password, that of SETNAME, which is allowed to fail.
-    const [reply] = await run([...auth, ['client', 'setname', 'paws-top']]);
+    const [reply] = await sendAndCount([...auth, ['client', 'setname', 'paws-top']]);
     if (reply instanceof Error && isDenied(reply)) throw reply;
     if (auth.length === 0 || !(reply instanceof Error)) return backoff.reset();
 
@@ -183,7 +190,7 @@ export function openRedisClient(
         connected ??= slot.track(loginRequest, connect);
         await connected;
         const kind = commands.map(([name]) => name).join();
-        return await slot.track(kind, () => run(commands).then(throwConnectionError));
+        return await slot.track(kind, () => sendAndCount(commands).then(throwIfConnectionFailed));
       } catch (error) {
         throw error instanceof Error && isReply(error) ? error : (firstConnectionError ?? error);
       }
@@ -209,7 +216,7 @@ export function openRedisClient(
   };
 }
 
-function throwConnectionError(replies: readonly unknown[]): readonly unknown[] {
+function throwIfConnectionFailed(replies: readonly unknown[]): readonly unknown[] {
   const error = replies.find((reply) => reply instanceof Error && !isReply(reply));
   if (error !== undefined) throw error;
   return replies;

@@ -86,6 +86,7 @@ async function recoverFromInfoError(client: RedisClient, reply: Error, subject: 
   throw reply;
 }
 
+/** Tells from the server's version whether its INFO accepts several sections. */
 const detectMultipleSections = (info: string): 'supported' | 'unsupported' =>
   /^redis_version:[1-6]\./m.test(info) ? 'unsupported' : 'supported';
 
@@ -125,6 +126,7 @@ export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<R
         client,
         isCluster ? [...writeCheckCommands, ['cluster', 'nodes']] : writeCheckCommands,
       );
+      // The first three replies are those to `writeCheckCommands`.
       const [_ping, _minReplicas, clusterInfo, clusterNodes] = replies;
       const cluster = isCluster ? parseRedisCluster(clusterInfo, clusterNodes) : null;
       return {
@@ -158,7 +160,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
     ...(isActiveReplica && { active: true }),
     masterAddress: hasMaster ? `${info.get('master_host') ?? ''}:${info.get('master_port') ?? ''}` : null,
     link: hasMaster ? (info.get('master_link_status') ?? null) : null,
-    // An ID of all zeros means that it is not set.
+    // The pattern skips an ID of all zeros, which means that it is not set.
     replicationIds: ['master_replid', 'master_replid2']
       .map((name) => info.get(name)?.match(/^(?!0+$).+/)?.[0])
       .filter((id) => id != null),
@@ -173,7 +175,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
     loading: info.get('loading') === '1',
     ...(isReplica && info.get('slave_priority') === '0' ? { neverMaster: true } : {}),
     ...(info.get('replica_announced') === '0' && { isUnannounced: true }),
-    // github.com/oliver006/redis_exporter/issues/597
+    // ElastiCache names itself as the operating system (github.com/oliver006/redis_exporter/issues/597).
     ...(info.get('os') === 'Amazon ElastiCache' && { provider: 'ElastiCache' }),
     ...findExhaustedResource(info),
   };
@@ -266,6 +268,7 @@ export function parseRedisCluster(info: unknown, nodes: unknown): RedisClusterVi
         address: address.replace(/@.*$/, ''),
         masterId: master === '-' || master === '' ? null : master,
         failed: flagList.includes('fail'),
+        // An entry in brackets is a slot that is being moved, and is not counted.
         slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + countSlots(range), 0),
         ...(flagList.includes('myself') ? { self: true as const } : {}),
       };
