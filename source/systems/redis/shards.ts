@@ -1,3 +1,7 @@
+/**
+ * Judges a Redis Cluster, in which each *shard*, a master with its replicas, holds a share of the keys. It also finds
+ * the nodes that look for their peers at old addresses.
+ */
 import { isIP } from 'node:net';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
@@ -83,7 +87,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
     ...uncheckedReasons(all),
   );
   if (isServing) findings.push(...unreplicatedShardReasons(shards));
-  if (responding.length === nodes.length) findings.push(...stalePeerReasons(view, nodes));
+  if (responding.length === nodes.length) findings.push(...vanishedNodeReasons(view, nodes));
 
   // A node that rejects all clients counts as an outage if no other node takes its writes, and else as degraded.
   const isNeeded = (node: RedisNode): boolean => masters.includes(node) || nonClusterNodes.includes(node);
@@ -108,13 +112,16 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   return { report, reasons };
 }
 
-/** Reports the failed nodes that none of the members accounts for. All of `nodes` must have answered. */
-function stalePeerReasons(view: RedisClusterView, nodes: readonly RedisNode[]): readonly Finding[] {
+/**
+ * Reports the failed nodes that the cluster lists, but that are none of the members. All of `nodes` must have answered.
+ */
+function vanishedNodeReasons(view: RedisClusterView, nodes: readonly RedisNode[]): readonly Finding[] {
+  // Without containers, paws-top cannot tell that no server runs at an address.
   if (nodes.some(({ container }) => container === '')) return [];
 
   const gone = view.nodes.filter(({ id, failed }) => failed && findNodeById(nodes, id) == null);
   return gone.map(({ id, address, slots }) => {
-    // Only the servers that share a container have their port in these aliases.
+    // Look for a member in the container at that address. Only servers that share a container have aliases with a port.
     const neighbour = nodes.find(({ aliases }) =>
       aliases.some((alias) => alias.startsWith(`${hostOfAddress(address)}:`)),
     );
@@ -211,18 +218,20 @@ function clusterDownText(shards: readonly Shard[], view: RedisClusterView, nodes
 const formatSlotShare = (slots: number): string => `${Math.round((100 * slots) / allSlots)} %`;
 
 type Node = NonNullable<Snapshot['redis']>[number];
-type StalePeer = { readonly node: Node; readonly peer: Node; readonly address: string };
+/** `node` looks for `peer` at `address`, which is no longer that of `peer`. */
+type StaleAddress = { readonly node: Node; readonly peer: Node; readonly address: string };
 
 const findIp = ({ aliases }: Node): string | undefined => aliases.find((alias) => isIP(alias) !== 0);
 
 /** Lists the peers that answer paws-top, but that a node takes for failed at an address that is not theirs. */
-export function listStalePeers(nodes: readonly Node[]): readonly StalePeer[] {
+export function listStaleAddresses(nodes: readonly Node[]): readonly StaleAddress[] {
   const answering = nodes.filter(({ reading, container }) => reading.status === 'ok' && container !== '');
-  const stale: StalePeer[] = [];
+  const stale: StaleAddress[] = [];
   for (const node of answering) {
     const view = node.reading.value?.cluster;
     for (const { id, address, failed, self } of view?.nodes ?? []) {
-      const peer = !self && (failed || !view?.ok) ? findNodeById(answering, id) : undefined;
+      const mayBeUnreachable = !self && (failed || !view?.ok);
+      const peer = mayBeUnreachable ? findNodeById(answering, id) : undefined;
       if (peer === undefined || findIp(peer) === undefined) continue;
       if (findMemberByAddress([peer], address) === null) stale.push({ node, peer, address });
     }
@@ -230,9 +239,12 @@ export function listStalePeers(nodes: readonly Node[]): readonly StalePeer[] {
   return stale;
 }
 
-/** Nodes keep each other's addresses in nodes.conf. If all of them change at once, no node can tell the others. */
+/**
+ * Finds a cluster that is down because its nodes have new addresses. Nodes keep each other's addresses in nodes.conf,
+ * and if all of them change at once, no node can tell the others.
+ */
 function findChangedAddresses(nodes: readonly Node[]): Finding | null {
-  const stale = listStalePeers(nodes);
+  const stale = listStaleAddresses(nodes);
   const [first] = stale;
   // All nodes must answer. With one down, addresses that the nodes announce on purpose would look stale too.
   if (first === undefined || nodes.some(({ reading }) => reading.status !== 'ok')) return null;

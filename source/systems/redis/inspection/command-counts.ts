@@ -10,7 +10,7 @@ import { withRedisReader } from '../probes/reader.ts';
  * XGROUP fails if the group exists. Case is ignored, as a module's commands may be in capitals: `cmdstat_FT.CREATE`
  * (redis/redis#14894).
  */
-const notWork =
+const ignoredCommands =
   /^(?:auth|hello|client|ping|info|role|config|command|cluster|sentinel|acl|module|latency|slowlog|memory|debug|readonly|psync|sync|replconf|multi|exec|discard|xgroup|bgsave|bgrewriteaof|\w+\.(?:create|reserve))(?:\||$)/i;
 /** The common health check `redis-cli incr ping` passes despite these errors, so its rejections are not counted. */
 const healthCheck = { command: 'incr', errors: ['NOAUTH', 'READONLY'] };
@@ -32,7 +32,7 @@ export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoin
     const mayBeHealthCheck = name === healthCheck.command && healthCheck.errors.some((code) => code in errors);
     const failed = Number(failedCalls) + (mayBeHealthCheck ? 0 : Number(rejected));
     // A rejected command is not counted as a call.
-    if (failed > 0 && !notWork.test(name))
+    if (failed > 0 && !ignoredCommands.test(name))
       commands[name.toUpperCase()] = { succeeded: Number(calls) - Number(failedCalls), failed };
   }
 

@@ -16,7 +16,9 @@ const outputBufferCause = (flag: string, kind: string) => ({
  */
 export const droppedClientRules: LogRules = {
   alsoProblems: /Evicting client: /,
+  // This matches the description of any client but a MONITOR.
   lostWork: /\bid=\d+ addr=\S+ flags=(?!\w*O)/,
+  // These fields of the description are left out of a quoted line, so that its cause stays visible.
   clutter: / (?:laddr|fd)=.{0,500}?(?= flags=)| db=\d+ sub=\d+(?: [\w-]+=\S*)+| \(qbuf initial bytes: .*/g,
   recurringCauses: [
     outputBufferCause('S', 'replica'),

@@ -157,6 +157,7 @@ const inspectServer = ({ access, details }: ExaminedMember, context: InspectionC
       if (resyncFindings !== null) findings.push(...resyncFindings);
     }
 
+    // A missing masterauth matters only if Sentinels can turn this node into a replica.
     const readsPasswords = context.snapshot.sentinel?.length && !context.hasKnownProblem('redis', member);
     const passwordUse = readsPasswords ? await readPasswordUse(reader, member) : null;
     return { gauges: buildGauges(member, info), findings, passwordUse };

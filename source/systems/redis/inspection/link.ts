@@ -1,4 +1,9 @@
-/** Checks a client's TLS, login and database against a Redis server's settings, without trying the client's login. */
+/**
+ * Finds out why a client cannot connect to Redis or to a Sentinel. It compares the client's TLS, login and database
+ * with the server's settings, without trying the client's login. It also lists the links between the nodes.
+ *
+ * In a `LinkAttempt`, `settings` are the client's, and `error` is what the client has logged, if anything.
+ */
 
 import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
@@ -16,11 +21,14 @@ import {
   nameServerPassword,
 } from '../../contract/diagnosis/links.ts';
 import { withRedisReader } from '../probes/reader.ts';
-import { listStalePeers } from '../shards.ts';
+import { listStaleAddresses } from '../shards.ts';
 import { readUsers } from './users.ts';
 
-type Facts = {
+/** What the server tells about itself. `users` and `databases` are absent if it could not be asked. */
+type ServerFacts = {
+  /** The ACL rules of each user. */
   readonly users?: ReadonlyMap<string, readonly string[]>;
+  /** Protected mode is in effect, so the server admits only clients on its loopback. */
   readonly isProtected: boolean;
   readonly databases?: number;
 };
@@ -37,7 +45,7 @@ export async function checkRedisLink(attempt: LinkAttempt): Promise<LinkCheck> {
     : { problem };
 }
 
-async function readFacts({ server, error: clientError }: LinkAttempt): Promise<Facts> {
+async function readFacts({ server, error: clientError }: LinkAttempt): Promise<ServerFacts> {
   try {
     return await withRedisReader(server.access, async (reader) => {
       const users = await readUsers(reader);
@@ -56,7 +64,10 @@ async function readFacts({ server, error: clientError }: LinkAttempt): Promise<F
   }
 }
 
-function checkTransport({ settings, server, error, sourceAddress }: LinkAttempt, facts: Facts): LinkProblem | null {
+function checkTransport(
+  { settings, server, error, sourceAddress }: LinkAttempt,
+  facts: ServerFacts,
+): LinkProblem | null {
   const { name } = server.access.member;
   if (facts.isProtected && sourceAddress !== '127.0.0.1') {
     const fix = `Give ${name} and its clients a password (--requirepass).`;
@@ -81,7 +92,7 @@ function checkTransport({ settings, server, error, sourceAddress }: LinkAttempt,
   return null;
 }
 
-function checkLogin({ settings, server, error }: LinkAttempt, { users }: Facts): LinkProblem | null {
+function checkLogin({ settings, server, error }: LinkAttempt, { users }: ServerFacts): LinkProblem | null {
   const { member, credentials } = server.access;
   const { password } = settings;
   const user = settings.user ?? 'default';
@@ -94,20 +105,23 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: Facts):
     const [enabled = 'default'] = [...users].find(([, other]) => other.includes('on')) ?? [];
     const state = rules === undefined ? 'does not exist' : 'is disabled';
     const fix = `${adviseSetting(settings, 'user', enabled)}, with that user's password, or enable ${user} with ACL SETUSER.`;
+    // A client without a user in its settings may name one in its code, so only its error shows a problem.
     return settings.user !== null || isRejected ? toProblem(`the user ${user} ${state} on ${member.name}`, fix) : null;
   }
   // Some drivers only warn of a password that is not needed.
   if (rules?.includes('nopass'))
-    return fitsOpenServer(error, password)
+    return mayComeFromPasswordlessServer(error, password)
       ? toProblem(
           `it sends a password, but ${member.name} has none`,
           `Remove ${setting}, or start ${member.name} with --requirepass.`,
         )
       : null;
 
-  const isRight =
+  // An ACL lists each password as `#` and its hash. Without a password or rules to compare, the client's error decides.
+  const matchesHash =
     password === null ? undefined : rules?.includes(`#${createHash('sha256').update(password).digest('hex')}`);
-  if (isRight ?? !isRejected) return null;
+  const isPasswordAccepted = matchesHash ?? !isRejected;
+  if (isPasswordAccepted) return null;
 
   const variable =
     user === (credentials.username ?? 'default') ? nameServerPassword(server, credentials.password) : null;
@@ -121,7 +135,7 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: Facts):
  * Whether a server without a password can send this error: never NOAUTH, and WRONGPASS only to an unknown user
  * (src/acl.c).
  */
-function fitsOpenServer(error: LinkAttempt['error'], password: string | null): boolean {
+function mayComeFromPasswordlessServer(error: LinkAttempt['error'], password: string | null): boolean {
   if (error?.kind !== 'login' || /NOAUTH|Authentication required/.test(error.text)) return false;
   return password !== null || !/WRONGPASS|invalid (?:username-)?password/.test(error.text);
 }
@@ -134,15 +148,21 @@ function checkColon({ settings, error }: LinkAttempt): LinkProblem | null {
   return { step: 'login', text, fix: `Put a colon before ${setting}, right after the two slashes.` };
 }
 
-function checkDatabase({ settings, server }: LinkAttempt, { databases }: Facts): LinkProblem | null {
-  if (!databases || !(Number(settings.database) >= databases)) return null;
+function checkDatabase({ settings, server }: LinkAttempt, { databases }: ServerFacts): LinkProblem | null {
+  if (!databases) return null;
+  const isOutOfRange = Number(settings.database) >= databases;
+  if (!isOutOfRange) return null;
+
   const text = `the database ${settings.database} is out of range: ${server.access.member.name} has ${databases}`;
   return { step: 'database', text, fix: `${adviseSetting(settings, 'database', `a number below ${databases}`)}.` };
 }
 
-/** Lists each replica's link to its master. A cluster node without a master gets its first stale link instead. */
+/**
+ * Lists each replica's link to its master. For a Redis Cluster node that is no replica, it lists the first link to a
+ * peer's old address, if there is one.
+ */
 export function listPeerLinks({ redis }: Snapshot): readonly MemberLink[] {
-  const stale = listStalePeers(redis ?? []);
+  const stale = listStaleAddresses(redis ?? []);
   const links: MemberLink[] = [];
   for (const node of redis ?? []) {
     const { status, value } = node.reading;
@@ -161,7 +181,10 @@ export function listPeerLinks({ redis }: Snapshot): readonly MemberLink[] {
   return links;
 }
 
-/** ACL users are not replicated, so a failover may leave the user of a Sentinel's client on the former master. */
+/**
+ * Finds a user that exists on a replica but not on the master, for a Sentinel's client whose login is rejected. ACL
+ * users are not replicated, so a failover may leave one behind on the former master.
+ */
 export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProblem | null> {
   const {
     settings: { user, database },
@@ -173,7 +196,8 @@ export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProb
   if (error?.kind !== 'login') return null;
 
   const masters = snapshot.sentinel?.find(({ name }) => name === server.access.member.name)?.reading.value?.masters;
-  const master = masters?.find(({ name }) => name === (database ?? name));
+  // For a Sentinel's client, `database` holds the master's name.
+  const master = masters?.find(({ name }) => database == null || name === database);
   if (master === undefined) return null;
 
   const members = servers.map(({ access }) => access.member).filter(({ system }) => system === 'redis');
@@ -186,7 +210,7 @@ export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProb
   const [current, ...replicas] = await Promise.all(reads);
   if (!current?.users.length) return null;
 
-  const isLeftBehind = (name: string): boolean => name === (user ?? name) && !current.users.includes(name);
+  const isLeftBehind = (name: string): boolean => (user == null || name === user) && !current.users.includes(name);
   const former = replicas.find(({ users }) => users.some(isLeftBehind));
   if (former === undefined) return null;
 
@@ -196,7 +220,10 @@ export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProb
   return { step: 'login', text, fix };
 }
 
-/** A Sentinel only tells the client where to go next, so that address must work from the client's place too. */
+/**
+ * Checks a client that connects to a Sentinel. It must speak Sentinel's protocol, name a known master (in
+ * `settings.database`), and reach the address that the Sentinel gives it.
+ */
 export function findSentinelProblem({
   settings,
   server,

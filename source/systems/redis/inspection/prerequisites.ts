@@ -84,8 +84,8 @@ export const readRedisPrerequisites: PrerequisiteReader = async (target, context
   return readWithHandshake(target.access, async (reader) => {
     const tls = await readSettings(reader, 'tls-*');
     const { clock } = await readServerInfo(reader);
-    const isWatched = context.snapshot.sentinel?.length && (status.role === 'slave' || status.replicas.length > 0);
-    const obstacle = isWatched ? await findLoginObstacle(reader, name) : null;
+    const mayChangeRole = context.snapshot.sentinel?.length && (status.role === 'slave' || status.replicas.length > 0);
+    const obstacle = mayChangeRole ? await findLoginObstacle(reader, name) : null;
     const hasTls = Number(tls['tls-port']) > 0;
     const readTlsSetting = (setting: string): string | null => stringOrNull(tls[setting]);
     const certificateFiles = hasTls ? listCertificateFiles(certificateSettings, readTlsSetting) : [];
@@ -116,7 +116,10 @@ async function findLoginObstacle(reader: RedisReader, member: string): Promise<F
   return createObstacle('redis', member, text, `On ${member}, run CONFIG SET masterauth PASSWORD and CONFIG REWRITE.`);
 }
 
-/** A setting that may not be read gets the value that causes no finding. */
+/**
+ * Reads which passwords are set. A setting that may not be read causes no finding: masterauth then counts as set, and
+ * requirepass as not set.
+ */
 export async function readPasswordUse(reader: RedisReader, member: string): Promise<PasswordUse> {
   const { masterauth } = await readSettings(reader, 'masterauth');
   const { requirepass } = await readSettings(reader, 'requirepass');

@@ -20,14 +20,15 @@ export async function findUnwritableFolder(target: ExaminedMember, configFile: s
   // Running `test -w` in the container is expensive, so first look for a sign in the folder's mode or in the log.
   const { id } = details.container;
   const folder = posix.dirname(configFile);
-  const isOwnFolder = platform.local && details.pid !== null ? await isWritableByOwner(details.pid, folder) : null;
-  if (isOwnFolder === true) return [];
-  if (isOwnFolder === null && !(await hasFailedToSave({ platform, id }))) return [];
+  const isWritableByMode = platform.local && details.pid !== null ? await isWritableByOwner(details.pid, folder) : null;
+  if (isWritableByMode === true) return [];
+  if (isWritableByMode === null && !(await hasFailedToSave({ platform, id }))) return [];
 
   const processes = await requireCapability(platform, 'processes')({ id, pid: details.pid });
   const user = processes.find(({ argv }) => argv.includes('[sentinel]'))?.owner;
   const options = user === undefined || platform.rootless ? {} : { user };
   const { exitCode } = await requireCapability(platform, 'control').command(id, ['test', '-w', folder], options);
+  // Only the exit code 1 means "not writable". Any other failure is that of running the test.
   if (exitCode !== 1) return [];
 
   const { name } = access.member;
@@ -44,12 +45,15 @@ async function hasFailedToSave(log: ContainerLog): Promise<boolean> {
   return lines.some(({ text }) => text.includes('not able to save'));
 }
 
-/** Returns null if the folder's mode does not tell, or may not be read. */
+/**
+ * Whether the process owns the folder and may write to it. Null if the folder's mode does not tell, or may not be read.
+ */
 async function isWritableByOwner(pid: number, folder: string): Promise<boolean | null> {
   const reading = Promise.all([stat(`/proc/${pid}/root${folder}`), readFile(`/proc/${pid}/status`, 'utf8')]);
   const [stats, status = ''] = (await reading.catch(ignoreError('read the mode of a folder'))) ?? [];
   if (stats === undefined) return null;
-  if ((stats.mode & 0o200) === 0) return false;
+  const ownerWriteBit = 0o200;
+  if ((stats.mode & ownerWriteBit) === 0) return false;
   // A root process may be an entrypoint that runs the Sentinel as another user.
   return stats.uid !== 0 && stats.uid === Number(/^Uid:\s+(\d+)/m.exec(status)?.[1]) ? true : null;
 }
