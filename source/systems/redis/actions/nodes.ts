@@ -1,3 +1,7 @@
+/**
+ * Sessions with Redis servers and Sentinels, and the single commands from which switchovers, resets and starts are
+ * built.
+ */
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../../base/fields.ts';
@@ -79,6 +83,7 @@ export async function readPriorityHold(node: RedisNodeHandle): Promise<'none' | 
   if ((await readReplicaPriority(node)) !== 0) return 'none';
   const [reply] = await node.session.send(['config', 'get', 'cluster-announce-hostname']);
   const label = stringOrEmpty(redisReplyToObject(reply)['cluster-announce-hostname']);
+  // The script's label contains a time in epoch ms, which tells it from a real host name.
   if (!/\.\d{13}\./.test(label)) return 'none';
   return label.startsWith('waiting.') ? 'certain' : 'possible';
 }

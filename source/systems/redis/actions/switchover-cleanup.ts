@@ -88,7 +88,7 @@ export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: 
   }
 }
 
-/** `data` has the earlier priority of each member. */
+/** Runs the clean-up from a journal entry, whose `data` has the earlier priority of each member. */
 export const undoRedisSwitchover: RunUndo = async ({ name, data }, { platform, access }) => {
   const priorities = Object.entries(data).map(([member, priority]) => ({ member, priority: Number(priority) }));
   const summary = await cleanUpRedisSwitchover({ op: 'redis-settle', name, priorities }, access);
