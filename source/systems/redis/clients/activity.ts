@@ -12,6 +12,7 @@ const housekeeping = /^(acl|auth|client|cluster|command|config|hello|info|ping|p
 const counterPattern = /^cmdstat_([^:]+):calls=(\d+),usec=(\d+)/gm;
 const sessionsIntervalMs = 4_000;
 
+/** One command's statistics: all `calls`, those of them that paws-top sent, and their total duration. */
 type Counter = Readonly<Record<'calls' | 'ownCalls' | 'ms', number>>;
 
 export const openRedisActivityProbe: OpenProbe<MemberActivity> = (access, timeoutMs) => {
@@ -19,7 +20,7 @@ export const openRedisActivityProbe: OpenProbe<MemberActivity> = (access, timeou
   let previous: { readonly at: number; readonly counters: ReadonlyMap<string, Counter> } | null = null;
   /** Null once CLIENT LIST has failed. It is not sent again, because that would add to the server's error counts. */
   let sessions: readonly Session[] | null = [];
-  let sessionsAt = 0;
+  let nextSessionsAt = 0;
 
   return createRedisCommandProbe(access, timeoutMs, async (send, subject) => {
     const [statistics, replication] = await send([
@@ -33,8 +34,8 @@ export const openRedisActivityProbe: OpenProbe<MemberActivity> = (access, timeou
     if (previous !== null) window.add(at - previous.at, subtractCounters(counters, previous.counters));
     previous = { at, counters };
 
-    if (sessions !== null && at >= sessionsAt) {
-      sessionsAt = at + sessionsIntervalMs;
+    if (sessions !== null && at >= nextSessionsAt) {
+      nextSessionsAt = at + sessionsIntervalMs;
       sessions = await readRedisSessions(send, subject).catch(ignoreError('list the clients of Redis', null));
     }
     return { sessions: sessions ?? [], statements: listStatements(window) };
