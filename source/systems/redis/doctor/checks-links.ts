@@ -1,3 +1,4 @@
+/** The doctor's checks of why a replica cannot replicate, and of nodes whose password has changed. */
 import type { Finding } from '../../../model/finding.ts';
 import { diagnoseReplicationFromLog } from '../../advice/facts-state.ts';
 import type { CrashCause } from '../../advice/restart-causes.ts';
@@ -108,7 +109,8 @@ export const linkRestoredPattern =
 function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): readonly CheckFinding[] {
   const reasons = stackState?.report.verdict.reasons ?? [];
   const broken = nonReplicatingRedisNodes(stackState);
-  // Only the verdict decides what is a loop, so that the doctor and `status` agree.
+  // A loop is a replica that starts its synchronisation over and over. Only the verdict decides what counts as one, so
+  // that the doctor and `status` agree.
   const loops = reasons.filter(({ code }) => code === 'redis.starting-over');
   const others = broken.filter(({ name }) => !loops.some(({ member }) => member === name));
 

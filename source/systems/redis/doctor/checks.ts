@@ -177,8 +177,9 @@ function withoutFailingRewrite(check: DoctorCheck): DoctorCheck {
   );
   if (fix === check.fix) return check;
 
+  // For a finding that names no member, a file on any node counts.
   const hasFile = ({ member }: Finding, { redis }: DoctorFacts): boolean =>
-    redis.some((node) => node.member === (member ?? node.member) && node.configFile !== null);
+    redis.some((node) => (member == null || node.member === member) && node.configFile !== null);
   const find: DoctorCheck['find'] = (facts) =>
     check.find(facts).map((finding) => (hasFile(finding, facts) ? finding : { ...finding, fix }));
   return { ...check, find };
