@@ -88,8 +88,9 @@ async function findShardKeys(
 const slotRefresh = { intervalMs: 50, timeoutMs: 1_000 };
 
 /**
- * Returns the nodes of a slot as `seeds`, to which `refresh` adds new ones in the background. CLUSTER SLOTS may not list
- * a new replica until it has taken over.
+ * Returns the nodes of a slot as `seeds`. `refresh` asks the cluster's other nodes in turn, in the background, and adds
+ * new nodes to that same array. That is needed because CLUSTER SLOTS may not list a new replica until it has taken
+ * over.
  */
 function followSlot(directory: ServerDirectory, shard: Shard, { run, slot }: ShardKey, allNodes: readonly string[]) {
   const seeds = [...shard.nodes];

@@ -1,4 +1,7 @@
-/** The ledger holds the IDs of a drill's test writes, which are read back afterwards to find lost ones. */
+/**
+ * Stores the ledger in Redis: the IDs of a drill's test writes, which are read back afterwards to find lost ones. The
+ * heartbeat and the relay also use this file's functions that open a connection and classify a write's error.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
@@ -99,11 +102,13 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
       return new Set(ids.map(String).filter((id) => id !== placeholderElement));
     },
     async explainMissing(member, isOldestMissing) {
+      // An eviction removes the whole key, so it cannot explain a loss that has spared the oldest write.
       if (!isOldestMissing) return null;
       const replies = await sendToMaster(requireLedgerMemberAccess(access, member), evictionCommands);
       return explainEviction(evictionsBefore, replies ?? []);
     },
     durability: async () => describeRedisDurability(await sendToAnyMaster(...durabilityCommands)),
+    // Repeats the deletion until no node has the key, because a replica that is promoted would bring it back.
     async clean() {
       const deadline = performance.now() + deletionTimeoutMs;
       for (;;) {
