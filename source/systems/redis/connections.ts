@@ -1,3 +1,4 @@
+/** Builds what an application needs to connect to Redis: URLs, environment variables, and code for client libraries. */
 import type { Credentials, MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,
@@ -92,6 +93,7 @@ function buildEnvironment(
 
 const usesTls = ({ tls }: MemberAccess): boolean => tls !== false;
 
+/** Pairs each node's address on the stack's network with its address on this machine, where the two differ. */
 function listNatMappings(
   nodes: readonly MemberAddress[],
   memberConnections: ConnectionStringInput,
@@ -164,7 +166,7 @@ function formatRedisUrl(
 const withTlsNote = ({ tls }: RedisSetup, note: string): string =>
   tls.node || tls.sentinel ? `${note} Add your CA and a client certificate if the server requires them.` : note;
 
-type Monitored = RedisSetup & { readonly masterName: string };
+type SetupWithSentinels = RedisSetup & { readonly masterName: string };
 
 function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
   const { sentinels, masterName, natMappings } = redis;
@@ -202,11 +204,12 @@ function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
 /** A paused Sentinel accepts connections and never answers; without a timeout a client does not try the next one. */
 const timeoutSeconds = 3;
 
-const optionIfSet = (name: string, value: string): readonly string[] => (value === '' ? [] : [`${name}${value}`]);
+/** Returns `prefix` and `value` joined, as a list to spread. The list is empty if the value is. */
+const optionIfSet = (prefix: string, value: string): readonly string[] => (value === '' ? [] : [`${prefix}${value}`]);
 const encodeOrEmpty = (value: string | null, encode = toStringLiteral): string => (value === null ? '' : encode(value));
 
 function ioredisSnippet(
-  { sentinels, masterName, credentials, natMappings, tls }: Monitored,
+  { sentinels, masterName, credentials, natMappings, tls }: SetupWithSentinels,
   password: PasswordFormatter,
 ) {
   const { node, sentinel } = credentials;
@@ -227,7 +230,10 @@ function ioredisSnippet(
   return `new Redis({ ${options.join(', ')} })`;
 }
 
-function redisPySnippet({ sentinels, masterName, credentials, tls }: Monitored, password: PasswordFormatter): string {
+function redisPySnippet(
+  { sentinels, masterName, credentials, tls }: SetupWithSentinels,
+  password: PasswordFormatter,
+): string {
   const { node, sentinel } = credentials;
   // Where sentinel_kwargs is given, the Sentinels do not inherit socket_timeout (redis/sentinel.py, Sentinel.__init__).
   const sentinelKwargs = [
@@ -249,7 +255,7 @@ function redisPySnippet({ sentinels, masterName, credentials, tls }: Monitored, 
 }
 
 const springProperties = (
-  { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
+  { sentinels, masterName, credentials: { node, sentinel }, tls }: SetupWithSentinels,
   password: PasswordFormatter,
 ): string =>
   [

@@ -1,4 +1,7 @@
-/** Works out which files a Redis server would load and write if it started now. */
+/**
+ * Works out which files a Redis server would load and write if it started now, so that the guard knows where its data
+ * is. `askRedisSetup` asks a running server, and `readRedisSetup` reads its command and configuration.
+ */
 import { posix } from 'node:path';
 import { arrayOrEmpty } from '../../base/fields.ts';
 import type { MemberAccess } from '../../model/access.ts';
@@ -53,7 +56,10 @@ const isNeutral = (command: ProgramCommand): boolean =>
   (/^(set|mkdir|chown|chmod|echo|sleep|sysctl|umask|ulimit)$/.test(command.program) &&
     !command.args.some((arg) => arg.includes('>')));
 
-/** Replaces the call of a start script with its commands, if it can be read and starts the server itself. */
+/**
+ * Returns the container's commands. The call of a start script is replaced with the script's own commands, if it can be
+ * read and starts the server itself. `script` is its path then.
+ */
 async function followScript(
   { argv, env }: ServerSettings,
   read: ReadContainerFile,
@@ -68,7 +74,7 @@ async function followScript(
   return { commands: [...commands.slice(0, commands.indexOf(call)), ...inner], script: call.path };
 }
 
-/** Returns null if the file, or one that it includes, cannot be read. */
+/** Reads a configuration file with its includes. Returns null if any of these files cannot be read. */
 async function readDirectives(path: string, read: ReadContainerFile): Promise<Record<string, string> | null> {
   let isComplete = true;
   const text = await expandIncludes(`include ${path}`, /^\s*include\s+["']?(.*?)["']?\s*$/i, async (name) => {
@@ -81,6 +87,7 @@ async function readDirectives(path: string, read: ReadContainerFile): Promise<Re
 
 /** Whether options may be hidden from us: in a shell expression, an include, standard input (`-`), or a variable. */
 function hasHiddenOptions(args: readonly string[], env: ServerSettings['env']): boolean {
+  // A password may contain any character, so the value of an option such as --requirepass is skipped.
   const withoutPasswords = args.filter((_, index) => !/^--.*(pass|auth)$/.test(args[index - 1] ?? ''));
   return (
     withoutPasswords.some((arg) => /[$`<]|\s--|^--include|^-$/.test(arg)) ||
@@ -88,6 +95,16 @@ function hasHiddenOptions(args: readonly string[], env: ServerSettings['env']): 
   );
 }
 
+/** Returns the host in a `replicaof HOST PORT` setting. Undefined if there is none, or for `replicaof no one`. */
+function findDeclaredMaster(options: readonly string[], directives: Record<string, string> | null): string | undefined {
+  const upstream = ['replicaof', 'slaveof']
+    .map((name) => optionValue(options, name) ?? directives?.[name])
+    .find(Boolean);
+  const host = upstream?.match(/[^\s"']+/)?.[0];
+  return host?.toLowerCase() === 'no' ? undefined : host;
+}
+
+/** Reads the setup from the server's options and configuration file. It is certain only if nothing can override them. */
 export async function readRedisSetup(settings: ServerSettings, read: ReadContainerFile): Promise<DataSetup> {
   const { commands, script } = await followScript(settings, read);
   // The official entry point passes options or a file on to the server (docker-library/redis, docker-entrypoint.sh).
@@ -95,29 +112,27 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
 
   // Split an argument with several options or a shell expression, so that a printed value never includes a password.
   const args = server?.args.flatMap((arg) => arg.split(/\s+(?=--|[$`])/)) ?? [];
-  const operand = args.slice(0, 1).find((arg) => !arg.startsWith('-'));
-  const path = operand?.match(/^[\p{L}\w./@+-]+$/u)?.[0];
+  // The first argument names the configuration file, unless it is an option. Only a plain path can be read.
+  const fileArgument = args.slice(0, 1).find((arg) => !arg.startsWith('-'));
+  const path = fileArgument?.match(/^[\p{L}\w./@+-]+$/u)?.[0];
   const source = path ?? script;
   const directives = path === undefined ? {} : await readDirectives(path, read);
   const setting = (name: string): string | null => optionValue(args, name) ?? directives?.[name] ?? null;
   const files = describeFiles((name) => optionValue(optionsInVariables(settings.env), name) ?? setting(name));
-  const options = [...args, ...optionsInVariables(settings.env)];
-  const upstream = ['replicaof', 'slaveof']
-    .map((name) => optionValue(options, name) ?? directives?.[name])
-    .find(Boolean);
-  const host = upstream?.match(/[^\s"']+/)?.[0];
-  // `replicaof no one` declares a master.
-  const master = host?.toLowerCase() === 'no' ? undefined : host;
+  const master = findDeclaredMaster([...args, ...optionsInVariables(settings.env)], directives);
   if (server === undefined || directives === null) {
+    // Some settings are unknown, so the files are reported only if a known one turns appendonly on.
     const showsAppendOnly = files.loads !== files.snapshot;
     return { directory: setting('dir'), ...(showsAppendOnly && files), master, source, isCertain: false };
   }
 
   const others = commands.filter((command) => command !== server && !isNeutral(command));
+  // Another command may rewrite the file, change the directory, or start a server with other settings.
   const mayBeOverridden =
     others.some((command) => source !== null || command.program === 'cd' || isScript(command)) ||
     others.some(redisDiscovery.matchesCommand) ||
     (await mayEntrypointSet(dataSettingInScript, commands, read));
-  const isCertain = operand === path && !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
+  const isFileKnown = fileArgument === path;
+  const isCertain = isFileKnown && !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
   return { directory: setting('dir') ?? '.', ...files, isReplica: master !== undefined, master, source, isCertain };
 }

@@ -34,7 +34,10 @@ function toLocation(directory: string | null, appendOnly: string | null, save: s
   return { directories, saves: areSnapshotsOff(save) ? 'never' : 'periodically' };
 }
 
-/** Returns null if the server does not tell. @throws StackError, also if CONFIG is renamed or denied */
+/**
+ * Asks a running server where and when it saves. Null if it does not tell. @throws StackError, also if CONFIG is
+ * renamed or denied
+ */
 async function askServer(access: MemberAccess): Promise<DataLocation | null> {
   const commands = ['dir', 'appendonly', 'save'].map((name): RedisCommand => ['config', 'get', name]);
   const replies = await withRedisSession(access, (session) => session.send(...commands));
@@ -92,6 +95,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   refills: ({ masters }, keepsFiles) => (masters === undefined || keepsFiles ? 'yes' : 'no'),
   sources: ({ master, members }) =>
     members.filter(({ name, role }) => name === master || role === 'master').map(({ name }) => name),
+  // Lists the servers that are known to belong to no replication. A `masterName` means that Sentinels watch `master`.
   standalone({ master, masterName, masters, members }) {
     if (masters !== undefined) return [];
     if (members.length === 1 && masterName === null) return members.map(({ name }) => name);

@@ -14,7 +14,10 @@ const serverProgram = /^(redis|valkey|keydb)-server$/;
 /** In process listings, a Sentinel has `[sentinel]` in its process title. */
 const isSentinel = (args: readonly string[]): boolean => args.includes('--sentinel') || args.includes('[sentinel]');
 
-/** Whether Redis listens only inside its container, according to its process title (`redis-server 127.0.0.1:6379`). */
+/**
+ * Whether Redis is only a private helper of another service in its container: its process title shows the loopback or a
+ * socket (`redis-server 127.0.0.1:6379`), and the container listens on other ports.
+ */
 function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig): boolean {
   const [, port] = /^(?:127\.[\d.]+|unixsocket):(.*)$/.exec(title) ?? [];
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
@@ -22,8 +25,9 @@ function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig
 
 /** Returns the port from a title such as `*:7001`, or from `--port`. Null on the loopback, where a server is private. */
 function instancePort(args: readonly string[]): number | null {
-  const [, host = optionValue(args, 'bind'), port = optionValue(args, 'port')] =
-    /^([^-\s]\S*):(\d+)$/.exec(args[0] ?? '') ?? [];
+  const [, hostInTitle, portInTitle] = /^([^-\s]\S*):(\d+)$/.exec(args[0] ?? '') ?? [];
+  const host = hostInTitle ?? optionValue(args, 'bind');
+  const port = portInTitle ?? optionValue(args, 'port');
   return host?.startsWith('127.') ? null : parsePlainPort(port) || null;
 }
 
@@ -105,8 +109,9 @@ export function findBitnamiMaster(env: MemberConfig['env']): string | null {
 }
 
 /**
- * Finds the master that a server is told to replicate from, also in a script that writes its configuration.
- * REDIS_PEERS lists the included stack's nodes.
+ * Lists the servers that the configuration declares as one replication set: this server and the master that it is told
+ * to replicate from, also by a script that writes its configuration. In the included stack, whose scripts are in
+ * /etc/paws, REDIS_PEERS lists all nodes.
  */
 function findDeclaredSet(
   { args, env, file }: MemberConfig,
@@ -204,7 +209,10 @@ const listSentinelLogins = (config: MemberConfig): readonly Credentials[] =>
 /** The name of a variable that may hold a password. ALLOW_EMPTY_PASSWORD is only a flag. */
 const passwordVariable = /(?<!EMPTY_)(PASS(WORD|WD)?|PWD?|AUTH|SECRET)$/;
 
-/** A start script may take the password from a variable of any name. Those that name the server come first. */
+/**
+ * Appends guessed passwords, because a start script may take the password from a variable of any name. Variables that
+ * name the server come first.
+ */
 function withGuessedLogins({ env }: MemberConfig, logins: readonly Credentials[]): readonly Credentials[] {
   const names = Object.keys(env).filter((name) => passwordVariable.test(name));
   const related = names.filter((name) => /REDIS|VALKEY|KEYDB|SENTINEL|CACHE/.test(name));

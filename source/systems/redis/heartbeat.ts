@@ -1,3 +1,4 @@
+/** Proves that a master accepts writes: with the heartbeat, which writes once a second, or with a single test write. */
 import { arrayOrEmpty } from '../../base/fields.ts';
 import { errorMessageOf } from '../clients/failures.ts';
 import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../contract/heartbeat.ts';
@@ -5,6 +6,7 @@ import { classifyRedisWriteError, isRedisMaster, openRedisMemberClient } from '.
 
 const key = 'paws-top:heartbeat';
 const testKey = 'paws-top:proof';
+/** The keys that paws-top itself writes, and that therefore are no application's data. */
 export const probeKeys: readonly string[] = [key, testKey];
 /** This timeout matters only for a client that is shutting down. */
 const timeoutMs = 5_000;
@@ -32,6 +34,7 @@ export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, na
         return toFailedOutcome(error);
       }
     },
+    // Removes the fields that other paws-top processes have left behind.
     async sweep(isAbandoned) {
       const [fields, values] = await client.send([
         ['hkeys', key],

@@ -89,9 +89,10 @@ export function requiredRedisServicesByRole(
 }
 
 /**
- * Requires every Redis node and Sentinel that has data but is outside the profile. Moving the master back into the profile
- * needs a majority of all known Sentinels. Only they may move it, because every start relies on their saved state.
- * If the master's data is gone, no service can help, and `why` says what to look at.
+ * Requires every Redis node and Sentinel that has data but is outside the profile. All are needed, because moving the
+ * master's role back into the profile takes a majority of all known Sentinels. Only the Sentinels may move it, because
+ * every start relies on their saved state. If the master's data is gone, no service can help, and `why` says what to
+ * look at.
  */
 function requireRedisAndSentinels(master: string, declared: readonly DeclaredMember[]): RequiredMembers {
   const absent = declared.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);

@@ -1,3 +1,4 @@
+/** What the actions need to know about Redis: the impact of losing a node, and how to switch the master over. */
 import { formatDuration } from '../../base/format.ts';
 import {
   describeDowntimeEnd,
@@ -13,6 +14,9 @@ import { redisRestartRequirements } from './last-master.ts';
 import { redisScaleDownRules } from './scale-down.ts';
 import { longestSentinelTimeouts } from './sentinel/rules.ts';
 
+/** The estimate for the Sentinels' agreement, vote and promotion, after they have detected a failure. */
+const failoverMs = 3_000;
+
 export const redisLeadership: LeadershipOperations = {
   leader: ({ redis }) => redis?.master ?? null,
   candidates: ({ report: { redis } }, excluded) =>
@@ -24,7 +28,7 @@ export const redisLeadership: LeadershipOperations = {
     if (!hasCandidate)
       return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
     const detectionMs = longestSentinelTimeouts(state)?.downAfterMs;
-    const duration = detectionMs == null ? 'an unknown time' : `about ${formatDuration(detectionMs + 3_000)}`;
+    const duration = detectionMs == null ? 'an unknown time' : `about ${formatDuration(detectionMs + failoverMs)}`;
     return `${leader} is the master: writes stop for ${duration}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
   },
   switchoverImpact: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',

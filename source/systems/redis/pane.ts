@@ -1,3 +1,4 @@
+/** Lays out the overview's pane for Redis and Sentinel, and lists what its peers say about a member. */
 import { formatBytes, formatCount, formatLag, formatRate, plural, roleDisplayName } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -38,14 +39,14 @@ export const redisPane: SystemPane = {
       title: sentinel === null ? 'Redis' : titleWithSentinel,
       level: worstVerdictOf(view),
       facts: listTitleFacts(view),
-      summaryFacts: [...listTitleFacts(view), ...listFigures(redis?.members ?? [])],
+      summaryFacts: [...listTitleFacts(view), ...listSingleServerFigures(redis?.members ?? [])],
       sections: buildSections(view, options),
       emptyMessage: 'no member matches the filter',
     };
   },
 };
 
-function listFigures([server, ...others]: readonly RedisRow[]): readonly TextSpan[] {
+function listSingleServerFigures([server, ...others]: readonly RedisRow[]): readonly TextSpan[] {
   if (server?.reading !== 'ok' || others.length > 0) return [];
   const { memoryBytes, clients, opsPerSecond } = server;
   return [formatBytes(memoryBytes), `${formatCount(clients)} conn`, `${formatRate(opsPerSecond)} ops/s`].map((text) =>

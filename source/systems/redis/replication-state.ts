@@ -89,6 +89,7 @@ export function failureTolerance(
 
   // A replica that cannot log in to the next master is of no use for a second failover.
   const wouldLoseReplica = failoverCandidates.some(({ name }) => hasNote(snapshot, 'redis.masterauth', name));
+  // The master rejects writes once it has fewer replicas than min-replicas-to-write.
   const spareReplicas = Math.max(0, inSync.length - (liveMaster.status?.minReplicas ?? 0));
   return Math.min(wouldLoseReplica ? 1 : failoverCandidates.length, spareReplicas);
 }
@@ -96,6 +97,7 @@ export function failureTolerance(
 const hasNote = ({ evidence }: Snapshot, code: FindingCode, member: string): boolean =>
   evidence?.reasons.some((note) => note.code === code && note.member === member) === true;
 
+/** Whether the Sentinels look up host names, which can block them while the master's container is stopped. */
 export const mayFailoverStall = (snapshot: Snapshot): boolean =>
   (snapshot.sentinel ?? []).some(({ name }) => hasNote(snapshot, 'sentinel.host-names', name));
 

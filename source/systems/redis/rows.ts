@@ -1,3 +1,7 @@
+/**
+ * Builds a Redis server's row in the report, and the findings about a single server, such as why it rejects clients or
+ * writes. The rules for a master with replicas (rules.ts) and for a Redis Cluster (shards.ts) share them.
+ */
 import { formatBytes, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState } from '../../base/heartbeat.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -138,13 +142,17 @@ export function excludedReplicaReasons(replicas: readonly Pick<RedisNode, 'name'
   return noCandidateReasons('redis', exclusions, 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.');
 }
 
-/** Among several standalone servers, none is essential. A node that has yet to join a Redis Cluster takes no writes. */
+/**
+ * Reports a standalone server whose writes fail. That is only `degraded`, because none of several such servers is
+ * essential. A node that has yet to join a Redis Cluster is skipped, as it takes no writes.
+ */
 export function standaloneWriteReasons(node: RedisNode, snapshot: Snapshot): readonly Finding[] {
   if (node.status?.role !== 'master' || node.status.full === 'cluster') return [];
   const reasons = writeReasons(node, findTestWrite(snapshot, 'redis', node.name), snapshot.at);
   return reasons.map((reason) => ({ ...reason, level: 'degraded' }));
 }
 
+/** Reports a master that says that it rejects writes (`status.full`), or that does not acknowledge our test `write`. */
 export function writeReasons(master: RedisNode, write: HeartbeatState | undefined, at: number): readonly Finding[] {
   if (master.status?.full !== undefined) return writeRefusalReasons(master);
 

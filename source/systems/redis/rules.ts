@@ -1,4 +1,11 @@
-/** Builds the report of a Redis master and its replicas, and says what is wrong with them. */
+/**
+ * Builds the report of a Redis master and its replicas, and says what is wrong with them. A function named `…Reasons`
+ * returns findings.
+ *
+ * A node's `reading.value` is its last answer, however old, and its `status` is that answer only while it is recent.
+ * Its `presence` is `current` if it answers, and `gone` if its container is stopped, paused or cut off. `status.full`
+ * says why it rejects writes. `sentinels` is what most Sentinels say, or null if the stack has none.
+ */
 
 import { formatBytes, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { unwrittenMsField } from '../../base/heartbeat.ts';
@@ -190,6 +197,7 @@ function multipleMasterReasons(
   sentinels: SentinelConsensus | null,
   snapshot: Snapshot,
 ): readonly Finding[] {
+  // It is a split brain only if at least two of the masters accept writes.
   const accepting = masters.filter(({ status }) => status?.full === undefined);
   if (accepting.length < 2) {
     const text = 'also reports being master, but it rejects writes';
@@ -200,10 +208,13 @@ function multipleMasterReasons(
   return [createSplitBrainReason({ masters: accepting, nodes, expected, named: sentinels?.master ?? null }, snapshot)];
 }
 
+/**
+ * Explains why no node is master: the nodes are still starting, follow a master outside the stack, or are all replicas.
+ */
 function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): readonly Finding[] {
   const answering = nodes.filter((node) => node.presence === 'current');
   const expectedNode = nodes.find((node) => node.name === expected);
-  if (expectedNode !== undefined && isKnownDown(expectedNode)) return []; // reported elsewhere
+  if (expectedNode !== undefined && isKnownDown(expectedNode)) return []; // `masterDownReason` reports that
 
   const starting = nodes.filter(({ presence, reading }) => isNotUpYet(presence, reading));
   const mayHaveMaster = nodes.some((node) => node.presence !== 'current' && !isOutOfService(node));
@@ -234,9 +245,11 @@ function disagreementReasons(
 ): readonly Finding[] {
   if (reported === null || reported === master) return [];
 
-  // An address that answers the Sentinels may be the master's behind a NAT.
+  // The reported address is useless if it is no member's and a quorum gets no answer from it. One that does answer may
+  // be the master's address behind a NAT.
   const leadsNowhere = sdownCount >= quorum && !nodes.some(({ name }) => name === reported);
-  // By default, a Sentinel accepts no host name (sentinel.conf, resolve-hostnames).
+  // The fix needs the master's IP address, which its replicas may know. By default, a Sentinel accepts no host name
+  // (sentinel.conf, resolve-hostnames).
   const address = nodes
     .map(({ status }) => (status?.link === 'up' ? (status.masterAddress ?? '') : ''))
     .find((followed) => /^[\d.]+:\d+$/.test(followed) && findMemberByAddress(nodes, followed)?.name === master);
@@ -263,12 +276,14 @@ function disagreementReasons(
 /** Time to agree and to vote after the failure is detected. A vote times out after 10 s (sentinel.c, SENTINEL_ELECTION_TIMEOUT). */
 const electionMs = 13_000;
 
+/** Advises how to replace a stopped master: through the Sentinels if there are any, and otherwise by hand. */
 function advisePromotion(
   sentinels: SentinelConsensus | null,
   replicas: readonly RedisNode[],
   snapshot: Snapshot,
 ): Advice {
-  // The other Sentinels would not hear of a forced failover, and would undo it.
+  // An obstacle keeps the Sentinels from hearing each other. The others would not learn of a forced failover, and would
+  // undo it.
   if (sentinels?.obstacle) return { fix: `${fixOf(sentinels.obstacle)} Start the old master only after the failover.` };
   if (sentinels !== null) {
     const masterName = sanitizeLine(sentinels.masterName ?? 'NAME');
@@ -285,6 +300,7 @@ function advisePromotion(
 
   const [newest] = replicas.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0));
   const haveAllAnswered = replicas.every(({ status }) => status?.role === 'slave');
+  // A silent replica may be further ahead, so one is named only if all have answered.
   const replica = haveAllAnswered ? newest?.name : undefined;
   return redisRiskyFixes.promoteReplica.advise({
     upCommand: findUpCommand(snapshot),
@@ -310,7 +326,8 @@ function masterDownReason(
 
   if (isKnownDown(node)) return down(explainMissingFailover(node, sentinels, nodes, snapshot));
   if (sentinels?.odown) return down('the Sentinels agree that it is down');
-  // The Sentinels may still get answers on their open connections, so no failover is promised.
+  // The master answers paws-top with an error. The Sentinels may still get answers on their open connections, so no
+  // failover is promised.
   return node.reading.problem?.kind === 'rejected' ? ({ level: 'degraded', ending: '' } as const) : null;
 }
 
@@ -385,8 +402,9 @@ type SplitBrain = {
   /** At least two of `nodes`, which all accept writes. */
   readonly masters: readonly RedisNode[];
   readonly nodes: readonly RedisNode[];
-  /** The name of the node that should be master, and of the one that the Sentinels report. */
+  /** The name of the node that should be master. */
   readonly expected: string | null;
+  /** The master that the Sentinels report. */
   readonly named: string | null;
 };
 
@@ -417,6 +435,7 @@ function hasAllWritesOf({ status: node }: RedisNode, { status: other }: RedisNod
   if (node === null || other === null || other.loading || other.infoRefusal !== undefined) return false;
   if (other.keys === 0) return node.keys > 0;
 
+  // A promoted node keeps its former master's replication ID as its second one.
   const [, formerId] = node.replicationIds ?? [];
   const isContinuation = formerId !== undefined && formerId === other.replicationIds?.[0];
   return isContinuation && other.offset < (node.forkOffset ?? 0);
@@ -444,7 +463,10 @@ function describeMaster({ name, status }: RedisNode, nodes: readonly RedisNode[]
   return `${name} has ${plural(status.keys, 'key')} and ${plural(replicas.length, 'replica')}`;
 }
 
-/** The master that the Sentinels name stays the master, so that they and their clients need no change. */
+/**
+ * Advises how to end a split brain: `target` stays the master, and `source` has writes that it may lack. The master
+ * that the Sentinels name is the target, so that they and their clients need no change.
+ */
 function adviseJoin({ masters, nodes, named }: SplitBrain, newest: RedisNode | undefined, snapshot: Snapshot): Advice {
   const target = masters.find(({ name }) => name === named) ?? newest ?? masters[0];
   const source = newest ?? masters.find((node) => node !== target);
@@ -469,5 +491,6 @@ function findAddress(node: RedisNode, nodes: readonly RedisNode[], { sentinel }:
   // The nodes of one set almost always share a port, and a wrong one only leaves the link down.
   const port = addresses[0]?.replace(/.*:/, '') ?? '6379';
   const address = known ?? (/:\d+$/.test(node.name) ? node.name : `${node.name}:${port}`);
+  // REPLICAOF takes the host and the port as two words, and an IPv6 address without brackets.
   return sanitizeLine(address.replace(/^\[?(.*?)\]?:(\d+)$/, '$1 $2'));
 }

@@ -1,4 +1,7 @@
-/** Reads the first keys of an RDB file. The format is that of Redis's src/rdb.h and src/rdb.c. */
+/**
+ * Reads an RDB file, Redis's snapshot, without a server: when it was saved, its replication position, and its first
+ * keys. These show whether a start would lose data. The format is that of Redis's src/rdb.h and src/rdb.c.
+ */
 
 /** A field to skip. A number is a size in bytes. An array is a count, followed by that many repeats of its fields. */
 type Field = 'length' | 'string' | number | readonly Field[];
@@ -9,6 +12,7 @@ const stringType = 0;
 const integerEncoding = 0xc0;
 const compressedEncoding = 0xc3;
 
+/** The records that are not keys, by their first byte, with the fields to skip. */
 const fieldsByOpcode: Readonly<Record<number, readonly Field[]>> = {
   244: ['length', 'length', 'length'], // SLOT_INFO
   245: ['string'], // FUNCTION2
@@ -20,6 +24,7 @@ const fieldsByOpcode: Readonly<Record<number, readonly Field[]>> = {
   254: ['length'], // SELECTDB
 };
 
+/** How to skip the value of a key that is not a string, by the key's type. */
 const collectionByType: Readonly<Record<number, Field>> = {
   2: ['string'], // SET
   4: ['string', 'string'], // HASH
@@ -41,6 +46,7 @@ export type SnapshotKey = { readonly name: StoredString; readonly value: StoredS
 
 /** Reads the AUX field `ctime`, which has the seconds of the save as a 32-bit integer. */
 export function readSavedAt(file: Buffer): number | null {
+  // These are the opcode AUX, the name with its length, and the mark of a 32-bit integer, whose four bytes follow.
   const field = '\xfa\x05ctime\xc2';
   const index = file.subarray(0, -4).indexOf(field, 0, 'latin1');
   return index < 0 ? null : file.readInt32LE(index + field.length) * 1_000;
@@ -52,10 +58,13 @@ export type ReplicationPosition = { readonly id: string; readonly offset: number
 /** Reads the AUX fields `repl-id` and `repl-offset`. A server that has never replicated writes neither. */
 export function readPosition(file: Buffer): ReplicationPosition | null {
   const text = file.toString('latin1', 0, 1_024);
+  // The ID follows its length, 40, which reads as the character `(`.
   const id = /repl-id\(([0-9a-f]{40})/.exec(text)?.[1];
   const field = 'repl-offset';
   const start = text.indexOf(field) + field.length;
-  if (id === undefined || start < field.length || file.length < start + 21) return null;
+  const isFieldMissing = start < field.length;
+  const maxOffsetBytes = 21; // a length and 20 digits
+  if (id === undefined || isFieldMissing || file.length < start + maxOffsetBytes) return null;
 
   // A number beyond 32 bits is stored as text, after its length.
   const first = file.readUInt8(start);
@@ -73,6 +82,7 @@ export function listSnapshotKeys(file: Buffer, limit: number): readonly Snapshot
   }
   const readNumber = (bytes: number): number => take(bytes).reduce((sum, byte) => sum * 256 + byte, 0);
 
+  /** The top two bits of the first byte say whether a length has 6 bits, 14 bits, or a further 4 or 8 bytes. */
   function readLength(first = readNumber(1)): number {
     if (first < 0x40) return first;
     if (first < 0x80) return (first - 0x40) * 256 + readNumber(1);

@@ -1,4 +1,9 @@
-/** Works out which files hold the data of a Redis that cannot be queried. Here, `log` means the append-only file. */
+/**
+ * Works out which files hold the data of a Redis that cannot be queried, and whether a start would ignore some of them.
+ * With appendonly on, Redis loads only its append-only file, so keys that are only in its snapshot are lost.
+ *
+ * Here, `log` means the append-only file, and `saved` the snapshot. `loads` equals `snapshot` if appendonly is off.
+ */
 
 import { posix } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
@@ -34,12 +39,16 @@ export async function readLog(
   [manifest, single]: readonly (FileEntry | null)[],
   read: ReadDataFiles,
 ): Promise<readonly (FileEntry | null)[]> {
+  // A manifest's line is `file NAME seq N type T`. Redis loads the types b (base) and i (increment).
   const names = manifest?.head.toString().match(/(?<=^file )\S+(?=.* type [bi])/gm) ?? [];
   const parts = names.length === 0 ? [] : await read(names.map((name) => posix.join(posix.dirname(log), name)));
   return [...[manifest, single].filter((file) => file != null), ...parts];
 }
 
-/** False for a string that RDB may compress: over 20 bytes, with three bytes repeating (src/rdb.c, src/lzf_c.c). */
+/**
+ * Whether a search would find the string in an append-only file, which may begin with an RDB file. False if it is very
+ * long, or if RDB may compress it: over 20 bytes, with three bytes repeating (src/rdb.c, src/lzf_c.c).
+ */
 const isSearchable = ({ text }: StoredString): boolean =>
   text.length <= 20 || (text.length <= maxComparedBytes && !/(?=(...)).+\1/s.test(text));
 
@@ -49,7 +58,7 @@ function isLogged({ name, value }: SnapshotKey, log: string): boolean {
   const has = (part: StoredString): boolean =>
     log.includes(toArgument(part)) || log.includes(part.stored.toString('latin1'));
 
-  // Any command but SET may have computed the value, as INCR does.
+  // Any command but SET may have computed the value, as INCR does, so the key's name after such a command is enough.
   const argument = toArgument(name);
   for (let at = log.indexOf(argument); at >= 0; at = log.indexOf(argument, at + 1))
     if (log.slice(at - 4, at).toUpperCase() !== '\nSET') return true;
@@ -129,15 +138,17 @@ async function judgeAppendOnlyFile(
   return (await lacksSampledKeys(saved, log)) ? 'stale' : 'unknown';
 }
 
-/** @throws StackError */
+/** Lists the files that hold the server's data; null if the files on disk do not show that. @throws StackError */
 export async function findRedisFiles(
   { platform, details: { container, workingDirectory, lastStartAt } }: LocatedMember,
   { directory, files = [], loads, snapshot, source, isReplica, isCertain }: DataSetup,
 ): Promise<readonly string[] | null> {
   const isStopped = container.state !== 'running' && container.state !== 'paused';
+  // The disk is consulted only if a file or script decides the setup, or for a stopped server whose setup is certain.
   if (source === null && !(isStopped && isCertain)) return files;
   const inspector = await platform.openFiles?.();
   if (!inspector || !directory || !loads || !snapshot) return null;
+  // The server saves nothing, or will copy its master when it starts.
   if (files.length === 0 || (isStopped && isReplica)) return [];
 
   const toPath = (name: string): string => posix.resolve(workingDirectory || '/', directory, name);
@@ -147,7 +158,8 @@ export async function findRedisFiles(
   const [saved, ...entries] = await read([snapshot, ...listLogNames(logName)]);
   // A server creates its append-only file when it starts, but may write its first snapshot only when it stops.
   const snapshots = isStopped && !hasData(saved) ? [] : [snapshot];
-  if (loads !== snapshot) return entries.some(Boolean) ? files : snapshots;
+  const hasLog = entries.some(Boolean);
+  if (loads !== snapshot) return hasLog ? files : snapshots;
   if (!saved && source !== null) return null;
 
   // CONFIG SET may have turned the append-only file on during the last run. A file's time has whole seconds.
