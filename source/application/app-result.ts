@@ -4,7 +4,10 @@ import type { WorkloadResult } from '../model/drills/app.ts';
 import { formatDrillDuration } from '../model/drills/format.ts';
 import type { AppDrillResult, DrillReport } from '../model/drills/report.ts';
 
-/** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
+/**
+ * Whether the application was failing when the drill ended: it never came back (`backMs` is null), or it failed again.
+ * Older reports lack `failingSinceMs`.
+ */
 export const isAppFailing = ({ backMs, failingSinceMs }: AppDrillResult): boolean =>
   backMs === null || failingSinceMs !== undefined;
 
@@ -15,6 +18,9 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
   ...(isAppAtFault(app) ? [describeAppResult(app)] : []),
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
+
+/** An application whose recovery follows that of its databases by less than this has recovered together with them. */
+const minOwnDelayMs = 100;
 
 const excuses = {
   database: 'Its database was failing too, so this does not count against the application.',
@@ -43,7 +49,7 @@ export function describeAppResult(result: AppDrillResult): string {
   const recovery = `${app} recovered after ${formatDrillDuration(backMs)}`;
   if (ownMs === null) return `${recovery}.`;
 
-  const delay = ownMs < 100 ? 'together with' : `${formatDrillDuration(ownMs)} later than`;
+  const delay = ownMs < minOwnDelayMs ? 'together with' : `${formatDrillDuration(ownMs)} later than`;
   return `${recovery}, ${delay} its databases.`;
 }
 

@@ -101,6 +101,7 @@ export async function sendAppRequest(
 
   const { status, text } = request;
   const isConfiguredStatus = (actual: number): boolean => (status === undefined ? actual < 400 : actual === status);
+  // A status that the user expects may itself be a redirect, which must then not be followed.
   const send = status === undefined ? followRedirects : requestUrl;
   const answering = send(request, timeoutMs, isExpectedStatus ?? isConfiguredStatus);
   // The rest of the URL may hold a token.
@@ -156,6 +157,7 @@ function requestUrl(
   const { url, method = 'GET', headers = {}, body } = app;
   return new Promise<AppResponse | AppFailure>((resolve) => {
     const open = url.startsWith('https:') ? requestHttps : requestHttp;
+    // Null if no certificate has to be checked for this URL.
     const server = findServerToCheck(url);
     const tlsOptions = server === null ? { rejectUnauthorized: false } : appTlsOptions();
     const request = open(url, { method, headers, agent: false, ...tlsOptions });
@@ -175,6 +177,7 @@ function requestUrl(
     request.on('error', onError).on('response', (response) => {
       const { statusCode: status = 0 } = response;
       const isExpected = isExpectedStatus(status);
+      // Of the unexpected answers, only a refusal (4xx) is read, because its body says what is wrong with the request.
       if (!isExpected && !isClientError(status)) return end(toWrongStatus(status, ''));
 
       let responseBody = '';
@@ -182,7 +185,7 @@ function requestUrl(
       const software = `${server} ${poweredBy}`;
       const finish = () =>
         end(isExpected ? { status, body: responseBody, location, software } : toWrongStatus(status, responseBody));
-      // The body of a refusal only explains it.
+      // That body is not needed for the result, so the wait for it is short.
       if (!isExpected) setTimeout(finish, outputGraceMs).unref();
       response.setEncoding('utf8').on('data', (chunk: string) => {
         responseBody += chunk;
@@ -199,7 +202,10 @@ function requestUrl(
   });
 }
 
-/** How long to wait for the rest of a command's output, whose pipe a process in the background may keep open. */
+/**
+ * How long to wait for the rest of a refusal's body, or of the output of a command that has exited. A process in the
+ * background may keep the command's pipe open.
+ */
 const outputGraceMs = 100;
 
 const maxErrorLength = 4_096;
@@ -246,6 +252,7 @@ const runCommand = ({ command, env: variables = process.env }: AppCommand, timeo
     const readErrors = keepLastOutput([child.stderr], maxErrorLength);
 
     child.on('exit', () => {
+      // `close` follows only once the pipes are closed, so close them if a background process still holds them.
       const cancel = startCountdown(outputGraceMs, () => setImmediate(closePipes, child));
       child.once('close', cancel);
     });

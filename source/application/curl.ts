@@ -4,9 +4,13 @@
 export const curlRefusal = 'curl: (7)';
 const statusMarker = 'paws-top-status:';
 const curlPattern = /^\s*curl(?=\s)/;
+/** Matches the shell's `$'…'`, `'…'` and `"…"`, and a character that is escaped with a backslash. */
 const quotedText = /\$'(?:\\.|[^'\\])*'|'[^']*'|"(?:\\.|[^"\\])*"|\\./gs;
 
-/** Returns the command with which curl reports the status. A pipeline or a list decides its own exit code. */
+/**
+ * Changes a curl command so that it prints the HTTP status on stderr or, failing that, exits with an error for a bad
+ * status. Any other command stays as it is, and so does a pipeline or a list, which decides its own exit code.
+ */
 export function addCurlStatus(command: string): string {
   const unquoted = command.replace(quotedText, '').trim();
   if (!curlPattern.test(command) || /[|;\n]|&&/.test(unquoted)) return command;
@@ -18,7 +22,7 @@ export function addCurlStatus(command: string): string {
   return unquoted.includes('--fail') ? command : command.replace(curlPattern, 'curl --fail');
 }
 
-/** Browsers quote with `$'…'`, which Debian's sh does not know. */
+/** Returns the `shell` option of `spawn`; true is sh. Browsers quote with `$'…'`, which Debian's sh does not know. */
 export const chooseShell = (command: string): string | true =>
   curlPattern.test(command) && command.includes(" $'") ? 'bash' : true;
 

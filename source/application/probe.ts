@@ -49,6 +49,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
   const unanswered = new Set<number>();
   const findings: ProbeFindings = {};
   const record = (more: ProbeFindings): void => void Object.assign(findings, more);
+  /** The headers of the last response that name the server's software. */
   let software = '';
   let isPaused = false;
   let mayOverlap = true;
@@ -61,6 +62,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
     if (response.isFromOtherPage) record({ isRedirected: true });
   }
 
+  /** Sends one check, and waits for its answer beyond `timeoutMs`, for as long as `patienceMs` allows. */
   async function send(at: number, timeoutMs: number): Promise<DrillReason | null> {
     inProgress += 1;
     const failure = await (writer?.write(onResponse) ?? check(request, timeoutMs + patienceMs, onResponse));
@@ -70,7 +72,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
     return failure;
   }
 
-  /** Resolves when the next check may follow. */
+  /** Records one check as a sample. Resolves when the next check may follow: once this one is answered or overdue. */
   async function checkOnce(): Promise<void> {
     const at = performance.now();
     const timeoutMs = pace.timeoutMs();
@@ -138,6 +140,7 @@ function toAttempt({ at, endedAt, failure }: AppCheckSample): WriteAttempt {
 const listDurations = (checks: readonly AppCheckSample[]): number[] =>
   checks.filter(({ failure }) => failure === null).map(({ at, endedAt }) => endedAt - at);
 
+/** Applies the rules for outages of database writes (ledger/outages.ts) to the checks. */
 function assessChecks(checks: readonly AppCheckSample[], faultAt: number, steadyMs = appSteadyMs): Availability {
   // A check that timed out belongs to the moment at which it was sent, not to that at which we stopped waiting.
   const dated = checks.map((check) =>
@@ -154,12 +157,15 @@ export const isAppSteady = ({ samples }: Pick<AppProbe, 'samples'>, since: numbe
   assessChecks(samples(), since, steadyMs).ending === 'steady';
 
 /** How long it takes to see that the checks are steady: a slow one may straddle each end of the period. */
-export const measureProofMs = ({ pace }: AppProbe): number => appSteadyMs + 2 * pace.usualMs();
+export const estimateSteadyPeriodMs = ({ pace }: AppProbe): number => appSteadyMs + 2 * pace.usualMs();
 
 /** An application that fails on and off has a few good seconds by chance, so it is watched for longer. */
 const flapping = { minOutages: 8, steadyMs: 10_000 };
 
-/** Waits until all applications are steady, or until the timeout. One that has already missed its limit gets less time. */
+/**
+ * Waits until all applications are steady, or until the timeout. An application that had not recovered while the fault
+ * held (`unrecovered`) gets only `recoveryGraceMs`.
+ */
 export async function waitForAppRecovery(
   probes: readonly AppProbe[],
   signal: AbortSignal,
@@ -180,7 +186,7 @@ export async function waitForAppRecovery(
 export async function endAppChecks(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
   const endings = probes.map(async (probe) => {
     const isDecided = (): boolean => probe.findings.unrecovered !== undefined || isAppSteady(probe, 0);
-    await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * measureProofMs(probe), signal });
+    await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * estimateSteadyPeriodMs(probe), signal });
     probe.stop();
   });
   await Promise.all(endings);
@@ -205,10 +211,13 @@ type Session = { readonly recorder: ProgressRecorder; readonly signal: AbortSign
 /** An application's writes are read back if any of this many last checks succeeded. */
 const recentChecks = 10;
 
-/** Call it before the fault, when the applications are healthy. @throws StackError `precondition` */
+/**
+ * Records each application's runtime, and checks that its read can tell a stored id from a missing one. Call it before
+ * the fault, when the applications are healthy. @throws StackError `precondition`
+ */
 export async function proveAppReads(probes: readonly AppProbe[], { recorder, signal }: Session): Promise<void> {
   for (const { name, writer, findRuntime, record } of probes) {
-    // The fault may end the application's process.
+    // The runtime is found now, because the fault may end the application's process.
     const runtime = await findRuntime();
     if (runtime !== 'unknown') record({ runtime });
     if (writer === null) continue;
@@ -281,12 +290,12 @@ const unknownRecovery: Recovery = { outageMs: null, backMs: null, ownMs: null };
 function measureMissedLimit(app: MeasuredApp, gaveUpAt: number, times: DrillTimes): Recovery & Failing {
   const [firstOutage] = assessChecks(app.samples(), times.injectedAt).outages;
   const hasFailedChecks = firstOutage !== undefined && firstOutage.start < gaveUpAt;
-  const failing = measureFailing(
-    { start: hasFailedChecks ? firstOutage.start : times.injectedAt, end: gaveUpAt },
-    times,
-  );
+  const start = hasFailedChecks ? firstOutage.start : times.injectedAt;
+  const failing = measureFailing({ start, end: gaveUpAt }, times);
+  // If the writes were acknowledged but unreadable, steady checks do not show that the undo has helped.
   const isUnreadable = app.findings?.unrecovered?.reason.code === 'app.write-unreadable';
-  return { ...unknownRecovery, ...failing, ...(!isUnreadable && isAppSteady(app, gaveUpAt) && { neededUndo: true }) };
+  const neededUndo = !isUnreadable && isAppSteady(app, gaveUpAt);
+  return { ...unknownRecovery, ...failing, ...(neededUndo && { neededUndo }) };
 }
 
 /** An application that is not steady at the end keeps the figures of its last recovery, if it had one. */
@@ -296,6 +305,7 @@ function measureEnding(checks: readonly AppCheckSample[], times: DrillTimes): Re
   const [firstOutage] = outages;
   if (ending === 'steady' || firstOutage === undefined) return measureRecovery(availability, times);
 
+  // A relapse is an outage that began after the application had been steady again.
   const relapse = outages.findLast(({ start }, index) => start - (outages[index - 1]?.end ?? start) >= appSteadyMs);
   const { start } = relapse ?? firstOutage;
   const earlierChecks = checks.filter(({ endedAt }) => endedAt <= start);
@@ -331,13 +341,17 @@ function findExcuse(failing: Interval, { isStopped, databaseOutages = [] }: Dril
   return outages.length > 0 && uncoveredMs(failing, outages) < recoveryGraceMs ? 'database' : null;
 }
 
-/** How many checks must succeed during an outage. The share allows for one that outlasts it, and for a stray timeout. */
+/**
+ * An outage of a database is unnoticed if at least this number, and this share, of the checks during it succeed. The
+ * share allows for a check that outlasts the outage, and for a stray timeout.
+ */
 const unnoticed = { minChecks: 3, minShare: 0.8 };
 
 /** Reports checks that succeeded promptly while the database was down, which shows that they do not depend on it. */
 function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: DrillTimes): AppObservations {
   function isUnnoticed({ start, end }: Interval): boolean {
     const sent = samples().filter(({ at }) => at > start && at < end);
+    // A check that took a large part of the outage may have been waiting for the database.
     const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < (end - start) / 4);
     const succeeded = prompt.filter(({ failure }) => failure === null).length;
     return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
@@ -348,12 +362,16 @@ function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: 
   if (outages.length === 0 || !outages.every(isUnnoticed)) return {};
 
   const unnoticedOutageMs = Math.round(longest(outages.map(lengthOf)));
+  // The success is credible if another database may hold the writes, or if they were read back.
   if (hasOtherDatabase || writer?.result().readBack) return { unnoticedOutageMs };
   if (findings?.isRedirected) return { unnoticedOutageMs, unproven: 'redirected' };
   return writer ? { unnoticedOutageMs, unproven: 'not-read-back' } : { unnoticedOutageMs };
 }
 
-/** Only a read tells an application that repeats a failed write from one that drops it. */
+/**
+ * An application that reconnected without a failed check has either repeated the broken write or dropped it. Only a
+ * read can tell which, so without one its success is unproven.
+ */
 function findUnnoticedImitation({ writer, findings }: MeasuredApp, { hasOtherDatabase }: DrillTimes): AppObservations {
   if (!findings?.hasReconnectedSilently || !writer || hasOtherDatabase) return {};
   return writer.result().readBack ? {} : { unproven: 'not-read-back' };

@@ -6,7 +6,7 @@ import { plural } from '../base/format.ts';
 import { pause, waitUntil, whenAborted } from '../base/wait.ts';
 import type { DrillReason } from '../model/drills/report.ts';
 import { appSteadyMs } from '../systems/contract/drills/durations.ts';
-import { type AppProbe, isAppSteady, measureProofMs } from './probe.ts';
+import { type AppProbe, estimateSteadyPeriodMs, isAppSteady } from './probe.ts';
 
 type ProofOptions = {
   /** How long an application may take to recover. The steady period and `read.within` are added. */
@@ -36,11 +36,15 @@ export async function proveAppWork(probes: readonly AppProbe[], options: ProofOp
   await Promise.race([Promise.all(proofs), whenAborted(options.signal)]);
 }
 
+/**
+ * Waits until the application serves steadily or has missed its limit, and records the result on its probe. It records
+ * `unrecovered` for a failure, and `unproven` if the time ran out before either was certain.
+ */
 async function proveWork(probe: AppProbe, options: ProofOptions): Promise<void> {
   const start = performance.now();
   const { limitMs, faultAt = start, describeConnections, signal } = options;
   const limitAt = start + limitMs;
-  const endAt = limitAt + (options.isLengthFixed ? appSteadyMs : measureProofMs(probe));
+  const endAt = limitAt + (options.isLengthFixed ? appSteadyMs : estimateSteadyPeriodMs(probe));
   const countUnanswered = (): number => probe.countUnanswered(options.hasNoPool ? start : 0);
   const findFailureSince = (since: number) =>
     probe.samples().findLast(({ at, failure }) => at >= since && failure !== null)?.failure;
@@ -63,12 +67,15 @@ async function proveWork(probe: AppProbe, options: ProofOptions): Promise<void> 
   await proveWritesStored(probe, endAt, options);
 }
 
-/** An acknowledgement may only mean that a job is queued, for a worker that hangs. */
+/**
+ * Checks that recent writes become readable. An acknowledgement may only mean that a job is queued, for a worker that
+ * hangs.
+ */
 async function proveWritesStored(probe: AppProbe, endAt: number, options: ProofOptions): Promise<void> {
   const { writer, record } = probe;
   if (writer === null) return;
   const { isLengthFixed, signal } = options;
-  const steadySince = performance.now() - measureProofMs(probe);
+  const steadySince = performance.now() - estimateSteadyPeriodMs(probe);
   const dueAt = performance.now() + writer.withinMs;
   const deadline = isLengthFixed ? endAt : Math.max(endAt, dueAt);
 
@@ -78,7 +85,7 @@ async function proveWritesStored(probe: AppProbe, endAt: number, options: ProofO
   if (!isStored && performance.now() < dueAt) return record({ unproven: 'undone-early' });
   if (!isStored) return record({ unrecovered: { reason: unreadableReason, at: performance.now() } });
 
-  // One of several workers may hang, with a job that only the undo would finish.
+  // Wait for the other writes too: one of several workers may hang, with a job that only the undo would finish.
   const waiting = new AbortController();
   const stopSignal = AbortSignal.any([signal, waiting.signal]);
   const timeLimit = pause(Math.max(0, deadline - performance.now()), stopSignal);

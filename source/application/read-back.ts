@@ -57,7 +57,10 @@ const minHabitualMisses = 3;
 const absentHint =
   'For such an id it must succeed with HTTP 404, nothing, null, 0 or an empty list; otherwise set its "text" or "count" (--app-read-text, --app-read-count)';
 
-/** Returns the answer for an id that was never written. @throws StackError `precondition` */
+/**
+ * Checks that the read finds a written id, and does not find an unwritten one. Returns the answer for an id that was
+ * never written. @throws StackError `precondition`
+ */
 export async function proveRead(reader: AppReader, name: string): Promise<ReadAnswer> {
   const { read, ledger, waits, signal } = reader;
   function fail(problem: string, hint: string): never {
@@ -124,9 +127,9 @@ export async function waitForQueuedWrites(reader: ProvenReader): Promise<void> {
 
 /**
  * Waits until the newest acknowledged write is readable: only then is a missing write more than lag. Since that write
- * may itself be lost, it writes again, and waits longer each time. Returns why the read did not catch up, or null.
+ * may itself be lost, it writes again, and waits longer each time. Returns why it stayed unreadable, or null.
  */
-async function catchUp(reader: ProvenReader): Promise<string | null> {
+async function waitForNewestWrite(reader: ProvenReader): Promise<string | null> {
   const { read, ledger, waits, signal } = reader;
   let why = '';
   async function findsNewestWrite(): Promise<boolean> {
@@ -170,7 +173,7 @@ const maxPasses = 4;
 /** Reads every id, whatever its outcome, since a write that failed may be stored twice too. */
 export async function readAllIds(reader: ProvenReader): Promise<Readings | FailedRead> {
   const { read, ledger, waits, signal } = reader;
-  const why = await catchUp(reader);
+  const why = await waitForNewestWrite(reader);
   if (why !== null) return { why };
 
   const readings: Readings = new Map();
@@ -190,10 +193,12 @@ export async function readAllIds(reader: ProvenReader): Promise<Readings | Faile
   // An application that has begun to answer alike for all ids would otherwise seem to have kept, or lost, them all.
   const control = interpretAnswer(await readUnwrittenId(reader), reader.absent, read);
   if (!isMissing(control)) return 'why' in control ? control : { why: 'it now finds an id that was never written' };
-  const whyNot = await catchUp({ ...reader, waits: { ...waits, catchUpMs: [waits.missingMs] } });
+  // Likewise, the newest write must still be readable at the end.
+  const whyNot = await waitForNewestWrite({ ...reader, waits: { ...waits, catchUpMs: [waits.missingMs] } });
   return whyNot === null ? readings : { why: whyNot };
 }
 
+/** Counts the lost, duplicated and stale writes. `final` is the result of `readAllIds`. */
 export function tallyReadBack({ read, ledger, absent }: ProvenReader, final: Readings | FailedRead): AppReadBack {
   const { attempts } = ledger.log;
   const readings: Readings = 'why' in final ? new Map() : final;

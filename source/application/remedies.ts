@@ -25,6 +25,7 @@ const slowRecoveryMs = 2_000;
 const inferClientRuntime = (client: string): ClientRuntime =>
   inferRuntime([/^(\S+) \(pid \d+\)$/.exec(client)?.[1] ?? '']);
 
+/** Lists the runtimes of the clients that need advice. There may be duplicates. */
 function listRuntimes(apps: readonly AppDrillResult[], stranded: readonly { client: string }[]): ClientRuntime[] {
   const runtimes = stranded.map(({ client }) => inferClientRuntime(client));
   for (const { runtime } of apps) {

@@ -17,14 +17,18 @@ export function inferRuntime(names: readonly string[]): ClientRuntime {
   return match?.[1] ?? 'unknown';
 }
 
-/** The headers come first, since they pass through a proxy and out of a container. */
+/**
+ * Infers the runtime from the response's headers (`software`), or else from the processes that listen on the URL's
+ * port. The headers come first, since they pass through a proxy and out of a container.
+ */
 export async function findAppRuntime(request: AppRequest, software: string): Promise<ClientRuntime> {
   const declared = inferRuntime(software.split(/[ /]/));
   if (declared !== 'unknown' || 'command' in request) return declared;
 
   const { hostname, port } = new URL(request.url);
   const owners = await listPortOwners(hostname, Number(port));
-  const runtimes = owners.map(([title = '']) => inferRuntime([basename(title.split(' ', 1)[0] ?? '')]));
+  const programs = owners.map(([title = '']) => basename(title.split(' ', 1)[0] ?? ''));
+  const runtimes = programs.map((program) => inferRuntime([program]));
   const [first = 'unknown'] = runtimes;
   return runtimes.every((runtime) => runtime === first) ? first : 'unknown';
 }

@@ -1,3 +1,7 @@
+/**
+ * Checks after a drill for *stranded* clients: those that still use the former leader, although another member leads
+ * now.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { MemberAccess } from '../model/access.ts';

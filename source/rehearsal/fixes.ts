@@ -1,6 +1,6 @@
 /** What to change after a failed trial. A library's own fix is given only if there is a sign of that library. */
 
-import { isUnheardError } from '../application/workload/output.ts';
+import { isUnhandledErrorEvent } from '../application/workload/output.ts';
 import { listLeftovers } from '../drills/judge/trial-groups.ts';
 import { type ClientFault, type ClientLibrary, formatAdvice } from '../model/drills/client-libraries.ts';
 import { hasPossibleCopy, type TrialOutcome, type TrialResult } from '../model/drills/rehearsal.ts';
@@ -29,7 +29,7 @@ const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
 function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | null {
   if (kind === 'demotion' || kind === 'blackhole') return kind;
   // The libraries' fixes for a crash add a listener, which does not help against an unhandled rejection.
-  return outcome === 'exited' && output?.some(isUnheardError) ? 'crash' : null;
+  return outcome === 'exited' && output?.some(isUnhandledErrorEvent) ? 'crash' : null;
 }
 
 export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {

@@ -150,7 +150,7 @@ function startCli(
     stderr += text;
   });
 
-  // A test sees nothing else of the standard error.
+  // A test does not see the command's stderr, so pass on the warnings about trust, which name this variable.
   createInterface({ input: child.stderr }).on('line', (line) => {
     if (line.includes('PAWS_TOP_TRUST'))
       process.emitWarning(line.replace(/^paws-top: warning: /, ''), 'PawsTopWarning');

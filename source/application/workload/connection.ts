@@ -38,9 +38,13 @@ const minBriefConnections = 3;
 
 const readSocketTable = (): Promise<string> => readTcpSocketTables({ id: '', pid: process.pid }, null);
 
-/** The stack is whatever paws-top itself is connected to, the project's containers, and the checked applications. */
+/**
+ * Returns a test for whether a socket's peer (`address:port`) belongs to the stack. The stack is whatever paws-top
+ * itself is connected to, the project's containers, and the checked applications.
+ */
 async function createPeerMatcher({ context, apps }: WatchOptions): Promise<(peer: string) => boolean> {
   const local = listLocalAddresses();
+  // A port of this machine can be reached at any of its addresses, so they are all written as `local:PORT`.
   const normalise = (peer: string): string => (local.has(hostOfAddress(peer)) ? peer.replace(/.*:/, 'local:') : peer);
   const inodes = listSocketInodes(process.pid);
   const sockets = parseTcpConnections(await readSocketTable()).filter(({ inode }) => inodes.includes(inode));
@@ -104,7 +108,10 @@ async function createNewConnectionLister(list: () => Promise<readonly AnonymousC
 /** A container's health check uses the Unix socket too, but leaves at once. */
 const minUnixSessionMs = 300;
 
-/** The kernel's table does not name the peer of a Unix socket, so the members' sessions have to tell. */
+/**
+ * Returns a test for whether sessions on a Unix socket have been present for `minUnixSessionMs`. The kernel's table
+ * does not name the peer of a Unix socket, so the members' sessions have to tell.
+ */
 function createUnixSessionDetector(): (sessions: readonly AnonymousConnection[]) => boolean {
   let presentSince: number | null = null;
   return (sessions) => {
@@ -150,7 +157,7 @@ export async function watchForConnection(options: WatchOptions) {
   }
 
   // Record paws-top's own connections, so that they are not taken for the workload's. One that Node.js does not
-  // announce looks like background traffic, which only makes the counter ignore its peer.
+  // announce here looks like background traffic, which only makes `createNewConnectionLister` ignore its peer.
   subscribe('net.client.socket', recordOwnPort);
 
   const isStackPeer = await createPeerMatcher(options);
@@ -188,9 +195,9 @@ export async function watchForConnection(options: WatchOptions) {
       if (socket !== undefined) return `connected to ${socket.peer}`;
 
       const processes = listProcesses();
-      const isElsewhere = processes?.some(({ name }) => remoteExecPrograms.test(name)) ?? true;
+      const mayRunClientElsewhere = processes?.some(({ name }) => remoteExecPrograms.test(name)) ?? true;
       const newSessions = await listNewSessions();
-      if (isElsewhere && newSessions.length > 0) return 'a new session appeared on a member';
+      if (mayRunClientElsewhere && newSessions.length > 0) return 'a new session appeared on a member';
       if (hasLastingUnixSession(newSessions)) return "a new session appeared on a member's Unix socket";
 
       // A loop around redis-cli or curl holds no connection for long enough to be seen, but its processes come and go.

@@ -10,21 +10,17 @@ const maxLineLength = 300;
 const maxRedactedLength = 4_000;
 
 /** Node.js prints this for an `error` event without a listener, but not for a rejected promise (lib/events.js). */
-export const isUnheardError = (line: string): boolean => line.includes("Emitted 'error' event");
+export const isUnhandledErrorEvent = (line: string): boolean => line.includes("Emitted 'error' event");
 
 /** Returns the last `count` lines. If a long stack trace has pushed the last error out, that error comes first. */
 function chooseLines(lines: readonly string[], count: number): readonly string[] {
   const error = findLastError(lines.filter((line) => line.length <= maxLineLength));
   const last = lines.slice(-count);
   if (error === null || last.some((line) => sanitizeLine(line).includes(error))) return last;
-  const cause = [
-    error,
-    ...lines
-      .slice(0, 3 - count)
-      .filter(isUnheardError)
-      .slice(-1),
-    '…',
-  ];
+
+  // The cause takes the place of up to three of the last lines, so those count as hidden too.
+  const hidden = lines.slice(0, 3 - count);
+  const cause = [error, ...hidden.filter(isUnhandledErrorEvent).slice(-1), '…'];
   return [...cause, ...last.slice(cause.length)];
 }
 

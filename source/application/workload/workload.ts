@@ -37,9 +37,9 @@ type WorkloadOptions = {
 };
 
 export type Workload = {
-  /** Call it right before the fault. Returns false if the workload would not meet the fault. */
+  /** Call it right before the fault. Returns false if the workload has not connected, or has already ended. */
   expectFault(): boolean;
-  /** Waits for the workload's end if it has met a fault, and stops what is left of it. */
+  /** Waits for the workload's end if it was running at the fault, and stops what is left of it. */
   finish(): Promise<void>;
   /** `faultAt` is when the fault had taken effect, in monotonic ms. */
   result(faultAt: number | null): WorkloadResult;

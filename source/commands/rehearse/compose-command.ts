@@ -26,6 +26,7 @@ export async function rejectComposeUp(dependencies: CommandDependencies): Promis
 /** For `compose up`, `start` or `restart`, returns the arguments that may name services. Null for other commands. */
 export function parseComposeUp(argv: readonly string[]): readonly string[] | null {
   const composeAt = argv.findIndex((word) => /^((docker|podman)-)?compose$/.test(basename(word)));
+  // `run` and `exec` are matched too, so that the `start` in `compose run web npm start` is not taken for the verb.
   const verbAt = argv.findIndex((word, index) => index > composeAt && /^(up|start|restart|run|exec)$/.test(word));
   if (composeAt < 0 || !/^(up|start|restart)$/.test(argv[verbAt] ?? '')) return null;
   return argv.slice(verbAt + 1).filter((word) => !word.startsWith('-'));

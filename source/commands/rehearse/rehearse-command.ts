@@ -47,6 +47,7 @@ export async function rehearseCommand(dependencies: CommandDependencies): Promis
   return printDrillResults(results, flags, stdout);
 }
 
+/** Rehearses an application that paws-top starts itself, with variables that lead it to the relays. */
 async function rehearseProcess(dependencies: CommandDependencies, request: RehearsalRequest): Promise<DrillReport> {
   const { flags, args: argv } = dependencies;
   const { settings, env: userEnv, signal, print } = request;

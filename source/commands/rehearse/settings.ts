@@ -19,6 +19,7 @@ export async function loadRehearsalFile(flags: Flags, env: NodeJS.ProcessEnv): P
   const file = parseProjectFile(await readText(path), path, env);
   if (flags.config !== undefined) return file;
 
+  // A file that paws-top has found by itself needs the user's consent, but only for the parts that no flag replaces.
   const { setup, verify } = file.rehearse ?? {};
   const usesApps = parseAppFlags(flags, 'optional').length === 0;
   const usesCommands =
@@ -28,11 +29,8 @@ export async function loadRehearsalFile(flags: Flags, env: NodeJS.ProcessEnv): P
     const { noteSelectedStack } = await import('../trust/ask-about-stack.ts');
     await noteSelectedStack(flags, env, []);
   }
-  return restrictFoundFile(
-    file,
-    [...(usesApps ? ['app' as const] : []), ...(usesCommands ? ['rehearse' as const] : [])],
-    env,
-  );
+  const usedKeys = [...(usesApps ? ['app' as const] : []), ...(usesCommands ? ['rehearse' as const] : [])];
+  return restrictFoundFile(file, usedKeys, env);
 }
 
 function parseDuration(flag: string, text: string): number {
