@@ -18,23 +18,31 @@ import type { ArmedCut, TraceBatch } from './types.ts';
 /** An address whose connections are redirected. `system` is the one whose protocol is spoken there. */
 export type Route = Readonly<{ system: string; member: string; address: string; port: number }>;
 
-/** By system, the argument of its `createReader`. */
+/** What each system's protocol parser must know about its server, by system. It is the argument of `createReader`. */
 export type ProtocolFacts = Readonly<Record<string, unknown>>;
 
-export type Renewal = {
-  /** The source addresses of the sessions in a transaction, which are spared. A proxy's spares all connections to it. */
+/**
+ * To *renew* a connection is to reset it, so that the client connects again, and this time through the agent. These
+ * options say which connections to spare for now.
+ */
+export type RenewOptions = {
+  /**
+   * The source addresses of the sessions that are in a transaction. If an address is a proxy's, all connections to that
+   * proxy are spared.
+   */
   readonly busy: readonly { readonly address: string | null; readonly port: number | null }[];
   /** A connection that was used more recently is spared too. */
   readonly minQuietMs: number;
 };
 
+/** What paws-top calls in the agent. */
 export type AgentFunctions = TunnelFunctions & {
-  /** Without this call, connections are tunnelled. */
+  /** Makes the agent relay and trace the connections itself. Without this call, it tunnels them to paws-top. */
   startTrace(facts: ProtocolFacts): void;
-  /** Routes that are known already stay as they are. */
+  /** Redirects new connections on these routes to the agent. Routes that are known already stay as they are. */
   redirect(routes: readonly Route[]): Promise<void>;
   /** Resets connections that were opened before their redirection. Returns how many are left. */
-  renew(renewal: Renewal): Promise<number>;
+  renew(options: RenewOptions): Promise<number>;
   /** Returns how many connections `renew` could not reset at once. Each is reset when it is next used. */
   countLingering(): number;
   /** Shows that paws-top is not suspended. */
@@ -46,6 +54,7 @@ export type AgentFunctions = TunnelFunctions & {
   drain(): Promise<void>;
 };
 
+/** What the agent calls in its *owner*, the paws-top process that started it. */
 export type OwnerFunctions = TunnelFunctions & {
   acceptTunnelled(connection: Readonly<{ system: string; clientId: number; serverId: number }>): void;
   /** Closes each tunnelled connection once it is between two transactions. */

@@ -6,7 +6,7 @@ type Functions = Readonly<Record<string, (argument: never) => unknown>>;
 type Request = { readonly id: number; readonly name: string; readonly argument: unknown };
 type Answer = { readonly id: number; readonly result?: unknown; readonly problem?: Problem };
 
-/** @throws StackError that of the other side, or `closed.relay-ended` */
+/** Calls a function of the other side. @throws StackError the other side's error, or `closed.relay-ended` */
 export type Call<Remote extends Functions> = <Name extends keyof Remote & string>(
   name: Name,
   ...argument: Parameters<Remote[Name]>
@@ -16,6 +16,7 @@ export type Channel<Remote extends Functions> = { readonly call: Call<Remote>; r
 
 const closedProblem = toProblem(new StackError('closed.relay-ended', 'the relay has ended'));
 
+/** `local` are the functions that the other side may call. */
 export function openChannel<Remote extends Functions>(
   input: Readable,
   output: Writable,

@@ -9,12 +9,13 @@ import { startWatchdog } from '../../journal/watchdog.ts';
 import type { UndoStep } from '../../systems/contract/drills/types.ts';
 import type { AttachContext, AttachTarget } from './plan.ts';
 
-/** A suspended owner does the client no harm, so this only ends an attachment that was forgotten. */
+/** The journal's deadline. A suspended paws-top does the client no harm, so this only ends a forgotten attachment. */
 const maxAttachedMs = 24 * 3_600_000;
 
 async function listUndoSteps({ plan, prepared }: AttachTarget): Promise<readonly UndoStep[]> {
   const undo = await prepared.createUndo({ coversRestarts: plan.purpose === 'rehearsal' });
   if (plan.purpose === 'trace') return [undo];
+  // A rehearsal restarts the client, and an interrupted restart may leave it paused or stopped.
   const { container, name } = undo;
   return [{ op: 'unpause', container, name }, undo, { op: 'start', container, name }];
 }

@@ -1,6 +1,7 @@
 /**
- * Reads the changed rows during a live trace. The screen chooses its clean run only afterwards, so the recent readings are
- * kept, each with the statements that may have caused it.
+ * Reads the rows that a client changes during a live trace. A *reading* has all changes since the previous one. The
+ * screen chooses only afterwards which statements form a request (a *run*), so the recent readings are kept, each with
+ * the statements that may have caused it.
  */
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
@@ -19,15 +20,20 @@ const maxKeptRows = 5_000;
 const retryMs = 10_000;
 const maxCatchUpMs = 5_000;
 
-/** `reading` is null if it failed, or was skipped. `reach` has the tables in it that each statement can change. */
+/**
+ * `reading` is null if it failed, or was skipped. `reach` maps the number of each statement to the tables of the
+ * reading that the statement can change.
+ */
 type KeptReading = { readonly reading: RowReading | null; readonly reach: ReadonlyMap<number, readonly string[]> };
 
 export class LiveRows {
   readonly system: string;
   readonly #findSource: () => Promise<(() => RowReader) | null>;
   readonly #kept: KeptReading[] = [];
+  /** The writes whose rows have not been read yet. */
   #waiting: TracedStatement[] = [];
   #reader: RowReader | null = null;
+  /** `resting`: reading has failed, or there were too many writes. It is tried again after `retryMs`. */
   #state: 'starting' | 'reading' | 'resting' = 'starting';
 
   constructor(system: string, findSource: () => Promise<(() => RowReader) | null>) {
@@ -76,6 +82,7 @@ export class LiveRows {
         reached.set(number, [...(reached.get(number) ?? []), ...tables.map((table) => toTableId({ ...place, table }))]);
 
       const ownTables = new Set(own.flatMap(([, tables]) => tables));
+      // If another statement can reach a table too, its changes cannot be attributed, so it counts as unread.
       const shared = [...reach].filter(([number]) => !numbers.has(number)).flatMap(([, tables]) => tables);
       for (const table of [...shared, ...(reading?.unread ?? []).map((unread) => unread.table)]) markUnread(table);
       const changes = reading?.changes.filter(({ table }) => ownTables.has(table)) ?? [];
@@ -94,6 +101,7 @@ export class LiveRows {
     const open = await this.#findSource();
     if (open === null || signal.aborted) return;
     this.#reader = open();
+    // The first reading only marks the start, so the rows of the writes before it stay unknown.
     await this.#reader.read(async () => []);
     this.#keep(null, this.#waiting.splice(0));
     this.#state = 'reading';
@@ -124,6 +132,7 @@ export class LiveRows {
   }
 }
 
+/** Returns a run's statements together with the rows that they have changed in all systems. */
 export function addRows(systems: readonly LiveRows[], run: readonly TracedStatement[]): ObservedRequest {
   const rows: RequestRows = { changes: [], unread: [] };
   const reached = new Map(systems.flatMap((system) => [...system.collect(run, rows)]));

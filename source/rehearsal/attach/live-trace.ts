@@ -84,7 +84,9 @@ class AttachedTrace implements LiveTrace {
   readonly #ending = new AbortController();
   readonly #following: Promise<void>;
   #detaching: Promise<void> | null = null;
+  /** The armed cut and the held fault that the listener last heard of, as JSON. */
   #lastState = '';
+  /** A statement has been committed through the relay, which shows that the client has reconnected. */
   #hasClientWorked = false;
 
   constructor(parts: Parts) {
@@ -171,6 +173,7 @@ class AttachedTrace implements LiveTrace {
     }
   }
 
+  /** Updates the routes when a member starts. Throws when the client exits, or turns unhealthy without reconnecting. */
   async #watchContainers(): Promise<void> {
     const { context, target } = this.#parts;
     const { client, containerId } = target.plan;

@@ -52,6 +52,7 @@ export type AttachTarget = {
   readonly servers: readonly Server[];
   readonly attacher: ClientAttacher;
   readonly prepared: PreparedAttachment;
+  /** Asks the members for what the relay must know in order to parse their protocols. */
   readFacts(): Promise<ProtocolFacts>;
   /** Returns null if no member of the system can show its rows. */
   findRowSource(system: string): Promise<(() => RowReader) | null>;
@@ -167,7 +168,10 @@ const loadSupport = ({ system }: Server) => systemByName(system)?.relay?.attach(
 const demandsTls = ({ options }: ClientSettings): boolean =>
   requiresTls(sslModes.find((mode) => mode === options.sslmode)) || options.channel_binding === 'require';
 
-/** @throws StackError if the client could not use this server through a relay */
+/**
+ * Finds the logins with which the client uses a server, from its variables and the server's sessions. @throws
+ * StackError if the client could not use this server through a relay
+ */
 async function examineUse(details: ContainerDetails, server: Server): Promise<ServerUse> {
   const { access } = server;
   const name = displayName(details.container);
@@ -195,7 +199,7 @@ async function examineUse(details: ContainerDetails, server: Server): Promise<Se
   return { server, client };
 }
 
-/** The members that the client uses come first. */
+/** Returns the members that can be asked, without TCP proxies. Those that the client uses come first. */
 const rankUses = (uses: readonly ServerUse[]): ServerUse[] =>
   uses.filter(({ server }) => !server.isTcpProxy).sort((a, b) => b.client.logins.length - a.client.logins.length);
 

@@ -35,7 +35,9 @@ export async function rehearseAttached(
 
   const facts = await Promise.all(targets.map(({ readFacts }) => readFacts()));
   const routes = targets.flatMap(({ servers }) => listRoutes(servers));
-  const attachedRelays = createAttachedRelays(Object.assign({}, ...facts.toReversed()), routes);
+  // If several targets use a system, the facts of the first one count.
+  const mergedFacts = Object.assign({}, ...facts.toReversed());
+  const attachedRelays = createAttachedRelays(mergedFacts, routes);
   const relays = attachedRelays.all;
   const rowSources = await Promise.all(
     relays.map(async ({ system }) => ({ system, open: await findRowSource(system) })),
@@ -77,6 +79,7 @@ export async function rehearseAttached(
   }
 }
 
+/** The first `start` attaches to the running containers, and each later one restarts those that have failed. */
 function createLauncher(containers: readonly RehearsedContainer[], signal: AbortSignal): AppLauncher {
   const listExited = () => containers.filter(({ exit }) => exit !== null);
   let starts: readonly Promise<void>[] = [];

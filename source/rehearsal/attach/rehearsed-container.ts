@@ -32,6 +32,7 @@ export class RehearsedContainer {
   exit: { readonly why: string; readonly output: readonly string[] } | null = null;
   readonly #options: Options;
   #agent: Agent | null = null;
+  /** After the agent has ended, this waits to see whether the client's exit was the cause. */
   #explainingEnd: Promise<void> = Promise.resolve();
 
   constructor(options: Options) {

@@ -1,4 +1,7 @@
-/** One relay for each system, for connections that have already been led to their servers. */
+/**
+ * Creates one relay for each system of an attached client. These relays have no port: the agent accepts each connection
+ * and connects to the server, and then hands both sockets over.
+ */
 import { formatList } from '../../base/format.ts';
 import { getAttachedProtocol } from '../../systems/attached-protocols.ts';
 import type { RelaySession } from '../../systems/contract/relay/types.ts';

@@ -1,8 +1,11 @@
-/** An open connection cannot be redirected, so it is reset, between two transactions if possible. */
+/**
+ * Makes a client reconnect through the agent. An open connection cannot be redirected, so it is reset: between two
+ * transactions if possible, and after `transactionGraceMs` in any case.
+ */
 import { waitUntil } from '../../base/wait.ts';
 import { transactionGraceMs } from '../../platform/attach/attacher.ts';
 import type { Session } from '../../systems/contract/sessions.ts';
-import type { AgentFunctions, Renewal } from './agent-types.ts';
+import type { AgentFunctions, RenewOptions } from './agent-types.ts';
 import type { Call } from './channel.ts';
 import { openSessions, type Server } from './servers.ts';
 
@@ -17,13 +20,14 @@ export async function renewConnections(
   servers: readonly Server[],
   signal: AbortSignal,
 ): Promise<void> {
+  // This call spares every connection, and so only counts them.
   const openCount = await call('renew', { busy: [], minQuietMs: Number.MAX_SAFE_INTEGER });
   if (openCount === 0) return;
   const probes = await Promise.all(servers.map(async (server) => ({ ...server, ...(await openSessions(server)) })));
 
   async function renewIdleConnections(): Promise<boolean> {
     const askedAt = performance.now();
-    const lists = probes.map(async ({ read, addresses }): Promise<Renewal['busy']> => {
+    const lists = probes.map(async ({ read, addresses }): Promise<RenewOptions['busy']> => {
       const sessions = await read();
       // Any connection to a member that does not answer may be in a transaction.
       if (sessions === null) return addresses.map((address) => ({ address, port: null }));

@@ -1,4 +1,4 @@
-/** paws-top's side of the agent. */
+/** Starts the agent (see agent-types.ts) in its helper container, and keeps the channel to it alive. */
 import { readFile } from 'node:fs/promises';
 import { fallbackOnStackError, type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';

@@ -1,4 +1,7 @@
-/** Carries any number of sockets over one channel. A write is answered once its reader wants more, which bounds memory. */
+/**
+ * Carries any number of sockets over the one channel between paws-top and its agent. A call of `writeSocket` is
+ * answered only once the reading end wants more data, which bounds the memory in use.
+ */
 import { Duplex } from 'node:stream';
 import { ignoreError } from '../../base/debug.ts';
 import type { Call } from './channel.ts';

@@ -26,7 +26,10 @@ export type ConnectionEvents = StatementObserver &
     onClosed(connection: RelayConnection): void;
   };
 
-/** The messages of one chunk usually lie next to each other, and then need no copy. */
+/**
+ * Concatenates `parts`, given the first of them. The messages of one chunk usually lie next to each other in memory,
+ * and then need no copy.
+ */
 function join({ buffer, byteOffset }: Buffer, parts: readonly Buffer[]): Buffer {
   let length = 0;
   for (const part of parts) {
@@ -50,7 +53,7 @@ function setPaused(socket: RelaySocket, isPaused: boolean): void {
 
 export class RelayConnection {
   /** How often the client has met a fault: a write was refused, a request vanished, or the connection ended. */
-  setbacks = 0;
+  faultHits = 0;
   readonly #client: RelaySocket;
   readonly #session: RelaySession;
   /** With TLS, there are two: the TCP socket, and the TLS socket on top of it. */
@@ -58,7 +61,9 @@ export class RelayConnection {
   readonly #toServer: Buffer[] = [];
   readonly #toClient: Buffer[] = [];
   #server: RelaySocket | null = null;
+  /** `silent`: the connection is a black hole, which stays open and discards what the client sends. */
   #state: 'open' | 'silent' | 'closed' = 'open';
+  /** A race holds a statement back, so nothing is sent to the server. */
   #isDelayed = false;
   #closesWhenIdle = false;
 
@@ -77,7 +82,7 @@ export class RelayConnection {
       onCopyData: (statement, bytes) => events.onCopyData?.(statement, bytes),
       onProgress: (statement) => events.onProgress?.(statement),
       onClientName: events.onClientName,
-      onWriteRefused: () => this.setbacks++,
+      onWriteRefused: () => this.faultHits++,
       readServerCertificate: () =>
         this.#server instanceof TLSSocket ? this.#server.getPeerCertificate().raw : undefined,
       toServer: (bytes) => this.#toServer.push(bytes),
@@ -91,7 +96,7 @@ export class RelayConnection {
     client.on('drain', () => this.#flush());
     client.on('error', (error) => logIgnoredError('relay to a client', error));
     client.on('end', () => {
-      this.setbacks++;
+      this.faultHits++;
       this.#server?.end();
     });
     client.on('close', () => {
@@ -124,7 +129,7 @@ export class RelayConnection {
   destroy(): void {
     this.#state = 'closed';
     this.#session.end();
-    this.setbacks++;
+    this.faultHits++;
     for (const socket of [this.#client, ...this.#serverSockets]) socket.destroy();
   }
 
@@ -160,7 +165,7 @@ export class RelayConnection {
   }
 
   #receive(direction: 'fromClient' | 'fromServer', chunk: Buffer): void {
-    if (this.#state === 'silent') this.setbacks++;
+    if (this.#state === 'silent') this.faultHits++;
     if (this.#state !== 'open') return;
     try {
       this.#session[direction](chunk);
@@ -181,6 +186,7 @@ export class RelayConnection {
     setPaused(this.#server, this.#client.writableNeedDrain);
   }
 
+  /** Closes both sides, but unlike `destroy`, first delivers what has been passed on. */
   #cut(): void {
     if (this.#state !== 'open') return;
     if (this.#server === null) {
@@ -191,7 +197,7 @@ export class RelayConnection {
     this.#flush();
     this.#state = 'closed';
     this.#session.end();
-    this.setbacks++;
+    this.faultHits++;
     for (const socket of [this.#client, this.#server]) {
       socket.setTimeout(closeTimeoutMs, () => socket.destroy());
       socket.resume().destroySoon();

@@ -1,10 +1,15 @@
-/** The instructions with which a test controls its relays. */
+/**
+ * Carries out the instructions that `paws-top relay` reads from its input, with which a test injects faults and cuts.
+ */
 import { StackError } from '../../base/errors.ts';
 import { type CutKind, relayFaults } from '../../model/drills/rehearsal.ts';
 import type { RelayedStatement } from '../../systems/contract/relay/types.ts';
 import type { HeldRelayFault, Relay } from './relay.ts';
 
-/** `cuts` counts those that have happened. `isArmed`: one is waiting for its statement. `lastCut` has no values. */
+/**
+ * The answer to each instruction. `cuts` counts the cuts so far, `isArmed` says that one is waiting for its statement,
+ * and `lastCut` is the statement that was cut last, without its values.
+ */
 type RelayStatus = Readonly<{ fault: string | null; isArmed: boolean; cuts: number; lastCut: string | null }>;
 
 const usage = `use hold ${relayFaults.join('|')}, release, lose-answer TEXT, cut-before TEXT or status`;
@@ -28,7 +33,8 @@ export function createRelayControl(relays: readonly Relay[]): (line: string) => 
   let cuts = 0;
   let lastCut: string | null = null;
 
-  function strike({ target }: Relay, kind: CutKind, statement: RelayedStatement): boolean {
+  /** Returns whether the armed cut applies to this statement at this moment, and disarms it if so. */
+  function fireArmedCut({ target }: Relay, kind: CutKind, statement: RelayedStatement): boolean {
     if (armed === null) return false;
     const isMatch =
       containsWords(normalize(statement.text), armed.text) || statement.transaction === matchedTransaction;
@@ -54,8 +60,8 @@ export function createRelayControl(relays: readonly Relay[]): (line: string) => 
 
   for (const relay of relays) {
     relay.observe({
-      shouldCutBefore: (statement) => strike(relay, 'cut-before', statement),
-      shouldLoseAnswer: (statement) => strike(relay, 'answer-lost', statement),
+      shouldCutBefore: (statement) => fireArmedCut(relay, 'cut-before', statement),
+      shouldLoseAnswer: (statement) => fireArmedCut(relay, 'answer-lost', statement),
     });
   }
 

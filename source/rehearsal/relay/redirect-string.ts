@@ -26,6 +26,7 @@ export function redirectString(name: string, value: string, relay: HostAndPort):
   return form === null ? null : value.replace(text, () => redirectByForm[form](text, relay));
 }
 
+/** For `host=db port=5432`, as libpq reads it. */
 function redirectKeywords(text: string, { host, port }: HostAndPort): string {
   const kept = [...text.matchAll(keywordValuePair)]
     .filter(([, keyword = '']) => !/^(host|hostaddr|port)$/.test(keyword) && !isSecurityOption(keyword))
@@ -33,7 +34,10 @@ function redirectKeywords(text: string, { host, port }: HostAndPort): string {
   return [`host=${host}`, `port=${port}`, 'sslmode=disable', ...kept].join(' ');
 }
 
-/** Npgsql ignores the case of keywords, and PDO needs lower case. Both do without TLS by default if it is declined. */
+/**
+ * For `Host=db;Port=5432`. Npgsql ignores the case of keywords, and PDO needs lower case. By default, both go on
+ * without TLS if it is declined.
+ */
 function redirectSemicolons(text: string, { host, port }: HostAndPort): string {
   const pairs: string[] = [];
   for (const [pair, key = ''] of text.matchAll(semicolonPair)) {
@@ -44,6 +48,7 @@ function redirectSemicolons(text: string, { host, port }: HostAndPort): string {
   return `${text.startsWith('pgsql:') ? 'pgsql:' : ''}${pairs.join(';')}`;
 }
 
+/** For `redis:6379,password=…`, in which the servers come before the options. */
 function redirectCommas(text: string, { host, port }: HostAndPort): string {
   const items = text.split(',');
   const firstOption = items.findIndex((item) => item.includes('='));

@@ -74,13 +74,13 @@ export function createRelay(system: string, name: string, target: ProtocolReader
 
   function hold(fault: RelayFault): HeldRelayFault {
     const affected = [...connections];
-    const countSetbacks = (): number => affected.reduce((sum, { setbacks }) => sum + setbacks, counts.refused);
-    const setbacksBefore = countSetbacks();
+    const countHits = (): number => affected.reduce((sum, { faultHits }) => sum + faultHits, counts.refused);
+    const hitsBefore = countHits();
     isDown = fault === 'outage';
     for (const connection of affected) effects[fault].inject(connection);
     return {
       connections: affected.length,
-      wasMet: () => countSetbacks() > setbacksBefore,
+      wasMet: () => countHits() > hitsBefore,
       release() {
         isDown = false;
         for (const connection of affected) effects[fault].undo(connection);

@@ -21,7 +21,7 @@ export function buildRelayVariables(
   typedAddresses: readonly string[] = [],
 ): NodeJS.ProcessEnv {
   const variables: NodeJS.ProcessEnv = {};
-  // The first address of a system gets its usual variables.
+  // Set the usual variables, such as DATABASE_URL. If a system has several relays, the first one gets them.
   for (const relay of relays.toReversed()) Object.assign(variables, relay.variables);
 
   for (const settings of readClientSettings(env)) {
@@ -46,7 +46,10 @@ function leadsTo({ protocol, servers }: Pick<ClientSettings, 'protocol' | 'serve
   return protocol === relay.system && onSameHost.some(({ port }) => (port ?? defaultPorts[protocol]) === server.port);
 }
 
-/** A user who types the address of a test database must not get test rows in the one that DATABASE_URL names. */
+/**
+ * Whether the typed address names another database or user than the variable does, and so must replace it. A user who
+ * types the address of a test database must not get test rows in the one that DATABASE_URL names.
+ */
 function isOverridden(settings: ClientSettings, relay: RelayAccess, typedAddresses: readonly string[]): boolean {
   const typed = typedAddresses
     .map((text) => parseClientString('', addMissingScheme(text)))
@@ -54,6 +57,7 @@ function isOverridden(settings: ClientSettings, relay: RelayAccess, typedAddress
   return (['database', 'user'] as const).some((part) => Boolean(typed?.[part]) && typed?.[part] !== settings[part]);
 }
 
+/** Redirects settings that are spread over a group of variables, such as DB_HOST and DB_PORT. */
 function redirectGroup(variable: string, settings: ClientSettings, env: Env, relay: RelayAccess): NodeJS.ProcessEnv {
   const { host, port } = relay.address;
   const { partVariables } = settings;
@@ -71,7 +75,10 @@ function redirectGroup(variable: string, settings: ClientSettings, env: Env, rel
 
 const offByOn: Readonly<Record<string, string>> = { 1: '0', yes: 'no', on: 'off', True: 'False' };
 
-/** The relay applies TLS itself. A switch keeps its spelling, which the application is known to read. */
+/**
+ * Returns the value that turns a TLS option off, or undefined to unset it, because the relay applies TLS itself. A
+ * switch keeps its style, such as yes and no, which the application is known to read.
+ */
 function disableOption({ keyword, value }: GroupOption): string | undefined {
   const isOn = parseSwitch(value);
   if (keyword !== 'ssl' && keyword !== 'sslmode') return isOn === null ? undefined : value;

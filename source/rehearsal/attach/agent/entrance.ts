@@ -1,4 +1,7 @@
-/** The port to which one route is redirected. It connects each client to the server that the client meant. */
+/**
+ * An *entrance* is the agent's local port to which the connections of one route are redirected. It reads each client's
+ * greeting, and connects to the server that the client meant.
+ */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, isIPv6, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -94,7 +97,8 @@ export class Entrance {
       void this.#refuseUntilServerIsBack();
     }
 
-    // Without TLS, the server cannot tell the relay from the client. Unlike `once`, this does not start the flow of data.
+    // With TLS, the server may reject the relay although it accepts the client, so look at its first answer. Without
+    // TLS, it cannot tell them apart. Unlike `once`, `prependOnceListener` does not start the flow of data.
     if (!(server instanceof TLSSocket)) return server;
     return server.prependOnceListener('data', (answer: Buffer) => {
       const rejection = this.#protocol.readRejection?.(answer) ?? null;
@@ -102,7 +106,10 @@ export class Entrance {
     });
   }
 
-  /** libpq tries its next host after a refused connection, but not after one that was accepted and closed (fe-connect.c). */
+  /**
+   * Stops listening while the server is down, so that clients are refused as they would be without the relay. libpq
+   * tries its next host after a refused connection, but not after one that was accepted and closed (fe-connect.c).
+   */
   async #refuseUntilServerIsBack(): Promise<void> {
     if (!this.#listener.listening) return;
     this.#listener.close();

@@ -108,6 +108,7 @@ function tick(): void {
 
   silentTicks++;
   if (silentTicks < maxSilentTicks) return;
+  // paws-top is suspended. A trace goes on without its fault, but tunnelled connections would hang, so the agent ends.
   if (tracer !== null) tracer.setFault(null);
   else void end(new StackError('precondition.suspended', 'the relay has ended, because paws-top was suspended'));
 }

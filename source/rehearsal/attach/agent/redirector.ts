@@ -2,7 +2,7 @@
 import { addRedirections, listOpenSockets, type OpenSocket, socketKeyOf } from '../../../platform/attach/namespace.ts';
 import { resetSockets } from '../../../platform/attach/reset.ts';
 import type { Redirection } from '../../../platform/attach/rules.ts';
-import type { Renewal, Route } from '../agent-types.ts';
+import type { RenewOptions, Route } from '../agent-types.ts';
 import { Entrance, type EntranceEvents } from './entrance.ts';
 
 const destinationOf = ({ address, port }: Route | OpenSocket): string => `${address} ${port}`;
@@ -13,7 +13,10 @@ export function createRedirector(events: EntranceEvents) {
   let directKeys = new Set<string>();
   let lingeringCount = 0;
 
-  /** The kernel lists a redirected socket with the server's address, like a direct one. */
+  /**
+   * Lists the connections to a redirected server that bypass its entrance. The kernel lists a redirected socket with
+   * the server's address too, so only the source port tells them apart.
+   */
   async function listDirectSockets(): Promise<readonly OpenSocket[]> {
     const sockets = await listOpenSockets();
     const relayedPorts = new Map(
@@ -39,7 +42,7 @@ export function createRedirector(events: EntranceEvents) {
       directKeys = new Set((await listDirectSockets()).map(socketKeyOf));
     },
 
-    async renew({ busy, minQuietMs }: Renewal): Promise<number> {
+    async renew({ busy, minQuietMs }: RenewOptions): Promise<number> {
       if (directKeys.size === 0) return 0;
       const isSpared = (socket: OpenSocket): boolean =>
         socket.quietMs < minQuietMs ||

@@ -2,6 +2,8 @@
  * Tells a client that prefers TLS from one that requires it, by what it does when the relay declines. With sslmode=prefer,
  * libpq goes on with the same connection, but pgx closes it and opens another (pgconn/config.go).
  */
+
+/** A client that has left, and has not connected again within this time, requires TLS. */
 const fallbackMs = 1_000;
 
 export class TlsRequests {
@@ -18,7 +20,10 @@ export class TlsRequests {
     this.#declined.add(connection);
   }
 
-  /** Returns what the connection would have been without the relay. In doubt, that is the safer kind. */
+  /**
+   * Call it when a client goes on without TLS. Returns whether it would have used TLS without the relay, so that the
+   * relay can do the same towards the server. In doubt, the answer is `wants-tls`, which is safer.
+   */
   noteContinued(connection: object): 'wants-tls' | 'plain' {
     if (this.#declined.delete(connection)) return 'wants-tls';
     const [oldest] = this.#declined;
@@ -29,6 +34,7 @@ export class TlsRequests {
     return this.#fallsBackOnNewConnection ? 'wants-tls' : 'plain';
   }
 
+  /** Call it when a client closes its connection before its first request. */
   noteLeft(connection: object): void {
     if (!this.#declined.has(connection)) return;
     setTimeout(() => {

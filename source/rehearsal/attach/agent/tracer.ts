@@ -1,4 +1,7 @@
-/** Relays a client's connections, and keeps their statements until paws-top fetches them. */
+/**
+ * Runs in the agent during a trace. It relays the client's connections, makes the cut or the fault that the user has
+ * armed, and keeps the statements until paws-top fetches them.
+ */
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { CutKind, RelayFault } from '../../../model/drills/rehearsal.ts';
 import { maxStatementLength } from '../../../systems/contract/relay/messages.ts';
@@ -46,7 +49,8 @@ export class Tracer {
       onRequest: (statement, { connection, text, isQueued, transaction }) => {
         const kind = this.#findArmedKind(statement, transaction);
         this.#remember(statement, connection, text);
-        if (kind === 'answer-lost' && this.#toLose?.statement.fate !== 'open') this.#toLose = { statement, isQueued };
+        const isAwaitingAnswer = this.#toLose?.statement.fate === 'open';
+        if (kind === 'answer-lost' && !isAwaitingAnswer) this.#toLose = { statement, isQueued };
         return this.#disarmIfHit(kind === 'cut-before');
       },
       onAnswer: (statement) => {
