@@ -10,7 +10,10 @@ import type { DrillReason } from '../model/drills/report.ts';
 
 const maxQuotedColumns = 300;
 
-/** A refusal may repeat the token that it rejects, without the header's name or scheme. */
+/**
+ * Lists the secrets in a request, and also each long word within them: a refusal may repeat the token that it rejects,
+ * without the header's name or scheme.
+ */
 function listRequestSecrets(request: AppRequest): readonly string[] {
   const headers = 'url' in request ? Object.entries(request.headers ?? {}).map((header) => header.join(': ')) : [];
   const texts = 'url' in request ? [request.url, request.body ?? '', ...headers] : [request.command];
@@ -31,12 +34,13 @@ export class AppClient {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** @throws StackError `precondition` */
+  /** Replaces `{setup}` with the output of `--app-setup`. @throws StackError `precondition` */
   fill(request: AppRequest): AppRequest {
     const value = this.#setupValue;
     if (value === null || !JSON.stringify(request).includes('{setup}')) return request;
     // The value may become part of a header, of JSON, or of a shell's quoted word.
-    if (/^[ -~]+$/.test(value) && !/["'`$\\]/.test(value)) return fillRequest(request, value, 'setup');
+    const isSafeToInsert = /^[ -~]+$/.test(value) && !/["'`$\\]/.test(value);
+    if (isSafeToInsert) return fillRequest(request, value, 'setup');
     const problem = 'its last line is empty, or has a quote, a backslash, a dollar sign or a non-ASCII character';
     throw new StackError(
       'precondition.app-setup',
@@ -55,7 +59,7 @@ export class AppClient {
     return 'failure' in answer ? answer.failure : null;
   }
 
-  /** The last line of its output replaces `{setup}` from then on. */
+  /** Runs the command of `--app-setup`. The last line of its output replaces `{setup}` from then on. */
   async runSetup(command: string, needsValue: boolean): Promise<DrillReason | null> {
     const answer = await this.send({ command });
     if ('failure' in answer) return answer.failure;
@@ -81,6 +85,7 @@ export class AppClient {
     return body === '' ? answer.failure.text : `${answer.failure.text}: ${body}`;
   }
 
+  /** Turns a body, which may be an HTML page, into one short line without secrets. */
   #quote(body: string): string {
     const sentSecrets = this.#lastRequest === null ? [] : listRequestSecrets(this.#lastRequest);
     const redact = createLogRedactor(this.#env, [this.#setupValue ?? '', ...sentSecrets]);

@@ -1,4 +1,4 @@
-/** The application under rehearsal: its start, and whether it does its work. */
+/** Starts and restarts the application under rehearsal, and checks whether it answers and stores its writes. */
 import type { AppRequest } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { formatSeconds } from '../base/format.ts';
@@ -28,6 +28,7 @@ const retryStatuses = [408, 425, 429];
 
 export type Health = Pick<TrialObservation, 'health' | 'why' | 'output'>;
 const working: Health = { health: 'working', why: null };
+const stalled: Health = { health: 'stalled', why: 'new writes are acknowledged, but not stored' };
 
 type ApplicationOptions = {
   /** Null if the write is a command that connects to the database itself. */
@@ -50,7 +51,11 @@ export const toHealth = ({ code, text }: DrillReason): Health => ({
 const notFoundHint =
   'correct its URL. If the application was still starting, add --app with a URL that shows when it is ready';
 
-/** Returns a function that gets the status of each failure at the start, and tells whether further tries are useless. */
+/**
+ * Returns a function that gets the HTTP status of each failure at the start, and tells whether further tries are
+ * useless. That is so after `maxRefusals` refusals in a row, but a 404 must also outlast `notFoundGrace`. Without a
+ * server, nothing is still starting, so each failure is a refusal.
+ */
 function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: number) => boolean {
   const startedAt = performance.now();
   let graceEndMs: number | null = null;
@@ -66,6 +71,9 @@ function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: nu
   };
 }
 
+/**
+ * In a GraphQL mutation, `{id}` may be meant as the selection of a field, but paws-top takes it for its placeholder.
+ */
 function hintAtGraphQl(writes: TestWrites | null): string {
   const hasSelection = /\bmutation\b.*[\w)]\s*\{id\}/s.test(JSON.stringify(writes?.app.write ?? ''));
   return hasSelection ? '. {id} becomes a UUID, so write a GraphQL selection as { id }' : '';
@@ -80,7 +88,7 @@ export class Application {
   /** Null until the write has been learned. */
   expectation: Expectation | null = null;
   readonly #options: ApplicationOptions;
-  /** The number of writes when one was last seen to be stored. Later ones may be waiting in a queue. */
+  /** How many writes `#waitForLastWrite` has dealt with. Later ones may still be waiting in a queue. */
   #settledWrites = 0;
 
   constructor(options: ApplicationOptions) {
@@ -91,7 +99,10 @@ export class Application {
     this.#options = options;
   }
 
-  /** Starts or restarts the application, and waits until it works. @throws StackError `precondition` */
+  /**
+   * Starts or restarts the application, and waits until it works. `occupiedOrigin` is the origin of the write if
+   * another program already answers there. @throws StackError `precondition`
+   */
   async start(occupiedOrigin: string | null = null): Promise<void> {
     const { launcher, client, setup, writes, limitMs, print } = this.#options;
     writes?.log.close();
@@ -106,6 +117,7 @@ export class Application {
       if (setup !== null)
         await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup, needsValue), timeoutMs);
       for (const { request, send } of this.checks) {
+        // A 404 for a write that has never worked may well be a wrong URL, so it is given less time.
         const isUntriedWrite = request === writes?.app.write && this.expectation === null;
         const minGraceMs = isUntriedWrite ? notFoundGrace.minMs : notFoundGrace.maxMs;
         await this.#repeatUntilSuccess('the request', send, timeoutMs, minGraceMs);
@@ -123,7 +135,7 @@ export class Application {
   }
 
   /** Replaces `health` with the exit if the process has ended, because that explains any other symptom. */
-  withExit(health: Health): Health {
+  preferExit(health: Health): Health {
     const { launcher } = this.#options;
     const why = launcher?.describeExit() ?? null;
     return launcher === null || why === null ? health : { health: 'exited', why, output: launcher.readOutput() };
@@ -134,11 +146,9 @@ export class Application {
     const { writes, limitMs, signal } = this.#options;
     writes?.log.close();
     const failure = await confirmRecovery(this.checks, { limitMs, signal, hasExited: () => this.hasExited() });
-    if (failure !== null) return this.withExit(toHealth(failure));
+    if (failure !== null) return this.preferExit(toHealth(failure));
     const isStalled = !this.hasExited() && !(await this.#waitForLastWrite(limitMs));
-    return this.withExit(
-      isStalled ? { health: 'stalled', why: 'new writes are acknowledged, but not stored' } : working,
-    );
+    return this.preferExit(isStalled ? stalled : working);
   }
 
   /**
@@ -206,7 +216,8 @@ export class Application {
     };
 
     let waitMs = 0;
-    for (let backlog = Number.POSITIVE_INFINITY; !(await this.#isStored(last, writes, expectation, waitMs)); ) {
+    let backlog = Number.POSITIVE_INFINITY;
+    while (!(await this.#waitUntilStored(last, writes, expectation, waitMs))) {
       const missing = await countMissing();
       if (missing >= backlog) return false;
       backlog = missing;
@@ -215,14 +226,15 @@ export class Application {
     return true;
   }
 
-  async #isStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
+  /** Asks the user's read if there is one, and otherwise goes by the request's statements. */
+  async #waitUntilStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
     const { signal } = this.#options;
     if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
     const hasDropped = (): boolean => expectation.compareStatements(request, true).result === 'dropped';
     const isDone = (): boolean =>
       !expectation.isUnprocessed(request) && !(expectation.timing.hasWorker && hasDropped());
     if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;
-    // Whether a missing part matters is for the judge of the trace to say.
+    // After a real wait, a request that is stored in part is enough. The trial's comparison judges the missing part.
     return waitMs > 0 && !expectation.isUnprocessed(request);
   }
 }

@@ -1,12 +1,17 @@
-/** What the application sends when it is left alone: polls, heartbeats and clean-ups. */
+/**
+ * Learns which statements the application sends while it is idle, such as polls, heartbeats and clean-ups, so that they
+ * are not taken for the work of a test request.
+ */
 import { type TracedStatement, toStatementKey } from './trace/types.ts';
 
-const maxHabits = 2_000;
+const maxIdleStatements = 2_000;
 
-type Habit = {
+/** A statement that the idle application has sent at least once. */
+type IdleStatement = {
   readonly example: TracedStatement;
   runs: number;
   hasConstantValues: boolean;
+  /** The answer to at least one run had data. That of a poll on an empty queue has none. */
   findsData: boolean;
 };
 
@@ -14,42 +19,51 @@ const formatValues = ({ changes }: TracedStatement): string =>
   JSON.stringify(changes.map(({ selector, values }) => [selector, values]));
 
 export class Background {
-  readonly #habits = new Map<string, Habit>();
+  readonly #idleStatements = new Map<string, IdleStatement>();
 
-  addRequest(statement: TracedStatement): void {
-    const habit = this.#findOrAdd(statement);
-    habit.runs++;
-    habit.hasConstantValues &&= formatValues(statement) === formatValues(habit.example);
+  /** Call it when the idle application sends a statement. */
+  addStatement(statement: TracedStatement): void {
+    const idle = this.#findOrAdd(statement);
+    idle.runs++;
+    idle.hasConstantValues &&= formatValues(statement) === formatValues(idle.example);
   }
 
   addAnswer(statement: TracedStatement, hasData: boolean): void {
     this.#findOrAdd(statement).findsData ||= hasData;
   }
 
-  /** Whether the statement is background work. A request may use a timer's statement too, but with other values. */
+  /**
+   * Whether the statement is background work. A request may use the same statement as a timer. Before the response, the
+   * values tell the two apart, provided that the timer's runs found data and always had the same values.
+   */
   includes(statement: TracedStatement, isAfterResponse: boolean): boolean {
-    const habit = this.#habits.get(toStatementKey(statement));
-    if (habit === undefined) return false;
-    const differsByValues = !isAfterResponse && habit.findsData && habit.hasConstantValues && habit.runs > 1;
-    return !differsByValues || formatValues(statement) === formatValues(habit.example);
+    const idle = this.#idleStatements.get(toStatementKey(statement));
+    if (idle === undefined) return false;
+    const canCompareValues = !isAfterResponse && idle.findsData && idle.hasConstantValues && idle.runs > 1;
+    return !canCompareValues || formatValues(statement) === formatValues(idle.example);
   }
 
   findsData(statement: TracedStatement): boolean {
-    return this.#habits.get(toStatementKey(statement))?.findsData ?? false;
+    return this.#idleStatements.get(toStatementKey(statement))?.findsData ?? false;
   }
 
   /** Lists the tables and keys in which background work visibly changes data. */
   listTargets(): string[] {
-    const changes = [...this.#habits.values()]
-      .filter((habit) => habit.findsData)
+    const changes = [...this.#idleStatements.values()]
+      .filter((idle) => idle.findsData)
       .flatMap(({ example }) => example.changes);
     return [...new Set(changes.filter(({ action }) => action !== 'opaque').map(({ target }) => target))];
   }
 
-  #findOrAdd(statement: TracedStatement): Habit {
+  #findOrAdd(statement: TracedStatement): IdleStatement {
     const key = toStatementKey(statement);
-    const habit = this.#habits.get(key) ?? { example: statement, runs: 0, hasConstantValues: true, findsData: false };
-    if (this.#habits.size < maxHabits) this.#habits.set(key, habit);
-    return habit;
+    const idle = this.#idleStatements.get(key) ?? {
+      example: statement,
+      runs: 0,
+      hasConstantValues: true,
+      findsData: false,
+    };
+    if (this.#idleStatements.size < maxIdleStatements) this.#idleStatements.set(key, idle);
+    return idle;
   }
 }

@@ -1,4 +1,6 @@
-/** Repeats the write, cuts its connection at one point, and watches what the application does. */
+/**
+ * Runs a cut: sends the write, cuts its database connection at one statement, and watches what the application does.
+ */
 
 import { formatSeconds } from '../base/format.ts';
 import { pause, waitUntil } from '../base/wait.ts';
@@ -14,12 +16,16 @@ import { listStoredWrites } from './trace/stored.ts';
 import type { TestWrites } from './writes.ts';
 
 const maxTries = 3;
-/** Lets the last statements of a read pass, so that they are not taken for this write's. */
+/**
+ * The pause before a write. It lets the last statements of a read pass, so that they are not taken for this write's. It
+ * is longer if the application has a *tail*, that is, sends statements after its response.
+ */
 const gapMs = { usual: 30, withTail: 200 };
 const intervalMs = 20;
 
 export type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
 
+/** Tries again if the request did not reach the `trigger`, the moment at which to cut (see request-log.ts). */
 export async function runCutTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
   let observation = await tryCut(context, trigger);
   for (let tries = 1; tries < maxTries && observation.contact === 'missed' && observation.health === 'working'; tries++)
@@ -37,17 +43,18 @@ async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservat
   const failure = await answering;
   await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
   if (request.cut === null && failure === null)
-    return { ...application.withExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
+    return { ...application.preferExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
 
   if (failure === null || listStoredWrites(request).length > 0) await expectation.waitForWork(request, signal);
   await waitForQuiet(request, signal);
-  await writes.log.rows.catchUp();
+  await writes.log.rows.readPending();
   const mayWriteAgain = hasOpenWork(expectation, request);
   const isTraceable = isLateWorkTraceable(expectation);
+  // A late write with the request's id can be awaited after all trials (settle.ts). One without it must be awaited now.
   if (mayWriteAgain && !isTraceable) await waitForLateWrite(context, request);
 
   const isHanging = failure?.code === 'app.timeout';
-  const health = isHanging ? application.withExit(toHealth(failure)) : await application.checkHealth();
+  const health = isHanging ? application.preferExit(toHealth(failure)) : await application.checkHealth();
   return {
     ...health,
     contact: request.cut === null ? 'missed' : 'met',
@@ -64,20 +71,24 @@ function hasOpenWork(expectation: Expectation, request: TracedRequest): boolean 
   if (listMissing(expectation.compare(request, isAcknowledged)).length > 0) return true;
   if (!isAcknowledged || isResent(request, expectation)) return false;
 
+  // The request succeeded without repeating the statement that was cut, so a retry of its transaction may follow.
   const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
   const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
   return sent.some(({ text }) => important.some(({ example }) => example.statement.text === text));
 }
 
-/** A job that stays in its table is reported, so its DELETE matters even if it is not judged. */
+/**
+ * Whether a late run of the write matters. A job that stays in its table is reported, so its DELETE matters even if a
+ * difference in it cannot fail the trial (`isJudged`).
+ */
 const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
   isJudged || (purpose === 'transient' && example.verb === 'DELETE');
 
 /** Whether late writes carry the request's id. A queue's own scripts need not, as they know only the job's number. */
 function isLateWorkTraceable({ writes }: Expectation): boolean {
-  const judged = writes.filter((write) => isAwaited(write) && write.isRequired);
-  const visible = judged.filter(({ example }) => example.action !== 'opaque' || example.isCounted);
-  return judged.some(({ isTraceable }) => isTraceable) && visible.every(({ isTraceable }) => isTraceable);
+  const awaited = writes.filter((write) => isAwaited(write) && write.isRequired);
+  const withoutScripts = awaited.filter(({ example }) => example.action !== 'opaque' || example.isCounted);
+  return awaited.some(({ isTraceable }) => isTraceable) && withoutScripts.every(({ isTraceable }) => isTraceable);
 }
 
 /** A late write without the id would be taken for the next request's, so no request is sent during this wait. */

@@ -1,4 +1,8 @@
-/** Turns what a rehearsal has observed into the plain evidence that the judge gets. It contains no values. */
+/**
+ * Turns what a rehearsal has observed into the plain evidence that drills/judge/rehearsal.ts gets: the result of each
+ * trial, and what the trials could not test. The evidence contains none of the application's data. state.ts defines the
+ * terms.
+ */
 
 import { clip } from '../base/format.ts';
 import type { RehearsedFault } from '../drills/judge/rehearsal.ts';
@@ -26,6 +30,7 @@ export function isResent(
 ): boolean {
   if (cut === null) return false;
   const writes = statements.filter(({ transaction, role }) => transaction === cut.transaction && role === 'write');
+  // If the cut hit a COMMIT, look for a second run of the transaction's last write.
   const original = cut.role === 'end' ? (writes.at(-1) ?? cut) : cut;
   const formatSelectors = ({ changes }: TracedStatement): string => changes.map(({ selector }) => selector).join();
   const runs = statements.filter(({ text }) => text === original.text);
@@ -41,12 +46,16 @@ export function isResent(
   );
 }
 
-/** Returns the worst finding about the requests that were not cut: of their sum, or of one that has failed. */
+/**
+ * Returns the worst finding about the trial's requests that were not cut. It judges their writes in total, and each
+ * failed request by itself.
+ */
 function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFinding | null {
   if (!path?.expectation.isVisible) return null;
   const requests = run.requests.filter(({ cut }) => cut === null);
   const totals = path.expectation.compareTotals(requests);
-  // The sum means nothing if the application is broken. Nor does a surplus, if a health check may write the same.
+  // The sum means nothing if the application is broken. Nor does a surplus if `apps` has health checks beside the
+  // write, because they may make the same writes.
   const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
   const ofSum: FaultFinding[] = isReliable ? [{ data: totals }] : [];
   if (isReliable && apps.length === 1) ofSum.push({ data: compareRepeats(path.expectation.profile, requests) });
@@ -54,7 +63,10 @@ function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFi
   return selectWorstFinding([...ofSum, ...ofFailures]) ?? ofSum[0] ?? null;
 }
 
-/** The request that was cut comes first, unless only the others show damage. Returns null if no write is visible. */
+/**
+ * Compares a trial's requests with clean ones. The result is that of the request that was cut, unless only the others
+ * show damage. Returns null if the relays see no write to compare.
+ */
 function compareRequests(rehearsal: Rehearsal, run: TrialRun): WriteComparison | null {
   const { path } = rehearsal;
   if (!path?.expectation.isVisible) return null;
@@ -75,7 +87,10 @@ export function compareRun(rehearsal: Rehearsal, run: TrialRun): WriteComparison
   return current?.result === 'repeated' ? current : beforeRestart;
 }
 
-/** What was missing before a release or a restart stays missing, whatever later reads find. */
+/**
+ * Reports the writes that were still missing when the fault was released or the application was restarted. They count
+ * as lost whatever later reads find. If they did arrive afterwards, the result says which of the two events it took.
+ */
 function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   const { owed, wait, requests } = run;
   if (owed === null || rehearsal.writes === null) return {};
@@ -89,23 +104,30 @@ function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   return owed.until === 'restart' ? { lostIds, needsRestart: true } : { lostIds, needsRelease: true };
 }
 
-/** Whether the user's read can settle each unknown difference, as for a job, or a function that gets the id. */
+/**
+ * Whether the user's read can settle each difference whose weight is `unknown`, as it can for a job, or for a function
+ * that gets the id. The read shows only whether the id is stored, and perhaps how often.
+ */
 function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComparison): boolean {
   if (!writes?.hasRead || path === null) return false;
   const { timing, writes: expected } = path.expectation;
-  const isCovered = ({ kind, target, reason }: WriteDifference): boolean =>
-    reason !== 'possible-copy' &&
-    reason !== 'unattributed' &&
-    (kind !== 'changed' || reason === 'opaque') &&
-    (kind !== 'unexpected' || timing.hasWorker) &&
-    (kind === 'missing' || writes.countsCopies) &&
-    (timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable));
+  const isCovered = ({ kind, target, reason }: WriteDifference): boolean => {
+    if (reason === 'possible-copy' || reason === 'unattributed') return false;
+    if (kind === 'changed' && reason !== 'opaque') return false;
+    if (kind === 'unexpected' && !timing.hasWorker) return false;
+    // Any difference but a missing write may be a duplicate, which only a read that counts can rule out.
+    if (kind !== 'missing' && !writes.countsCopies) return false;
+    // The read covers only a worker's work, or a write whose transaction carries the id.
+    return timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable);
+  };
   return differences.filter(({ weight }) => weight === 'unknown').every(isCovered);
 }
 
+/** `isRunning`: the rehearsal is still in progress, so damage may not have had its confirming run yet. */
 function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial {
   const { writes, path } = rehearsal;
   const isRace = run.planned.subject.kind === 'race';
+  // A race sends one id twice, which may rightly be stored twice, so the read does not judge it.
   const readBack = writes?.tally(isRace ? [] : run.requests) ?? { lostIds: [], duplicatedIds: [], unread: 0 };
   const trial: { -readonly [Key in keyof Trial]: Trial[Key] } = {
     ...run.planned.subject,
@@ -130,7 +152,10 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial
   return trial;
 }
 
-/** A replaced run may still store a duplicate later. It is then the one to report, unless the second run fails. */
+/**
+ * Chooses which run to report for a trial that had to run again. That is the last run, unless it has no failure and an
+ * earlier run has stored a duplicate in the meantime.
+ */
 function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
   function hasDuplicate(earlier: TrialRun): boolean {
     const { duplicatedIds, data } = toTrial(rehearsal, earlier, false);
@@ -158,6 +183,7 @@ function isNegligible(rehearsal: Rehearsal, { planned, observation }: TrialRun):
   const { point, subject } = planned;
   const isMissed = observation.contact === 'missed' && observation.health === 'working' && !observation.isSuspected;
   if (point === undefined || !isMissed || rehearsal.only.includes(subject.id)) return false;
+  // The only point that counts as a write without having one is the answer to a worker's poll.
   const deliversJob = point.isWrite && point.writes.length === 0;
   return !deliversJob && !point.writes.some((statement) => isImportant(rehearsal, statement));
 }
@@ -211,7 +237,9 @@ function hasUnseenWrite({ path, writes, verifyData }: Rehearsal): boolean {
   return !path.expectation.writes.some(({ isRequired, example }) => isRequired && !recordsActivity(example));
 }
 
-/** Returns texts such as "orders (permission denied)". */
+/**
+ * Lists the tables that a cut or a race may have changed, but that could not be read, as "orders (permission denied)".
+ */
 function listUnreadTables({ runs }: Rehearsal): string[] {
   const judged = runs.flatMap(({ requests }) => requests.filter(({ cut, twin }) => cut !== null || twin !== null));
   const texts = judged.flatMap(({ rows, statements }) =>
@@ -224,9 +252,13 @@ function listUnreadTables({ runs }: Rehearsal): string[] {
   return [...new Set(texts)];
 }
 
-/** Lists the queues from which a clean request's worker takes more jobs than any statement has added. */
+/**
+ * Lists the queues from which a clean request's worker takes more jobs than any statement has added, so that the jobs
+ * come from somewhere that the relays do not see.
+ */
 function listUnfedQueues({ path }: Rehearsal): string[] {
   const writes = path?.expectation.writes.map(({ example }) => example) ?? [];
+  // A function or a script may have added the jobs.
   if (writes.some(({ action, statement }) => action === 'opaque' && !statement.deliversJob)) return [];
   const deliveries = writes.filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
   const additions = writes.filter(({ action }) => action !== 'remove');

@@ -1,4 +1,8 @@
-/** What a request is expected to store, and how long that takes. It goes on learning during the rehearsal. */
+/**
+ * Holds what a request is expected to store, and how long that takes, and compares the requests of trials with that.
+ * The expectation is a *profile* (rows/profile.ts), learned from *samples*: clean requests, which met no fault. More
+ * samples are added during the rehearsal.
+ */
 
 import { waitUntil } from '../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../model/drills/rehearsal.ts';
@@ -14,11 +18,12 @@ import { type ExpectedWrite, recordsActivity } from './trace/expected.ts';
 import { listStoredWrites } from './trace/stored.ts';
 import type { TracedStatement } from './trace/types.ts';
 
+/** A request counts as finished once it has caused no statement for this long. */
 export const quietMs = 120;
 const maxQuietWaitMs = 2_000;
 const minReachMs = 1_000;
 const intervalMs = 10;
-/** Further clean requests are kept only if they show something new. */
+/** Beyond this many samples, a clean request is kept only if it shows something new. */
 const usualSamples = 12;
 
 type Timing = {
@@ -35,6 +40,7 @@ export async function waitForQuiet(request: TracedRequest, signal: AbortSignal, 
   await waitUntil(isQuiet, { intervalMs, timeoutMs: maxQuietWaitMs, signal });
 }
 
+/** Lists the work that is still undone: missing writes, and jobs or locks that were not removed. */
 export const listMissing = ({ differences }: WriteComparison): readonly WriteDifference[] =>
   differences.filter(({ kind, weight }) => (kind === 'missing' || kind === 'left') && weight !== 'harmless');
 
@@ -45,7 +51,10 @@ const toSample = ({ id, statements, rows }: TracedRequest): ObservedRequest => (
   rows,
 });
 
-/** Even a harmless difference counts, since it may be a lock that expires. Rows are compared only for a cut request. */
+/**
+ * Whether the request did just what the profile says. Even most harmless differences count, since one may be a lock
+ * that expires. Rows are compared only for a request that was cut.
+ */
 function matchesProfile(profile: Profile, { id, statements, rows, cut }: TracedRequest): boolean {
   const { differences } = compareRequest(profile, cut === null ? { id, statements } : { id, statements, rows }, true);
   return differences.every(({ reason }) => reason === 'same-result' || reason === 'bookkeeping');
@@ -74,7 +83,7 @@ export class Expectation {
     return this.profile.writes;
   }
 
-  /** Whether every clean request commits something, so that a trace can show whether its work was done. */
+  /** Whether some write is committed by every clean request, so that a trace can show whether the work was done. */
   get isVisible(): boolean {
     return this.writes.some(({ isRequired }) => isRequired);
   }
@@ -101,6 +110,7 @@ export class Expectation {
     return differences.every(({ rows, weight }) => rows === undefined || weight === 'harmless');
   }
 
+  /** Learns from a clean request that was sent twice in sequence. */
   addPair(request: TracedRequest): void {
     const { samples, accepted } = this.#pairProfile;
     this.#pairProfile = learnProfile([...samples, toSample(request)], accepted, this.profile.clocks);
@@ -110,6 +120,10 @@ export class Expectation {
     return listDoubledTables({ single: this.profile, pair: this.#pairProfile });
   }
 
+  /**
+   * Compares the request's rows and statements with the profile, or only its statements if its rows have not been read
+   * yet.
+   */
   compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
     const { statements, rows } = request;
     if (this.#rows.isBehind(statements)) return this.compareStatements(request, isAcknowledged);
@@ -124,7 +138,7 @@ export class Expectation {
     return data;
   }
 
-  /** It needs no reading, so it can tell when to stop waiting. */
+  /** Compares only the statements. That needs no reading of rows, so it can be polled to tell when to stop waiting. */
   compareStatements({ id, statements }: TracedRequest, isAcknowledged: boolean): WriteComparison {
     return compareRequest(this.profile, { id, statements }, isAcknowledged);
   }
@@ -170,7 +184,7 @@ export class Expectation {
    * The `latest` requests lack a write. Returns whether the application may have stopped making it by design, as with a
    * gift for the first customers. An unusual request among `all`, or a worker's missing write, points to damage instead.
    */
-  mayHaveEnded(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
+  mayHaveStoppedByDesign(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
     if (latest.some((request) => this.isUnprocessed(request))) return false;
     const absent = new Set(latest.flatMap((request) => this.listAbsentWrites(request)).map(({ text }) => text));
     const logged = all.filter(({ isAcknowledged }) => isAcknowledged).flatMap((request) => [...request.logged]);
@@ -179,6 +193,7 @@ export class Expectation {
     );
     if (this.timing.hasWorker && followsResponse) return false;
 
+    // From the last complete request on, each must look like a clean one, either with the write or without it.
     const withoutWrite = learnProfile(latest.map(toSample), this.profile.accepted);
     const lastComplete = all.findLastIndex((request) => !this.lacksWrite(request));
     return all.slice(lastComplete).every((request) => {
@@ -195,6 +210,7 @@ export class Expectation {
     return this.hasStoredNothing(request) || (isWaiting && this.lacksWrite(request));
   }
 
+  /** Whether the request's statements leave no work undone. */
   isComplete(request: TracedRequest): boolean {
     return listMissing(this.compareStatements(request, true)).length === 0;
   }
@@ -203,7 +219,8 @@ export class Expectation {
   async waitForWork(request: TracedRequest, signal: AbortSignal, timeoutMs = this.reachMs): Promise<void> {
     const { hasWorker, hasTail } = this.timing;
     if (hasWorker) await waitUntil(() => this.isComplete(request), { intervalMs, timeoutMs, signal });
-    await waitForQuiet(request, signal, hasTail || !this.isComplete(request) ? quietMs : 3 * intervalMs);
-    await this.#rows.catchUp();
+    const mayGoOn = hasTail || !this.isComplete(request);
+    await waitForQuiet(request, signal, mayGoOn ? quietMs : 3 * intervalMs);
+    await this.#rows.readPending();
   }
 }

@@ -1,4 +1,7 @@
-/** Holds one fault on a relay, while the application is checked as in a drill. */
+/**
+ * Runs a fault: imitates an outage, a demotion or a black hole on one relay, and checks the application's recovery as a
+ * drill does.
+ */
 
 import { classifyConnectionUse } from '../application/connection-use.ts';
 import { type AppProbe, measureAppDowntime, waitForHealthyApps } from '../application/probe.ts';
@@ -52,9 +55,10 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
       held.release();
     }
 
+    // A demotion or a black hole affects only the connections that were open, so new ones work from now on.
     const writableAt = performance.now();
     const failure = await waitForRecovery();
-    const health = failure === null ? await application.checkHealth() : application.withExit(toHealth(failure));
+    const health = failure === null ? await application.checkHealth() : application.preferExit(toHealth(failure));
     const results = probes.map((probe) => measureAppDowntime(probe, { injectedAt: faultAt, writableAt }));
     const backAt = faultAt + Math.max(...results.map(({ backMs }) => backMs ?? 0));
     const isTimed = health.health === 'working' && results.every(({ backMs }) => backMs !== null);
@@ -75,6 +79,7 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
   }
 }
 
+/** Says why no request ran into the fault. `missed` means that there is no good reason, so the trial proves nothing. */
 function explainUnmetFault(
   { path }: FaultContext,
   relay: Relay,

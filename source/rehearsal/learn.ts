@@ -17,7 +17,7 @@ import { type TracedStatement, toStatementKey } from './trace/types.ts';
 import type { TestWrites } from './writes.ts';
 
 const tracedWrites = 3;
-/** Longer than the common polling intervals of one and two seconds. */
+/** How long to watch for work after a response, at least. It exceeds the common polling intervals of 1 and 2 s. */
 const minWatchMs = 2_200;
 const maxIdleMs = 30_000;
 
@@ -30,6 +30,7 @@ type LearningContext = {
   readonly signal: AbortSignal;
 };
 
+/** What the clean requests have shown about how the application stores a write. */
 export type WritePath = {
   readonly expectation: Expectation;
   /** How a clean request is answered, such as `HTTP 201`. */
@@ -48,7 +49,9 @@ export type WritePath = {
   readonly hasUnseenId: boolean;
 };
 
-/** @throws StackError `precondition` */
+/**
+ * Learns the background work first, and then traces `tracedWrites` clean requests. @throws StackError `precondition`
+ */
 export async function learnWritePath(context: LearningContext): Promise<WritePath> {
   const { relays, writes, accepted, workerDelayMs } = context;
   const delays = writes.hasRead ? await measureReadDelays(context) : [0];
@@ -64,7 +67,7 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
   const regular = selectRegularStatements(traces);
   const statements = traces.flat().map(({ statement }) => statement);
   const changes = regular.filter(({ statement }) => statement.role === 'write');
-  // A poller that stores nothing, such as an indexer, leaves nothing to wait for.
+  // A worker's poll counts only if a write follows: a poller that stores nothing leaves nothing to wait for.
   const lastWrite = regular.findLastIndex(({ statement }) => statement.role === 'write');
   const hasPoll = regular.slice(0, lastWrite + 1).some(isPoll);
   const hasTail = hasPoll || traces.flat().some(({ isAfterResponse }) => isAfterResponse);
@@ -127,6 +130,7 @@ async function measureReadDelays({ writes, limitMs, signal }: LearningContext): 
   return delays;
 }
 
+/** Runs the read once, so that the log knows which writes the read itself makes. */
 function learnRead({ writes, signal }: LearningContext, id: string): Promise<void> {
   return writes.log.learnRead(async () => {
     await writes.countCopies(id);
@@ -136,7 +140,10 @@ function learnRead({ writes, signal }: LearningContext, id: string): Promise<voi
 
 const storesData = ({ changes, rows }: TracedStatement): boolean => rows !== 0 && changes.some(isStored);
 
-/** Watches the application after a request, and then while it is idle. Returns the keys of a worker's writes. */
+/**
+ * Watches the application after a request, and then while it is idle. Returns the keys (`toStatementKey`) of the writes
+ * that follow the response and are not background work, and so must be a worker's.
+ */
 async function learnBackground({ writes, signal }: LearningContext, watchMs: number): Promise<readonly string[]> {
   const { log } = writes;
   const request = await sendCleanWrite(writes);
@@ -146,15 +153,18 @@ async function learnBackground({ writes, signal }: LearningContext, watchMs: num
   const later = [...request.logged].filter(({ isAfterResponse }) => isAfterResponse).map(({ statement }) => statement);
   if (later.length === 0) return [];
 
-  // A periodic statement that is rare enough to be missed here is too rare to be in most traces.
   const listWorkerWrites = () =>
     later.filter((statement) => storesData(statement) && (statement.carriesId || !log.background.findsData(statement)));
   await log.learnBackground(() => pause(watchMs, signal));
+  // Watch for as long as the traces will take. A timer that is too rare to show by then is missing from most traces.
   const tailMs = Math.max(0, ...listWorkerWrites().map(({ sentAt }) => sentAt - (request.respondedAt ?? 0)));
   await log.learnBackground(() => pause(Math.min(maxIdleMs, tracedWrites * tailMs), signal));
   return listWorkerWrites().map(toStatementKey);
 }
 
+/**
+ * Sends a clean request, and waits for the worker's writes. `tailMs` is how long statements went on after the response.
+ */
 async function traceWrite({ writes, signal }: LearningContext, awaitedKeys: readonly string[], watchMs: number) {
   const request = await sendCleanWrite(writes);
   function hasWorkerFinished(): boolean {
@@ -165,7 +175,7 @@ async function traceWrite({ writes, signal }: LearningContext, awaitedKeys: read
   await pause(quietMs, signal);
   await waitForQuiet(request, signal);
   writes.log.close();
-  await writes.log.rows.catchUp();
+  await writes.log.rows.readPending();
   signal.throwIfAborted();
 
   const logged: CleanStatement[] = [...request.logged].filter(({ isComplete }) => isComplete);

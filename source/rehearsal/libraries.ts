@@ -25,12 +25,18 @@ const maxBinaryBytes = 512 * 2 ** 20;
 const chunkBytes = 2 ** 20;
 /** An import path may lie across two chunks. */
 const overlapBytes = 64;
+const executableBits = 0o111;
+const sourceFileName = /\.([cm]?[jt]s|py|java|go|r[bu])$/;
 
 type Program = { readonly path: string; readonly size: number };
 
 const orElse = <T>(fallback: T) => ignoreError('look for a client library', fallback);
 
-/** The signs, best first: the command's scripts, the name that a client gives, the installed program, a manifest. */
+/**
+ * Returns the libraries that the best available source names. The sources, best first, are the scripts in the command,
+ * the names with which clients introduced themselves to the server, the dependencies of the installed program, and the
+ * manifests in the current folder.
+ */
 export async function identifyLibraries(
   { system, clientNames }: Pick<Relay, 'system' | 'clientNames'>,
   argv: readonly string[],
@@ -54,7 +60,10 @@ export async function identifyLibraries(
   return [];
 }
 
-/** Any word may be the program, as after `env`, `npx` or `sh -c`. An interpreter says nothing about the libraries. */
+/**
+ * Finds the files that the command's words name. Any word may be the program, as after `env`, `npx` or `sh -c`. An
+ * interpreter such as `node` is left out, because it says nothing about the libraries.
+ */
 async function findPrograms(argv: readonly string[]): Promise<Program[]> {
   const words = [...new Set(argv.flatMap((argument) => [argument, ...argument.split(/[\s;&]+/)]))];
   const names = words.filter((word) => inferRuntime([basename(word)]) === 'unknown').slice(0, maxWords);
@@ -67,7 +76,7 @@ async function findProgram(name: string): Promise<Program | null> {
   for (const path of [name, ...folders.map((folder) => join(folder, name))]) {
     // Most words are no files. The error is not logged, because a word may be a secret.
     const file = await stat(path).catch(() => null);
-    const isProgram = file?.isFile() && ((file.mode & 0o111) !== 0 || /\.([cm]?[jt]s|py|java|go|r[bu])$/.test(name));
+    const isProgram = file?.isFile() && ((file.mode & executableBits) !== 0 || sourceFileName.test(name));
     if (file && isProgram) return { path: await realpath(path).catch(orElse(path)), size: file.size };
   }
   return null;
@@ -80,6 +89,7 @@ async function readText(path: string): Promise<string> {
   return text.includes('\0') ? '' : text;
 }
 
+/** Returns a text that names the dependencies of an npm package, a Go binary or a Python command. */
 async function readDependencies({ path, size }: Program, importPaths: readonly string[]): Promise<string> {
   const npmPackage = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0];
   if (npmPackage !== undefined) return readText(join(npmPackage, 'package.json'));
@@ -111,6 +121,7 @@ async function readPythonRequirements(script: string): Promise<string> {
       const info = entries.find((entry) => entry.toLowerCase().startsWith(`${name}-`) && entry.endsWith('.dist-info'));
       if (info === undefined) continue;
       const metadata = await readText(join(folder, info, 'METADATA'));
+      // A requirement that is marked as an `extra` is optional, and is left out.
       return metadata.match(/(?<=^Requires-Dist: )(?!.*\bextra\b).*/gm)?.join('\n') ?? '';
     }
   }

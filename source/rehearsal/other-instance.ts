@@ -6,7 +6,10 @@ import type { AppRequest } from '../base/app.ts';
 const timeoutMs = 3_000;
 /** A proxy answers with these while its application is away (RFC 9110, section 15.6). */
 const gatewayStatuses = [502, 503, 504];
-/** Any other address in a command may be a header's value or data, and is never contacted. */
+/**
+ * Matches a loopback address at the start of an argument, and captures its scheme and its host with the port. Any other
+ * address in a command may be a header's value or data, and is never contacted.
+ */
 const localAddress = /(?<!:)\s['"]?(https?:\/\/)?((?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?)(?=[/?'"\s]|$)/g;
 
 /** Returns undefined for a command that does not show where it writes. */

@@ -1,4 +1,8 @@
-/** Turns the statements of clean requests into the points at which to cut. It is pure. */
+/**
+ * Turns the statements of clean requests into *points*: the moments at which a trial cuts the connection. A statement
+ * can have two, one before it reaches the server and one at its answer. A *trigger* is the text by which request-log.ts
+ * recognises that moment in a later request. The code is pure.
+ */
 import { createHash } from 'node:crypto';
 import { clip } from '../base/format.ts';
 import { cutKinds, type TrialSubject } from '../model/drills/rehearsal.ts';
@@ -37,8 +41,8 @@ function removeForeignBegins(trace: readonly CleanStatement[]): readonly CleanSt
 }
 
 /**
- * A prepared transaction and its locks outlast the connection (PostgreSQL manual, "PREPARE TRANSACTION"), so a cut
- * between the two phases could block other clients.
+ * Removes the triggers between the two phases of a two-phase commit. A prepared transaction and its locks outlast the
+ * connection (PostgreSQL manual, "PREPARE TRANSACTION"), so a cut there could block other clients.
  */
 function protectPreparedTransactions(trace: readonly CleanStatement[]): readonly CleanStatement[] {
   let prepared = 0;
@@ -63,7 +67,8 @@ export function selectRegularStatements(traces: readonly (readonly CleanStatemen
   // The most typical request gives the order, because a stray COMMIT in another would take the number of a real one.
   const countStrays = (trace: readonly CleanStatement[]): number =>
     trace.filter(({ triggers }) => !Object.values(triggers).every(isRegular)).length;
-  for (const logged of own.toSorted((a, b) => countStrays(a) - countStrays(b) || b.length - a.length).flat()) {
+  const mostTypicalFirst = own.toSorted((a, b) => countStrays(a) - countStrays(b) || b.length - a.length);
+  for (const logged of mostTypicalFirst.flat()) {
     const kept = Object.entries(logged.triggers).filter(([, trigger]) => !taken.has(trigger) && isRegular(trigger));
     for (const [, trigger] of kept) taken.add(trigger);
     if (kept.length > 0) regular.push({ ...logged, triggers: Object.fromEntries(kept) });
@@ -79,10 +84,14 @@ export function listUncutWrites(trace: readonly CleanStatement[], regular: reado
   return reached.filter((statement) => statement.changes.some(isStored) && !cutKeys.has(toStatementKey(statement)));
 }
 
+/**
+ * Finds the statements whose cut would test nothing new: the middle runs of a loop, and a read that is repeated with
+ * only reads in between.
+ */
 function findRedundant(statements: readonly TracedStatement[]): ReadonlySet<TracedStatement> {
   const redundant = new Set<TracedStatement>();
   let lastWrite = '';
-  // After another write, a read or a COMMIT is a new moment, at which the request is further done.
+  // Runs are grouped by the preceding write too, since a read or a COMMIT after another write tests another state.
   const repetitions = Map.groupBy(statements, (statement) => {
     if (statement.role === 'write') lastWrite = toStatementKey(statement);
     return `${lastWrite}\0${toStatementKey(statement)}`;
@@ -117,17 +126,20 @@ export function listPoints(regular: readonly CleanStatement[]): CutPoint[] {
 
   for (const [index, logged] of protectPreparedTransactions(regular).entries()) {
     const { role, text, summary, system, transaction } = logged.statement;
-    const covered = role === 'end' || role === 'prepare' ? (transactions.get(transaction) ?? []) : [logged.statement];
+    const endsTransaction = role === 'end' || role === 'prepare';
+    const covered = endsTransaction ? (transactions.get(transaction) ?? []) : [logged.statement];
     const writes = covered.filter((statement) => statement.role === 'write');
     const isWrite = writes.length > 0 || isPoll(logged);
     const tables = [...new Set(writes.flatMap(({ changes }) => changes.map(({ target }) => target)))];
+    // A plain write names its table itself. A COMMIT or a WITH does not, so the report lists its tables.
+    const hidesTables = role !== 'write' || /^with\b/i.test(text);
     const statement = {
       number: index + 1,
       text: clip(text, maxStatementColumns),
       summary: clip(summary, maxStatementColumns),
       transaction: transactionOrder.indexOf(transaction) + 1,
       isRead: role === 'read' && !isWrite,
-      ...((role !== 'write' || /^with\b/i.test(text)) && tables.length > 0 && { tables }),
+      ...(hidesTables && tables.length > 0 && { tables }),
     };
     for (const kind of cutKinds) {
       const trigger = logged.triggers[kind];

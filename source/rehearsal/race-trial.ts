@@ -1,4 +1,7 @@
-/** Holds a request before one of its writes, and sends its *twin*, with the same id, as after a client's timeout. */
+/**
+ * Runs a race: holds a request back before one of its writes, and meanwhile sends its *twin*, a second request with the
+ * same id, as a client does after a timeout.
+ */
 import { waitUntil } from '../base/wait.ts';
 import type { TrialObservation } from '../model/drills/rehearsal.ts';
 import type { DrillReason } from '../model/drills/report.ts';
@@ -28,13 +31,16 @@ export async function learnPairs(context: CutContext, count: number): Promise<vo
   for (const pair of pairs) expectation.addPair(pair);
 }
 
-/** The twin may cause no work at all, so the wait for a worker can only end early if both are complete. */
+/**
+ * Waits for the work of a request and its twin. The twin may cause no work at all, so the wait for a worker ends early
+ * only if both have made all their writes.
+ */
 async function waitForBoth({ writes, expectation, signal }: CutContext, request: TracedRequest): Promise<void> {
   const { timing, reachMs } = expectation;
   const isDone = (): boolean => listStoredWrites(request).length >= 2 * expectation.writes.length;
   if (timing.hasWorker) await waitUntil(isDone, { intervalMs, timeoutMs: reachMs, signal });
   await waitForQuiet(request, signal, timing.hasTail ? timing.windowMs : quietMs);
-  await writes.log.rows.catchUp();
+  await writes.log.rows.readPending();
 }
 
 /** Resolves once the twin has its answer, or is evidently waiting for the first request. */
@@ -71,7 +77,7 @@ export async function runRaceTrial(context: CutContext, trigger: string): Promis
   await waitForBoth(context, request);
 
   const hang = failures.find(({ code }) => code === 'app.timeout');
-  const health = hang === undefined ? await application.checkHealth() : application.withExit(toHealth(hang));
+  const health = hang === undefined ? await application.checkHealth() : application.preferExit(toHealth(hang));
   return {
     ...health,
     contact: twin === null ? 'missed' : 'met',

@@ -40,7 +40,7 @@ export async function confirmRecovery(
   return null;
 }
 
-/** Repeats the checks at the application's pace. */
+/** Repeats the checks at the application's pace, until `waitForRecovery` ends or `stop` is called. */
 export function startRecoveryChecks(checks: readonly RecoveryCheck[], { limitMs, hasExited, signal }: RecoveryOptions) {
   let hang: DrillReason | null = null;
   let lastError: { readonly reason: DrillReason; readonly at: number } | null = null;
@@ -71,6 +71,8 @@ export function startRecoveryChecks(checks: readonly RecoveryCheck[], { limitMs,
     ended.abort();
     stop();
 
+    // If recovery is unproven, only a recent error counts. Without one, the answers were merely late, which is
+    // accepted.
     const recentSince = Math.min(limitAt, performance.now() - appSteadyMs);
     await waitForAnswers();
     signal.throwIfAborted();

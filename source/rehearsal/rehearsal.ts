@@ -110,6 +110,6 @@ async function rehearse(rehearsal: Rehearsal): Promise<void> {
   }
   // A request that is sent twice may rightly be stored twice, so the user's read and checks must be over.
   await runRaces(rehearsal, races);
-  await writes?.log.rows.catchUp();
+  await writes?.log.rows.readPending();
   writes?.log.requireWithinLimits();
 }

@@ -36,6 +36,7 @@ export async function reportRehearsal(
   const libraries = new Map(await Promise.all(identified));
   function addAdvice(trial: TrialResult): TrialResult {
     if (trial.verdict === 'passed') return trial;
+    // A failure that depends on earlier trials shows again only with the same selection, or with all cuts.
     const repeat = formatRepeat(trial.needsEarlierTrials ? options.only.join() || cutKinds.join() : trial.id);
     return { ...trial, repeat, fixes: listFixes(trial, libraries.get(trial.system) ?? []) };
   }

@@ -1,12 +1,13 @@
 /**
- * Decides, while statements pass, which test request has caused each of them.
+ * Decides, while statements pass through the relays, which test request has caused each of them, and tells the relay
+ * when a request has reached the moment at which to cut it.
  *
  *     the statement or its transaction has an id ► that id's request, however late
  *     the idle application sends it too ─────────► none, unless its answer delivers the job
  *     otherwise ─────────────────────────────────► the request in progress; within `sumWrites`, the last one
  *
- * The same rules apply while learning and while cutting, so a *trigger*, such as "the second COMMIT that this request
- * causes", means the same moment in both.
+ * A *trigger* is a text that names a moment within a request, such as "the second COMMIT that this request causes". The
+ * same rules apply while learning and while cutting, so a trigger means the same moment in both.
  */
 
 import { StackError } from '../base/errors.ts';
@@ -24,9 +25,9 @@ const maxRunStatements = 500_000;
 
 type Transaction = {
   /** The request whose id the transaction carries. */
-  named?: TracedRequest;
+  idOwner?: TracedRequest;
   /** The request during which the transaction did something that the idle application does not do. */
-  caused?: TracedRequest;
+  causedBy?: TracedRequest;
   readonly writes: LoggedStatement[];
 };
 
@@ -39,6 +40,7 @@ export type LoggedStatement = {
   readonly commitTriggers: Partial<Record<CutKind, string>>;
   /** The statement or its answer has the current request's id. COPY data does not count: it follows the trigger. */
   mentionsId: boolean;
+  /** A part of the answer had data that ties the statement to the request. See `#onData`. */
   hasData: boolean;
   /** False for a blocking command that is still waiting for the next job. */
   isComplete: boolean;
@@ -56,6 +58,7 @@ export class TracedRequest implements RequestTrace {
   /** The inserts of later requests that carry this request's id too, as when the application writes in batches. */
   readonly batches: TracedStatement[] = [];
   readonly #eventCounts = new Map<string, number>();
+  /** The statement at which the connection was cut, once that has happened. */
   cut: TracedStatement | null = null;
   /** For a race: where the request is held back, and the statement that it has sent there. */
   hold: { readonly trigger: string; readonly until: Promise<void>; statement: TracedStatement | null } | null = null;
@@ -136,8 +139,11 @@ export class RequestLog implements TraceListener {
   /** The texts of the writes that the read makes, such as a session's update. */
   readonly #writesOfRead = new Set<string>();
   #isLearningRead = false;
+  /** The argument of `sumWrites`, while that runs. */
   #summedTexts: ReadonlySet<string> | null = null;
+  /** The request in progress. */
   #current: TracedRequest | null = null;
+  /** True during `learnBackground`. */
   #isIdle = false;
   #runningChecks = 0;
   #statementCount = 0;
@@ -148,7 +154,7 @@ export class RequestLog implements TraceListener {
     this.#findIds = createIdSearch(idPrefix);
   }
 
-  /** The request is in progress until the next one, a check, or `close`. */
+  /** Starts a request. It is in progress until the next one begins, a check runs, or `close` is called. */
   begin(id: string, cutAt: string | null = null): TracedRequest {
     this.#current = new TracedRequest(id, cutAt);
     const unanswered = this.requests.filter(({ respondedAt }) => respondedAt === null);
@@ -163,9 +169,12 @@ export class RequestLog implements TraceListener {
     this.#current = null;
   }
 
-  /** Reads the rows that have changed so far, so that they are not taken for those of what follows. */
+  /**
+   * Reads the rows that have changed so far, so that they are not taken for those of what follows. Within `sumWrites`
+   * that is skipped, because the requests are judged by their sum.
+   */
   async separateRows(): Promise<void> {
-    if (this.#summedTexts === null) await this.rows.catchUp();
+    if (this.#summedTexts === null) await this.rows.readPending();
   }
 
   /** Runs a read or a check, whose statements belong to no request. */
@@ -208,6 +217,7 @@ export class RequestLog implements TraceListener {
     throw new StackError('precondition.trace-too-long', message);
   }
 
+  /** Called when the application sends a statement. Finds its request, and returns whether to cut before it. */
   onRequest(statement: TracedStatement, relayed: RelayedStatement, bytes: Buffer): boolean {
     this.rows.add(statement);
     const logged = this.#add(statement, relayed);
@@ -218,13 +228,14 @@ export class RequestLog implements TraceListener {
     const [id, ...earlierIds] = this.#findIds(Buffer.concat([bytes, Buffer.from(relayed.text)]));
     if (statement.changes.some(({ action }) => action === 'add'))
       for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
-    if (this.#isIdle && id === undefined) this.background.addRequest(statement);
+    if (this.#isIdle && id === undefined) this.background.addStatement(statement);
     if (this.#isLearningRead && statement.role === 'write') this.#writesOfRead.add(statement.text);
-    const named = this.#byId.get(id);
-    logged.mentionsId = named !== undefined && named === request;
-    if (named !== undefined) this.#claimTransaction(logged, named);
-    const owner = named ?? transaction.named ?? request ?? this.#findOwnerInSum(statement);
+    const mentioned = this.#byId.get(id);
+    logged.mentionsId = mentioned !== undefined && mentioned === request;
+    if (mentioned !== undefined) this.#claimTransaction(logged, mentioned);
+    const owner = mentioned ?? transaction.idOwner ?? request ?? this.#findOwnerInSum(statement);
     if (owner === null) return false;
+    // This is late work of an earlier request. Its writes are recorded, but only the current request is ever cut.
     if (owner !== request) {
       if (statement.role === 'write') this.#assign(logged, owner);
       return false;
@@ -232,12 +243,13 @@ export class RequestLog implements TraceListener {
 
     const hasResponse = request.respondedAt !== null;
     const isCaused =
-      transaction.caused !== undefined || logged.mentionsId || !this.background.includes(statement, hasResponse);
+      transaction.causedBy !== undefined || logged.mentionsId || !this.background.includes(statement, hasResponse);
     // Only its timing tells a request's BEGIN from a poller's, so a BEGIN does not tie its transaction to the request.
     const isBegin = statement.role === 'begin';
-    if (isCaused && !isBegin) transaction.caused = request;
+    if (isCaused && !isBegin) transaction.causedBy = request;
+    // Background work is ignored. A BEGIN before the response is kept, as it may turn out to be the request's.
     if (!isCaused && (!isBegin || hasResponse)) return false;
-    return this.#reach(logged, request, 'request');
+    return this.#reachTrigger(logged, request, 'request');
   }
 
   findDelay(statement: TracedStatement): Promise<void> | null {
@@ -247,10 +259,11 @@ export class RequestLog implements TraceListener {
 
   onCopyData(statement: TracedStatement, bytes: Buffer): void {
     const logged = this.#logged.get(statement);
-    const named = statement.carriesId ? undefined : this.#byId.get(this.#findIds(bytes)[0]);
-    if (logged !== undefined && named !== undefined) this.#claimTransaction(logged, named);
+    const mentioned = statement.carriesId ? undefined : this.#byId.get(this.#findIds(bytes)[0]);
+    if (logged !== undefined && mentioned !== undefined) this.#claimTransaction(logged, mentioned);
   }
 
+  /** Called for each part of an answer. Returns whether to lose the answer. */
   onAnswer(statement: TracedStatement, bytes: Buffer, hasData: boolean): boolean {
     if (this.#isIdle && !statement.carriesId) this.background.addAnswer(statement, hasData);
     const logged = this.#logged.get(statement);
@@ -260,11 +273,14 @@ export class RequestLog implements TraceListener {
     logged.isComplete = true;
 
     const isCaused = request !== null && logged.request === request && logged.triggers['cut-before'] !== undefined;
-    if (isCaused && isFirstPart && this.#reach(logged, request, 'answer')) return true;
+    if (isCaused && isFirstPart && this.#reachTrigger(logged, request, 'answer')) return true;
     if (!hasData || logged.hasData || statement.carriesId) return false;
     return this.#onData(logged, bytes, isCaused);
   }
 
+  /**
+   * Lists the requests for which a statement writes: its own and, for a batch, the earlier ones whose ids it carries.
+   */
   #listOwners(statement: TracedStatement): TracedRequest[] {
     const owner = this.#logged.get(statement)?.request;
     const isBatch = statement.carriesId && (statement.rows ?? 0) > 1;
@@ -279,22 +295,27 @@ export class RequestLog implements TraceListener {
     return this.requests.at(-1) ?? null;
   }
 
-  /** A poll or a blocking command belongs to a request if it returns the job. Only that answer is worth losing. */
+  /**
+   * Handles an answer with data. A worker's poll or blocking command belongs to a request only if its answer has that
+   * request's job, and only that answer is worth losing. Returns whether to lose it.
+   */
   #onData(logged: LoggedStatement, bytes: Buffer, isCaused: boolean): boolean {
     const { statement, transaction } = logged;
     const request = this.#current;
-    const named = this.#byId.get(this.#findIds(bytes)[0]);
-    if (named !== undefined && named !== request && !isCaused && statement.role === 'write')
-      this.#claimTransaction(logged, named);
-    if (request === null || (named ?? transaction.named ?? request) !== request) return false;
-    if (named === undefined && this.background.findsData(statement)) return false;
+    const mentioned = this.#byId.get(this.#findIds(bytes)[0]);
+    if (mentioned !== undefined && mentioned !== request && !isCaused && statement.role === 'write')
+      this.#claimTransaction(logged, mentioned);
+    const owner = mentioned ?? transaction.idOwner ?? request;
+    if (request === null || owner !== request) return false;
+    // Without an id, data proves nothing if the idle application gets data from this statement too.
+    if (mentioned === undefined && this.background.findsData(statement)) return false;
 
-    logged.mentionsId = named !== undefined;
+    logged.mentionsId = mentioned !== undefined;
     logged.hasData = true;
     if (!isCaused) statement.deliversJob = true;
-    transaction.caused = request;
-    if (named !== undefined) this.#claimTransaction(logged, named);
-    return this.#reach(logged, request, 'data');
+    transaction.causedBy = request;
+    if (mentioned !== undefined) this.#claimTransaction(logged, mentioned);
+    return this.#reachTrigger(logged, request, 'data');
   }
 
   #add(statement: TracedStatement, relayed: RelayedStatement): LoggedStatement {
@@ -320,13 +341,14 @@ export class RequestLog implements TraceListener {
   /** Gives the transaction, with its earlier writes, to the request whose id it carries. The current request's id wins. */
   #claimTransaction({ statement, transaction }: LoggedStatement, request: TracedRequest): void {
     statement.carriesId = true;
-    if (transaction.named === request || (transaction.named !== undefined && request !== this.#current)) return;
-    transaction.named = request;
+    if (transaction.idOwner === request || (transaction.idOwner !== undefined && request !== this.#current)) return;
+    transaction.idOwner = request;
     for (const write of transaction.writes) {
       if (write.statement === statement || !write.statement.carriesId) this.#assign(write, request);
     }
   }
 
+  /** Makes the statement part of the request, and takes it from any request that had it before. */
   #assign(logged: LoggedStatement, request: TracedRequest): void {
     request.lastActivityAt = performance.now();
     if (logged.request === request) return;
@@ -342,8 +364,11 @@ export class RequestLog implements TraceListener {
     request.logged.add(logged);
   }
 
-  /** Assigns a trigger, and returns whether to cut here. Trial ids are digests of triggers, so keep their text. */
-  #reach(logged: LoggedStatement, request: TracedRequest, moment: 'request' | 'answer' | 'data'): boolean {
+  /**
+   * Gives the statement the trigger for this moment, and returns whether to cut here. Do not change the text of
+   * triggers, because the ids of trials are digests of it.
+   */
+  #reachTrigger(logged: LoggedStatement, request: TracedRequest, moment: 'request' | 'answer' | 'data'): boolean {
     this.#assign(logged, request);
     if (this.#isOverLimit) return false;
     // A statement with the id is counted apart, so that one without it cannot take its turn.

@@ -41,7 +41,8 @@ function awaitsLateWrite(rehearsal: Rehearsal, run: TrialRun): boolean {
   const { planned, endedAt, wait } = run;
   const isInTime = wait === 'pending' && performance.now() < endedAt + findLateWaitMs(rehearsal);
   if (!isInTime || isDecided(rehearsal, run)) return false;
-  return planned.point === undefined ? isIncomplete(rehearsal, run) : mayWriteLate(rehearsal, run);
+  const isFault = planned.point === undefined;
+  return isFault ? isIncomplete(rehearsal, run) : mayWriteLate(rehearsal, run);
 }
 
 /** Waits until nothing more is to be expected from these trials, or the application exits. */
@@ -61,7 +62,7 @@ export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
     print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
 
     const isSettled = async (): Promise<boolean> => {
-      await writes.log.rows.catchUp();
+      await writes.log.rows.readPending();
       await writes.readBack(writes.tally(requests).lostIds);
       return application.hasExited() || !pending.some((run) => awaitsLateWrite(rehearsal, run));
     };
@@ -98,7 +99,7 @@ export async function settleDuringFault(rehearsal: Rehearsal, run: TrialRun): Pr
  * retries. It asks the application nothing, since the application may have stopped working.
  */
 export async function recordOwedWork(rehearsal: Rehearsal): Promise<void> {
-  await rehearsal.writes?.log.rows.catchUp();
+  await rehearsal.writes?.log.rows.readPending();
   const repetitions = rehearsal.runs.map(({ repetition }) => repetition).filter((run) => run !== null);
   for (const run of [...rehearsal.runs, ...repetitions]) {
     if (run.owed?.until === 'release' && isStillIncomplete(rehearsal, run))
@@ -106,7 +107,8 @@ export async function recordOwedWork(rehearsal: Rehearsal): Promise<void> {
     if (run.owed !== null || isDecided(rehearsal, run)) continue;
     const lostIds = listLostIds(rehearsal, run);
     const owesWork = isIncomplete(rehearsal, run);
-    // A lost id may be stale: only `settle` reads again, and its time may run out while the application hangs.
+    // An id that counts as lost may have arrived since: only `settle` reads it again, and the time for that may run out
+    // while the application hangs.
     const isUnclear = lostIds.length > 0 || (owesWork && mayWriteLate(rehearsal, run));
     if (run.wait === 'pending') run.wait = isUnclear || awaitsLateWrite(rehearsal, run) ? 'interrupted' : 'over';
     if (owesWork) run.owed = copyOwedWork(rehearsal, run, 'restart');

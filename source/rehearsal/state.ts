@@ -29,6 +29,7 @@ export type RehearsalSettings = {
   /** The ids or kinds of the trials to run; empty for all. */
   readonly only: readonly string[];
   readonly hasRaces: boolean;
+  /** The values of `--timeout`, `--settle` and `--worker-delay`. */
   readonly limitMs: number;
   readonly settleMs: number;
   readonly workerDelayMs: number;
@@ -95,12 +96,16 @@ export type Rehearsal = RehearsalOptions & {
   /** The writes that requests stopped making at the time of a trial, which may or may not have caused that. */
   readonly endedWrites: TracedStatement[];
   readonly onTrialEnded: () => void;
+  /** The fault of the trial in progress, until trials.ts releases it. */
   heldFault: HeldRelayFault | null;
   /** What was learned about the write; null until then, and if there is no write. */
   path: WritePath | null;
   verifyData: Verify | null;
   plannedCount: number;
+  /** The application does not write through the relays, so no trial can test it. */
   isBypassed: boolean;
+  /** The relays to which the application had not connected when the trials began. */
   unused: readonly Relay[];
+  /** The values of `--only` that select no trial. */
   unmatched: readonly string[];
 };

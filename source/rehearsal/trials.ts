@@ -1,6 +1,12 @@
 /**
- * Runs trials, and restores the application after each. It waits for their late writes, finds the trial that made the
- * application exit, and repeats those that damaged the data. state.ts defines the terms.
+ * Runs the trials, and makes sure that each failure is blamed on the trial that caused it. state.ts defines the terms.
+ * `runTrials`, near the end, takes these steps:
+ *
+ * 1. Run each trial, leave the application working, and check the data (`concludeTrial`).
+ * 2. Wait for late writes, and run a trial again if a restart has cut its wait short (`settleTrials`).
+ * 3. Repeat the trials that damaged the data, to rule out chance (`confirmDamage`).
+ *
+ * If the application exits at any step, `explainExit` looks for the trial that made it exit.
  */
 
 import { hasIdPlaceholder } from '../base/app.ts';
@@ -20,11 +26,15 @@ import { findLateWaitMs, isDecided, mayWriteLate, recordOwedWork, settle, settle
 import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
 import { listIds } from './writes.ts';
 
-/** With the first three, this makes eight: a write that every second request makes is in all of them in 1 of 256 runs. */
+/**
+ * With the three clean requests of learn.ts, this makes eight samples. A write that only every second request makes is
+ * then mistaken for a required one in 1 of 256 rehearsals.
+ */
 const furtherCleanWrites = 5;
 /** A write that every second request makes is absent from this many requests in a row in 1 of 256 runs. */
 const maxIncompleteWrites = 8;
 const cleanPairs = 3;
+/** How long a fault's trial takes, for the estimate of the remaining time. */
 const usualFaultMs = 8_000;
 const intervalMs = 100;
 
@@ -34,6 +44,9 @@ export function findServerError({ relays }: Rehearsal): StackError | null {
   return error === undefined ? null : new StackError(error.code, `The relay lost its server: ${error.message}`);
 }
 
+/** Only cuts and races have a point, which is the statement at which they act. */
+const isFault = ({ point }: PlannedTrial): boolean => point === undefined;
+
 async function restart(rehearsal: Rehearsal): Promise<void> {
   await recordOwedWork(rehearsal);
   rehearsal.print('    restarting the application');
@@ -41,31 +54,35 @@ async function restart(rehearsal: Rehearsal): Promise<void> {
   await rehearsal.application.start();
 }
 
-/** Whether the running process may still hold work of a trial, and paws-top is free to end it. */
+/**
+ * Whether to restart a working application after its trials, to see whether its start repeats their work. That needs a
+ * process that paws-top may end, and a trial that may have left work in it.
+ */
 function needsClosingRestart(rehearsal: Rehearsal): boolean {
   const { launcher, runsSinceStart } = rehearsal;
   const holdsWork = (run: TrialRun): boolean => run.observation.health === 'working' && mayWriteLate(rehearsal, run);
   return launcher?.ownsProcess === true && runsSinceStart.some(holdsWork);
 }
 
-function observeTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+/** Runs one trial. A fault's requests are judged by their sum, so a write without an id counts for the last of them. */
+function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
   const { writes, path } = rehearsal;
-  if (planned.point !== undefined || writes === null || path === null) return runTrial(rehearsal, planned);
+  if (!isFault(planned) || writes === null || path === null) return runAndRelease(rehearsal, planned);
   const texts = path.expectation.writes.map(({ example }) => example.statement.text);
-  return writes.log.sumWrites(texts, () => runTrial(rehearsal, planned));
+  return writes.log.sumWrites(texts, () => runAndRelease(rehearsal, planned));
 }
 
-async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
-  const run = await startRun(rehearsal, planned).finally(() => {
+async function runAndRelease(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+  const run = await observeRun(rehearsal, planned).finally(() => {
     rehearsal.heldFault?.release();
     rehearsal.heldFault = null;
   });
   // A fault's requests are judged by their sum, which counts late writes only until the next trial, so wait now.
-  if (planned.point === undefined) await settle(rehearsal, [run]);
+  if (isFault(planned)) await settle(rehearsal, [run]);
   return run;
 }
 
-async function startRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+async function observeRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
   const { writes, signal } = rehearsal;
   const earlierWrites = writes?.log.requests.length;
   const observation = await planned.run();
@@ -74,7 +91,7 @@ async function startRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<Tr
   const serverError = findServerError(rehearsal);
   if (serverError !== null) throw serverError;
 
-  await writes?.log.rows.catchUp();
+  await writes?.log.rows.readPending();
   const requests = writes?.log.requests.slice(earlierWrites) ?? [];
   const run: TrialRun = {
     planned,
@@ -87,7 +104,7 @@ async function startRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<Tr
     repetition: null,
   };
   rehearsal.runsSinceStart.push(run);
-  if (planned.point === undefined) await settleDuringFault(rehearsal, run);
+  if (isFault(planned)) await settleDuringFault(rehearsal, run);
   return run;
 }
 
@@ -101,12 +118,13 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   if (health !== 'working') return restart(rehearsal);
 
   const last = requests.at(-1);
-  if (path === null || writes === null || last === undefined || planned.point === undefined) return;
+  if (path === null || writes === null || last === undefined || isFault(planned)) return;
+  // The last request checked the recovery and met no cut, so it should have made the usual writes.
   const { result } = path.expectation.compareStatements(last, true);
   if (result === 'dropped' || result === 'repeated') {
     // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
     await settle(rehearsal, [run]);
-    run.observation = { ...observation, ...application.withExit(observation), isRestarted: true };
+    run.observation = { ...observation, ...application.preferExit(observation), isRestarted: true };
     if (!isDecided(rehearsal, run)) await verify(rehearsal, run, false);
     if (await learnAfterRestart(rehearsal)) return;
     run.observation = {
@@ -116,7 +134,7 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
     };
     throw lastingDamageError();
   }
-  // The request that checked the recovery can be a clean sample, unless there was damage that it may have repaired.
+  // That request can be a clean sample if it is the only one after the cut, and had no damage to repair.
   const isClean = requests.length === 2 && !showsDamage(rehearsal, run);
   const isUsable = isClean && !path.expectation.holdsRetry(last, findCutRequest(run)?.cut ?? null);
   if (isUsable && path.expectation.isComplete(last)) path.expectation.addSample(last);
@@ -145,9 +163,9 @@ async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): 
     learned += samples.length;
     incomplete = [];
   }
-  const isGone = incomplete.length > 0 && (isRestarted || learned > 0);
+  const hasWriteStopped = incomplete.length > 0 && (isRestarted || learned > 0);
   const { requests } = writes.log;
-  if (!isGone || !expectation.mayHaveEnded(incomplete, requests)) return learned > 0;
+  if (!hasWriteStopped || !expectation.mayHaveStoppedByDesign(incomplete, requests)) return learned > 0;
 
   // The write has stopped for good, but a lock file that a trial left would look the same. So the write is reported if
   // it stopped at a trial. The trials go on, since they may still prove other damage.
@@ -173,8 +191,10 @@ async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {
 
 const findWriteId = (run: TrialRun): string => (findCutRequest(run) ?? run.requests.at(-1))?.id ?? '';
 
+/** Runs the user's checks for a trial. A new result replaces only a pass, so that a failure is never forgotten. */
 async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
-  const check = (await rehearsal.verifyData?.(findWriteId(run), mayBeLate ? findLateWaitMs(rehearsal) : 0)) ?? null;
+  const waitMs = mayBeLate ? findLateWaitMs(rehearsal) : 0;
+  const check = (await rehearsal.verifyData?.(findWriteId(run), waitMs)) ?? null;
   if (run.check === null || (run.check.result === 'passed' && check?.result !== 'skipped')) run.check = check;
 }
 
@@ -182,7 +202,7 @@ async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): 
 async function replaceRun(rehearsal: Rehearsal, previous: TrialRun): Promise<TrialRun> {
   const { runs, replacedRuns } = rehearsal;
   replacedRuns.push(previous);
-  const run = await observeTrial(rehearsal, previous.planned);
+  const run = await runTrial(rehearsal, previous.planned);
   run.repetition = previous.repetition;
   if (previous.check?.result === 'failed') run.check = previous.check;
   runs[runs.indexOf(previous)] = run;
@@ -197,11 +217,12 @@ async function runAlone(rehearsal: Rehearsal, previous: TrialRun): Promise<Trial
   isolated.add(planned);
   const run = await replaceRun(rehearsal, previous);
   await concludeTrial(rehearsal, run);
+  // A restart has emptied that list, so there is no late work left to wait for.
   if (!runsSinceStart.includes(run)) return run;
 
   await settle(rehearsal, [run]);
   // `settle` does not wait for a cut that has failed already.
-  if (planned.point !== undefined && mayWriteLate(rehearsal, run)) {
+  if (!isFault(planned) && mayWriteLate(rehearsal, run)) {
     const timeoutMs = Math.max(0, run.endedAt + findLateWaitMs(rehearsal) - performance.now());
     await waitUntil(() => application.hasExited(), { intervalMs, timeoutMs, signal });
   }
@@ -210,13 +231,13 @@ async function runAlone(rehearsal: Rehearsal, previous: TrialRun): Promise<Trial
 }
 
 /**
- * Finds the trial that made the application exit. `sharers` are the trials that ran in that process. The last of them,
- * and those that may write late, each run alone until the application exits. If it never does, all stay suspected.
+ * Finds the trial that made the application exit. The suspects are the last of the trials that ran in that process, and
+ * those that may write late. Each runs alone until the application exits. If it never does, all stay suspected.
  */
-async function explainExit(rehearsal: Rehearsal, exit: Health, sharers: readonly TrialRun[]): Promise<void> {
+async function explainExit(rehearsal: Rehearsal, exit: Health, runsInProcess: readonly TrialRun[]): Promise<void> {
   const { runs, isolated, print } = rehearsal;
-  const last = sharers.at(-1) ?? runs.at(-1);
-  const planned = [last, ...sharers.filter((run) => mayWriteLate(rehearsal, run))].map((run) => run?.planned);
+  const last = runsInProcess.at(-1) ?? runs.at(-1);
+  const planned = [last, ...runsInProcess.filter((run) => mayWriteLate(rehearsal, run))].map((run) => run?.planned);
   const listSuspects = (): TrialRun[] => runs.filter((run) => planned.includes(run.planned));
 
   for (const suspect of listSuspects().toSorted((a, b) => b.endedAt - a.endedAt)) {
@@ -229,20 +250,24 @@ async function explainExit(rehearsal: Rehearsal, exit: Health, sharers: readonly
     suspect.observation = { ...suspect.observation, ...exit, health: 'working', isSuspected: true };
 }
 
-/** Finds the trial that has made the application exit since the last one ended. Returns whether it has exited. */
+/**
+ * If the application has exited since the last trial ended, restarts it and finds the trial to blame. Returns whether
+ * it had exited.
+ */
 export async function recordLateExit(rehearsal: Rehearsal): Promise<boolean> {
   const { application, runs } = rehearsal;
   if (runs.length === 0 || !application.hasExited()) return false;
-  const exit = application.withExit({ health: 'working', why: null });
-  const sharers = [...rehearsal.runsSinceStart];
-  const cause = sharers.length === 1 ? runs.find(({ planned }) => planned === sharers[0]?.planned) : undefined;
+  const exit = application.preferExit({ health: 'working', why: null });
+  const runsInProcess = [...rehearsal.runsSinceStart];
+  const cause =
+    runsInProcess.length === 1 ? runs.find(({ planned }) => planned === runsInProcess[0]?.planned) : undefined;
   if (cause !== undefined) cause.observation = { ...cause.observation, ...exit };
   await restart(rehearsal);
-  if (cause === undefined) await explainExit(rehearsal, exit, sharers);
+  if (cause === undefined) await explainExit(rehearsal, exit, runsInProcess);
   return true;
 }
 
-/** A late write may have broken what held straight after its trial. */
+/** Repeats the user's checks, because a late write may have broken data that was correct straight after its trial. */
 async function verifyAgain(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
   const suspects = runs.filter((run) => mayWriteLate(rehearsal, run));
   const last = suspects.at(-1);
@@ -272,7 +297,7 @@ async function repeatGroups(rehearsal: Rehearsal, groups: readonly (readonly Tri
     const planned = group[0]?.planned;
     if (planned === undefined) continue;
     rehearsal.print(`  confirming ${index + 1}/${groups.length}  ${planned.subject.id}`);
-    const repetition = await observeTrial(rehearsal, planned);
+    const repetition = await runTrial(rehearsal, planned);
     for (const run of group) run.repetition = repetition;
     repetitions.push(repetition);
     await recover(rehearsal, repetition);
@@ -280,7 +305,10 @@ async function repeatGroups(rehearsal: Rehearsal, groups: readonly (readonly Tri
   return repetitions;
 }
 
-/** A first trial whose damage was chance must not hide that of the others in its group. */
+/**
+ * Repeats the other trials of each group whose first trial showed no damage in its second run. That trial's damage may
+ * have been chance, which must not hide theirs.
+ */
 function repeatUnconfirmed(rehearsal: Rehearsal, groups: readonly (readonly TrialRun[])[]): Promise<TrialRun[]> {
   const others = groups.flatMap((group) => group.slice(1));
   const unconfirmed = others.filter(({ repetition }) => repetition !== null && !showsDamage(rehearsal, repetition));
@@ -304,6 +332,7 @@ async function settleRepetitions(rehearsal: Rehearsal, repetitions: readonly Tri
   if (needsClosingRestart(rehearsal)) await restart(rehearsal);
 }
 
+/** Learns from more clean requests, and then repeats one trial of each group with the same damage. */
 async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
   // More clean samples may settle an `unknown`: with few, a value that was the same by chance looks like a constant.
   const isUnclear = runs.some((run) => compareRun(rehearsal, run)?.result === 'unknown');
@@ -340,17 +369,18 @@ function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], do
 /** After the last fault, a restart is worth its time only for a read, a check or a repetition. */
 function needsApplication(rehearsal: Rehearsal): boolean {
   const { runs, plannedCount, writes, verifyData } = rehearsal;
-  const faults = runs.filter(({ planned }) => planned.point === undefined);
+  const faults = runs.filter(({ planned }) => isFault(planned));
   if (runs.length < plannedCount || faults.length === 0 || writes?.hasRead || verifyData !== null) return true;
   return needsClosingRestart(rehearsal) || faults.some((run) => isDamaged(compareRun(rehearsal, run)));
 }
 
+/** Gets the application working again, reads the trial's writes back, and runs the user's checks. */
 async function concludeTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const { writes, path } = rehearsal;
   await recover(rehearsal, run);
   if (run.planned.subject.kind === 'race') return rehearsal.onTrialEnded();
   // If the application has survived a fault, `settle` has read that fault's requests back already.
-  const isRead = run.planned.point === undefined && run.wait === 'over';
+  const isRead = isFault(run.planned) && run.wait === 'over';
   if (!isRead) await writes?.readBack(listIds(run.requests));
   await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
   rehearsal.onTrialEnded();
@@ -358,15 +388,17 @@ async function concludeTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void>
 
 /** Concludes a trial that may have shared its process with others, whose late work may be the cause of an exit. */
 async function concludeSharedTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
-  const sharers = [...rehearsal.runsSinceStart];
+  const runsInProcess = [...rehearsal.runsSinceStart];
   await concludeTrial(rehearsal, run);
   const { health, why, output = [] } = run.observation;
-  if (health === 'exited' && sharers.length > 1) await explainExit(rehearsal, { health, why, output }, sharers);
+  if (health === 'exited' && runsInProcess.length > 1)
+    await explainExit(rehearsal, { health, why, output }, runsInProcess);
 }
 
 /**
- * Waits for the late writes of the trials from `first` on. A trial whose wait was ended by another's restart shows
- * nothing of its own, so it runs once more, and after that alone. That is quicker than a whole wait after each trial.
+ * Waits for the late writes of the trials from index `first` on. If a restart that another trial caused has ended a
+ * trial's wait, its result means nothing. It then runs a second time and, if that happens again, alone in a new
+ * process. That is quicker than a whole wait after each trial.
  */
 async function settleTrials(rehearsal: Rehearsal, first: number): Promise<void> {
   const { runs, replacedRuns, isolated, print } = rehearsal;
@@ -390,16 +422,20 @@ async function settleTrials(rehearsal: Rehearsal, first: number): Promise<void> 
   } while (runs.slice(first).some(needsAnotherRun));
 }
 
-/** Runs the cuts, or the faults. A fault may end in a restart, which must not cancel the late retry of a cut. */
+/**
+ * Runs either the cuts or the faults. They run apart, because a fault may end in a restart, which must not cancel the
+ * late retry of a cut.
+ */
 export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
   const first = rehearsal.runs.length;
   const startedAt = performance.now();
   for (const [index, planned] of trials.entries()) {
     printProgress(rehearsal, trials, index, startedAt);
     await recordLateExit(rehearsal);
-    const run = await observeTrial(rehearsal, planned);
+    const run = await runTrial(rehearsal, planned);
     rehearsal.runs.push(run);
     const { health } = run.observation;
+    // An exit is certainly this trial's only if no other trial has run in the process.
     const isOwnFailure = health === 'exited' ? rehearsal.runsSinceStart.length === 1 : health !== 'working';
     if (isOwnFailure && !needsApplication(rehearsal)) return rehearsal.onTrialEnded();
     await concludeSharedTrial(rehearsal, run);
@@ -408,7 +444,8 @@ export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTr
   await settleTrials(rehearsal, first);
   const runs = rehearsal.runs.slice(first);
   await verifyAgain(rehearsal, runs);
-  // A start may repeat work that is done. That must not show only where another trial happens to cause a restart.
+  // At its start, an application may repeat work that is done. Test that now, and not only when a trial causes a
+  // restart.
   if (needsClosingRestart(rehearsal)) {
     await restart(rehearsal);
     await verifyAgain(rehearsal, runs);
@@ -426,7 +463,7 @@ export async function runRaces(rehearsal: Rehearsal, trials: readonly PlannedTri
   const startedAt = performance.now();
   for (const [index, planned] of trials.entries()) {
     printProgress(rehearsal, trials, index, startedAt);
-    const run = await observeTrial(rehearsal, planned);
+    const run = await runTrial(rehearsal, planned);
     rehearsal.runs.push(run);
     await concludeSharedTrial(rehearsal, run);
   }

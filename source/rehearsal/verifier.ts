@@ -1,4 +1,4 @@
-/** The user's own evidence about the data: the command of `--app-verify`, and a read that returns a counter. */
+/** Runs the user's own checks of the data: the command of `--app-verify`, and a read that returns a counter. */
 
 import { readFromApp } from '../application/read.ts';
 import { type AppRead, fillRequest, hasIdPlaceholder } from '../base/app.ts';
@@ -35,6 +35,7 @@ async function repeatWhileFailing(check: () => Promise<TrialCheck>, timeoutMs: n
 
 async function createCommandCheck(command: string, { client, writes, signal }: VerifierContext): Promise<Verify> {
   const isForOneWrite = hasIdPlaceholder({ command });
+  /** The command checks all data, and its last run failed. */
   let isBroken = false;
 
   async function run(id: string): Promise<TrialCheck> {
@@ -61,7 +62,10 @@ async function createCommandCheck(command: string, { client, writes, signal }: V
 /** `value` is null if the answer was no number. `requests` counts the writes that had been sent. */
 type CounterReading = { readonly value: number | null; readonly requests: number };
 
-/** The number must move by one step for each acknowledged write, and may do so for each one that failed. */
+/**
+ * Follows a read that returns a counter. One clean write shows its step. After that, the counter must move by one step
+ * for each acknowledged write, and may do so for each one that failed.
+ */
 async function createCounterCheck(
   read: AppRead,
   writes: TestWrites,

@@ -19,13 +19,16 @@ export class TestWrites {
   readonly app: WritingApp;
   readonly ledger: AppLedger;
   readonly log: RequestLog;
+  /** The write contains `{id}`. */
   readonly hasId: boolean;
   /** There is a read with `{id}`. A read without one is a counter, which verifier.ts follows instead. */
   readonly hasRead: boolean;
   readonly withinMs: number;
+  /** The read has shown that it counts the copies of an id, so it can reveal a duplicate. */
   countsCopies = false;
   readonly #client: AppClient;
   readonly #signal: AbortSignal;
+  /** The highest count that any read has found for each id. Ids that were never found are absent. */
   readonly #mostCopies = new Map<string, number>();
   /** The result of each id's latest read. An id whose read failed is absent. */
   readonly #copies = new Map<string, number>();
@@ -50,7 +53,10 @@ export class TestWrites {
     this.#signal = signal;
   }
 
-  /** The write is sent only after the caller has yielded. `failure` resolves with null for an acknowledgement. */
+  /**
+   * Starts a write, and returns without waiting for its answer. The application gets it only after the caller's next
+   * `await`, so the caller can still set `request.hold`. `failure` resolves with null for an acknowledgement.
+   */
   async start(cutAt: string | null = null) {
     await this.log.separateRows();
     const answering = this.ledger.write();
@@ -82,7 +88,7 @@ export class TestWrites {
     this.#absent = await this.log.check(() => proveRead(this.#createReader(read), name));
   }
 
-  /** Returns null if the read failed. */
+  /** Reads the id back. Returns how often it is stored, or null if the read failed. */
   async countCopies(id: string): Promise<number | null> {
     this.#signal.throwIfAborted();
     const reader = this.#findProvenReader();
@@ -104,7 +110,10 @@ export class TestWrites {
     for (const id of ids) if ((await this.countCopies(id)) === null) return;
   }
 
-  /** The drills' final read. It replaces all earlier results, so that only it can prove a pass. */
+  /**
+   * Reads all ids back, as a drill does at its end. That replaces all earlier results, so that only it can prove a
+   * pass.
+   */
   async readAllBack(): Promise<void> {
     const reader = this.#findProvenReader();
     if (reader === null) return;

@@ -1,4 +1,7 @@
-/** Reads the values in a row, whatever their columns' types. It is pure. */
+/**
+ * Splits a row into *cells*, its single values, and hides the ids and times in them so that two requests can be
+ * compared. A JSON document has a cell for each field. The code is pure.
+ */
 import type { Row } from '../../systems/contract/relay/rows.ts';
 import { hideId, hideTimes, hideUuids, toSeconds } from '../trace/values.ts';
 
@@ -25,7 +28,10 @@ function parseDocument(text: string): unknown {
   }
 }
 
-/** A document's size is a cell of its own, so that an append is a step. The keys identify the cells. */
+/**
+ * Returns the cells by column and field. The size of each object or array is a cell of its own, with the field `#`, so
+ * that appending to it shows as a number that has gone up.
+ */
 export function listCells(row: Row | null): Map<string, Cell> {
   const cells = new Map<string, Cell>();
   function visit(column: string, path: readonly string[], given: unknown): void {

@@ -1,4 +1,7 @@
-/** Learns which cells follow the clock. A balance may look like a Unix time, but it moves differently. It is pure. */
+/**
+ * Learns which cells are *clocks*: values that follow the time, such as `updated_at`, and so differ in every request
+ * without being damage. A balance may look like a Unix time too, but it moves differently. The code is pure.
+ */
 import { findTimes, isNumber, listSteps, toSeconds } from '../trace/values.ts';
 import { type Cell, generalizeField, listCells } from './cells.ts';
 import { type StoredChange, toTableId } from './types.ts';
@@ -9,6 +12,7 @@ export type Clocks = ReadonlyMap<string, boolean>;
 /** A new value that looks like a time. `step` is null if the cell had none, and `readAt` is in seconds. */
 type Move = { readonly text: string; readonly step: number | null; readonly readAt: number | null };
 
+/** A value within this distance of its reading is the current time. */
 const presentSeconds = 60;
 /** A row is read up to two seconds after it was written, and its time may be in whole seconds. */
 const maxDriftSeconds = 3;
@@ -30,6 +34,7 @@ function measureStep(before: string | undefined, after: string): number | null {
   return isNumber(after) ? (listSteps(before, after)?.[0] ?? null) : Date.parse(after) - Date.parse(before);
 }
 
+/** Lists the new time-like values in one request's changes, by `toClockId`. */
 function listMoves(changes: readonly StoredChange[]): Map<string, Move[]> {
   const movesByCell = new Map<string, Move[]>();
   for (const change of changes) {
@@ -54,6 +59,7 @@ function followsClock(moves: readonly Move[], requestCount: number): boolean {
   const steps = moves.map(({ step }) => step).filter((step) => step !== null);
   // A value with the same step in every request is no clock, because a pause precedes the first clean request.
   if (requestCount > 1 && steps.length === requestCount && measureRange(steps) === 0) return false;
+  // Only a number can be something other than a time. A formatted date cannot.
   if (!moves.every(({ text }) => isNumber(text))) return true;
   if (steps.some((step) => step < 0)) return false;
   if (requestCount === 1) return true;
@@ -87,6 +93,7 @@ export function learnClocks(requests: readonly (readonly StoredChange[])[]): Clo
   const clocks = new Map<string, boolean>();
   for (const id of new Set(samples.flatMap((sample) => [...sample.keys()]))) {
     const lists = samples.map((sample) => sample.get(id)).filter((moves) => moves !== undefined);
+    // A request may move several values in one cell. Each position is followed across the requests by itself.
     const series = (lists[0] ?? []).map((_, position) => lists.flatMap((moves) => moves[position] ?? []));
     const isClock = series.every((moves) => followsClock(moves, samples.length));
     clocks.set(id, isClock);

@@ -1,4 +1,7 @@
-/** Finds where a request's rows differ from those of clean requests, and describes that without values. Pure. */
+/**
+ * Finds the *deviations* of a request: the measures (see measure.ts) whose amounts lie outside the range of clean
+ * requests. It describes them without the application's data. judge.ts decides what they mean. The code is pure.
+ */
 import { plural } from '../../base/format.ts';
 import type { WriteDifference } from '../../model/drills/rehearsal.ts';
 import { type Measures, type Quantity, quantities, toMeasureId } from './measure.ts';
@@ -8,8 +11,10 @@ import type { ExpectedMeasure, TableProfile } from './profile.ts';
 export type Deviation = ExpectedMeasure & { readonly amount: number };
 
 const ofAddedRows: readonly Quantity[] = ['filled', 'initial', 'distinct'];
+/** Whether the measure says which values cells have, as opposed to how many rows changed, or by how much. */
 export const isAboutValues = ({ quantity }: ExpectedMeasure): boolean =>
   quantity === 'set' || ofAddedRows.includes(quantity);
+/** Whether the measure says by how much a value has moved. */
 export const isStep = ({ quantity }: ExpectedMeasure): boolean =>
   ['up', 'down', 'grown', 'postponed'].includes(quantity);
 export const countsRows = ({ quantity }: { quantity: Quantity }): boolean =>
@@ -46,6 +51,7 @@ export function listDeviations(table: TableProfile | undefined, actual: Measures
     .map(([, measure]) => ({ ...measure, min: 0, max: 0 }));
   const all = [...expected, ...unexpected].filter(({ amount, min, max }) => amount < min || amount > max);
 
+  // If the number of added rows is wrong, the measures of their values are wrong too, and say nothing new.
   const hasOtherRows = all.some(({ quantity }) => quantity === 'added');
   return all
     .filter(({ quantity }) => quantity !== 'linked' && !(hasOtherRows && ofAddedRows.includes(quantity)))
@@ -78,8 +84,8 @@ export function describeDeviation(deviation: Deviation): Pick<WriteDifference, '
   return { system, target: table, rows: { column: column || null, clean, trial: formatNumber(amount) } };
 }
 
-/** Keeps the first difference of each kind in a column, and at most a few for a table. */
-export function condense(differences: readonly WriteDifference[]): WriteDifference[] {
+/** Keeps one difference for each column, the most serious, and at most a few for the table. */
+export function selectWorstPerColumn(differences: readonly WriteDifference[]): WriteDifference[] {
   const maxPerTable = 3;
   const weights = ['damage', 'unknown', 'harmless'];
   const ordered = differences.toSorted((a, b) => weights.indexOf(a.weight) - weights.indexOf(b.weight));

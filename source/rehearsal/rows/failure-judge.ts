@@ -1,4 +1,8 @@
-/** Judges what the sum of a fault's requests cannot show: the failed requests, and repetitions. It is pure. */
+/**
+ * Judges the requests that were sent during a fault. `compareTotals` checks only the sum of their writes. This file
+ * adds what that sum cannot show: a failed request that stored part of its work, and a repeated call or UPDATE. The
+ * code is pure.
+ */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { decideResult, toDifference } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
@@ -25,7 +29,10 @@ const hasWorker = ({ writes }: Profile): boolean => writes.some(({ example }) =>
 const mayHaveStored = (request: ObservedRequest): boolean =>
   listWrites(request).some((write) => isStored(write) || isInDoubt(write));
 
-/** Judges only the transactions that carry the request's id, and the tables that no other transaction writes. */
+/**
+ * Judges a request that overlapped with other work. Only the transactions that carry its id are known to be its own, so
+ * the tables of all other writes count as unread.
+ */
 function compareTraceable(profile: Profile, { id = '', statements, rows }: ObservedRequest): WriteComparison {
   const named = new Set(statements.filter(({ carriesId }) => carriesId).map(({ transaction }) => transaction));
   const unread = [...(rows?.unread ?? [])];
@@ -55,16 +62,18 @@ function listUnattributed(profile: Profile, requests: readonly FaultRequest[]): 
     (stored.get(key)?.length ?? 0) / judged.filter(({ example }) => example.key === key).length;
 
   const regular = judged.filter(({ isRegular }) => isRegular);
+  // One regular write, with the id if possible, tells how many requests were stored.
   const reference = regular.find(({ isTraceable }) => isTraceable) ?? regular[0];
   const acknowledged = requests.filter(({ isAcknowledged }) => isAcknowledged).length;
   const expectedCount = reference === undefined ? acknowledged : countRequests(reference);
-  const hasRemains = requests.some((request) => !request.isAcknowledged && mayHaveStored(request));
+  const mayFailureHaveStored = requests.some((request) => !request.isAcknowledged && mayHaveStored(request));
   const differences: WriteDifference[] = [];
   for (const write of judged.filter(({ isTraceable }) => !isTraceable)) {
     const surplus = countRequests(write) - expectedCount;
     if (write.isRegular && surplus !== 0)
       differences.push(toDifference(write.example, surplus < 0 ? 'missing' : 'unexpected', unattributed));
-    if (!write.isRegular && hasRemains) differences.push(toDifference(write.example, 'unobserved', unattributed));
+    if (!write.isRegular && mayFailureHaveStored)
+      differences.push(toDifference(write.example, 'unobserved', unattributed));
   }
   return differences;
 }
@@ -116,7 +125,10 @@ export function compareRepeats(profile: Profile, requests: readonly RequestTrace
 
 const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial'];
 
-/** Returns the worst damage, or else all doubts as one finding, because a read may settle some but not the others. */
+/**
+ * Returns the worst damage. Without damage, it merges all findings whose result is `unknown`, because a read may settle
+ * some of them but not the others.
+ */
 export function selectWorstFinding(findings: readonly FaultFinding[]): FaultFinding | undefined {
   const [damage] = damageWorstFirst.flatMap((result) => findings.filter(({ data }) => data.result === result));
   const doubts = findings.filter(({ data }) => data.result === 'unknown');

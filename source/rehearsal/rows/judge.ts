@@ -1,9 +1,13 @@
 /**
- * The judge of a request. It is pure.
+ * Judges one request by comparing it with clean requests, which met no fault. The code is pure.
  *
  *     clean requests ── learnProfile ──┬─ rows ────────► deviations ─────────────────────┐
  *                                      │                                                 ├──► result
  *     a request that was cut ──────────┴─ statements ──► findings that no row can show ──┘
+ *
+ * A *deviation* is an amount in the rows, such as the number added, that no clean request had (deviations.ts). A
+ * *finding* is a write whose statement ran more or less often than usual, or with other values (trace/compare.ts). Both
+ * become *differences*, whose `weight` is `damage`, `unknown` or `harmless`.
  *
  * Equal rows prove nothing about a write that leaves none, such as a job, or a value that the row had already. Nor do
  * they where clean requests differ among themselves, or where a table cannot be read. The statements decide there.
@@ -20,7 +24,6 @@ import { listStoredWrites, type Write } from '../trace/stored.ts';
 import { idValue } from '../trace/values.ts';
 import { containsClock, toClockId } from './clocks.ts';
 import {
-  condense,
   countsRows,
   type Deviation,
   describeDeviation,
@@ -28,6 +31,7 @@ import {
   isStep,
   isUsualLink,
   listDeviations,
+  selectWorstPerColumn,
 } from './deviations.ts';
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
@@ -76,10 +80,12 @@ export class NetChange {
     const purpose =
       tables.get(tableId)?.purpose ?? (change && findTablePurpose(change, this.#request.id, this.#profile));
     if (purpose === undefined || purpose === 'data') return null;
+    // A cache or bookkeeping is no excuse if such writes are all that the request makes, and are therefore judged.
     return writes.some((write) => write.isJudged && write.purpose === purpose) ? null : purpose;
   }
 }
 
+/** Compares the rows table by table, and then lets review.ts decide which of the statements' findings still stand. */
 class Comparison {
   readonly #profile: Profile;
   readonly #request: ObservedRequest;
@@ -118,19 +124,24 @@ class Comparison {
   }
 
   /** Whether any of the request's work is left in the database. */
-  findRemains(): 'some' | 'unknown' | 'none' {
+  findStoredWork(): 'some' | 'unknown' | 'none' {
     if ([...this.#change.tables].some(([tableId, measures]) => this.#holdsWork(tableId, measures))) return 'some';
     // What only some requests write, such as a periodic clean-up, is no part of this one's work.
-    const unseen = this.listStored().filter((write) => write.isJudged && write.isRequired && !this.#leavesRows(write));
+    const required = this.listStored().filter((write) => write.isJudged && write.isRequired);
+    const unseen = required.filter((write) => !this.#leavesRows(write));
     const doubts = this.#findings.filter(({ difference }) => difference.weight === 'unknown');
     const mayBeTakenBack = ({ target }: Write): boolean =>
       doubts.some(
         ({ write, difference }) => write.target === target && ['unexpected', 'repeated'].includes(difference.kind),
       );
     if (unseen.some(({ example }) => !isCall(example) && !mayBeTakenBack(example))) return 'some';
-    return unseen.some(({ example }) => !this.#isRead(example) || listTables(example).length > 0) ? 'unknown' : 'none';
+    // What is left may have stored nothing. That is certain only if the readings cover it, and it reaches no table.
+    return unseen.some(({ example }) => !this.#areTablesRead(example) || listTables(example).length > 0)
+      ? 'unknown'
+      : 'none';
   }
 
+  /** Whether the table has a change that every clean request makes or, unless it is a queue, a value with the id. */
   #holdsWork(tableId: string, measures: Measures): boolean {
     const table = this.#profile.tables.get(tableId);
     if (table === undefined || this.#change.findExcuse(tableId) !== null) return false;
@@ -158,9 +169,10 @@ class Comparison {
       const difference = { ...judgement, ...describeDeviation(deviation), statement };
       differences.push(excuse === null ? difference : { ...difference, weight: 'harmless', reason: excuse });
     }
-    return condense(differences);
+    return selectWorstPerColumn(differences);
   }
 
+  /** Returns null if the deviation is not worth reporting. A `max` of 0 means that no clean request has the measure. */
   #judge(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
     if (deviation.max === 0) return this.#judgeUnexpected(deviation, findings);
     const table = this.#profile.tables.get(toTableId(deviation));
@@ -168,7 +180,7 @@ class Comparison {
     const isAddedAgain = findings.some((finding) => addsAgain(finding, this.#matching));
     if (!isAddedAgain && addsOtherKind(deviation, table, measures))
       return { kind: 'unexpected', weight: 'unknown', reason: 'possible-copy' };
-    return this.#judgeDeviation(deviation, findings, measures);
+    return this.#judgeAmount(deviation, findings, measures);
   }
 
   /** No clean request makes this change. It may be a log of the error, a compensation, or another client's work. */
@@ -187,14 +199,18 @@ class Comparison {
     return { kind: 'unexpected', weight: isLog ? 'harmless' : 'unknown' };
   }
 
-  /** `findings` are those of the statements that reach the deviation's table. */
-  #judgeDeviation(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
+  /**
+   * Judges a measure that clean requests have too, but with another amount. `findings` are those of the statements that
+   * reach its table. `cause` is what they suggest: a write that is missing, or one that is repeated.
+   */
+  #judgeAmount(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
     const { amount, min, max, quantity } = deviation;
     const [cause] = (['missing', 'repeated'] as const).filter((kind) =>
       findings.some(({ difference, isReplaced }) => difference.kind === kind && !isReplaced),
     );
     const kind = amount > max ? 'repeated' : 'missing';
     if (quantity === 'distinct') return null;
+    // Clean requests vary here, so it is damage only if no row has changed at all, or if the statements agree.
     if (!isConstant(deviation)) {
       const isAbsent = amount === 0 && countsRows(deviation);
       return isAbsent || (cause === kind && min > 0) ? { kind, weight: 'damage' } : null;
@@ -214,6 +230,7 @@ class Comparison {
     return { kind: isToggled ? cause : kind, weight: 'damage' };
   }
 
+  /** Judges cells with unusual values. That is damage only if a missing or a repeated statement explains it. */
   #judgeValue(
     deviation: Deviation,
     cause: 'missing' | 'repeated' | undefined,
@@ -236,39 +253,44 @@ class Comparison {
   }
 
   /** Whether the readings cover all tables that the write can reach. They do not if they are of another database. */
-  #isRead(write: Write): boolean {
+  #areTablesRead(write: Write): boolean {
     const { server } = write.statement;
     const seesServer = [...this.#profile.tables.keys()].some((tableId) => tableId.startsWith(`${server} `));
     const known = [...this.#profile.tables.keys()].filter((tableId) => reaches(write, tableId));
     const reached = [toTableId({ server, table: allTables }), ...listTables(write), ...known];
+    // The first entry stands for the server. Without a further one, it is unknown where a plain write went.
     const isLocated = reached.length > 1 || isCall(write);
     return seesServer && isLocated && reached.every((tableId) => this.#change.isReadable(tableId));
   }
 
   /** Whether the rows would show that this write is stored, or that it is missing. */
   #leavesRows({ example, purpose, constants }: ExpectedWrite): boolean {
-    if (!this.#isRead(example) || purpose === 'transient') return false;
+    if (!this.#areTablesRead(example) || purpose === 'transient') return false;
     const tables = listTables(example).map((tableId) => this.#profile.tables.get(tableId));
     const measures = tables.flatMap((table) => [...(table?.measures.values() ?? [])]).filter(({ min }) => min > 0);
     if (example.verb !== 'UPDATE') return measures.length > 0;
     if (measures.some((measure) => !isAboutValues(measure) && example.columns.includes(measure.column ?? '')))
       return true;
 
+    // An UPDATE of a row that the request has added itself shows in that new row.
     const selector = constants.slice(0, example.selector.length);
     const isOwnRow = selector.some((value) => value === null || value.includes(idValue));
     return isOwnRow && measures.some(({ quantity }) => quantity === 'added');
   }
 
+  /** Whether the write assigns a column whose value in new rows differs in every request, and so is not compared. */
   #setsFreshColumn(write: Write): boolean {
     const tables = listTables(write).map((tableId) => this.#profile.tables.get(tableId));
     return write.columns.some((column) => tables.some((table) => table?.freshColumns.has(column)));
   }
 
+  /** Gathers what the rows can tell about a finding. review.ts explains each fact. */
   #collectFacts(finding: StatementFinding): ReviewFacts {
     const { difference, write, expected } = finding;
     const { kind, weight } = difference;
     const runs = (expected && this.#matching.runs.get(expected)) ?? [];
-    const isRead = this.#isRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
+    const isRead =
+      this.#areTablesRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
     const shown = [...this.#rowDifferences]
       .filter(([tableId]) => reaches(write, tableId))
       .flatMap(([, found]) => found);
@@ -291,7 +313,7 @@ class Comparison {
       mayHideEffect: this.#mayHideEffect(finding, runs, isRead),
       isRead,
       isExact: listTables(write).every(isExact),
-      restsOnIgnoredCell: this.#restsOnIgnoredCell(finding, runs),
+      concernsIgnoredCell: this.#concernsIgnoredCell(finding, runs),
       mayDeliverJob: this.#hasWorker && isCall(write),
       leavesRows: expected !== undefined && this.#leavesRows(expected),
       setsFreshColumn: this.#setsFreshColumn(write),
@@ -313,8 +335,11 @@ class Comparison {
     });
   }
 
-  /** Clocks and numbers of attempts are not compared, so equal rows say nothing about them. */
-  #restsOnIgnoredCell({ write, difference, isReplaced }: StatementFinding, runs: readonly Write[]): boolean {
+  /**
+   * Whether the finding concerns only clocks or numbers of attempts. Those cells are not compared, so equal rows cannot
+   * refute it.
+   */
+  #concernsIgnoredCell({ write, difference, isReplaced }: StatementFinding, runs: readonly Write[]): boolean {
     if (isReplaced) return false;
     if (write.columns.length > 0 && write.columns.every(countsAttempts)) return true;
     const columns = write.columns.filter((column) => !isActivityColumn(column));
@@ -336,9 +361,12 @@ class Comparison {
 }
 
 /** The client of a failed request expects nothing, so a missing write matters only beside one that is stored. */
-function excuseFailure(difference: WriteDifference, remains: ReturnType<Comparison['findRemains']>): WriteDifference {
-  if (difference.kind !== 'missing' || difference.weight === 'harmless' || remains === 'some') return difference;
-  return remains === 'none'
+function excuseFailure(
+  difference: WriteDifference,
+  storedWork: ReturnType<Comparison['findStoredWork']>,
+): WriteDifference {
+  if (difference.kind !== 'missing' || difference.weight === 'harmless' || storedWork === 'some') return difference;
+  return storedWork === 'none'
     ? { ...difference, weight: 'harmless' }
     : { ...difference, weight: 'unknown', reason: 'opaque' };
 }
@@ -346,11 +374,11 @@ function excuseFailure(difference: WriteDifference, remains: ReturnType<Comparis
 /** Judges one request by its net change. Unless it is known to be acknowledged, it may store nothing. */
 export function compareRequest(profile: Profile, request: ObservedRequest, isAcknowledged = false): WriteComparison {
   const comparison = new Comparison(profile, request, isAcknowledged);
-  const remains = comparison.findRemains();
+  const storedWork = comparison.findStoredWork();
   const found = comparison.listDifferences();
-  const differences = isAcknowledged ? found : found.map((difference) => excuseFailure(difference, remains));
+  const differences = isAcknowledged ? found : found.map((difference) => excuseFailure(difference, storedWork));
   const committed = comparison.listStored().map(({ example }) => `${example.verb} ${example.target}`);
-  const isEmpty = profile.writes.some(({ isJudged }) => isJudged) ? remains === 'none' : committed.length === 0;
+  const isEmpty = profile.writes.some(({ isJudged }) => isJudged) ? storedWork === 'none' : committed.length === 0;
   return {
     result: decideResult(differences, isAcknowledged, isEmpty),
     committed: [...new Set(committed)],

@@ -1,4 +1,7 @@
-/** Turns a request's net change into numbers, which can be compared with those of another request. It is pure. */
+/**
+ * Turns the rows that a request has changed into *measures*, such as "3 rows added to orders" or "stock.sold up by 1".
+ * Unlike the rows, these can be compared with those of another request. The code is pure.
+ */
 import { countsAttempts, isActivityColumn } from '../trace/purpose.ts';
 import { listSteps } from '../trace/values.ts';
 import { type Cell, generalize, generalizeField, listCells, parseTime } from './cells.ts';
@@ -6,6 +9,8 @@ import { type Clocks, toClockId } from './clocks.ts';
 import { type OnServer, type StoredChange, toTableId } from './types.ts';
 
 /**
+ * What a measure counts. The order is that in which deviations are reported.
+ *
  * | quantity | amount |
  * | --- | --- |
  * | `added`, `removed` | rows |
@@ -105,7 +110,10 @@ class Measurement {
     }
   }
 
-  /** A time in whole seconds may change in no clean request. Such a cell is a clock unless its number falls. */
+  /**
+   * A time in whole seconds may change in no clean request, so that nothing was learned about it. Such a cell counts as
+   * a clock unless its number falls.
+   */
   #isClock(change: StoredChange, cell: Cell, earlier: string | null = null): boolean {
     const hasFallen = Number(cell.value) < Number(earlier);
     return !hasFallen && this.#rules.clocks.get(toClockId(toTableId(change), cell)) !== false;
@@ -144,11 +152,13 @@ class Measurement {
     for (const step of steps ?? []) if (step !== 0) this.#add(change, cell, step > 0 ? 'up' : 'down', Math.abs(step));
   }
 
+  /** Returns true only the first time that it gets these parts. */
   #isFirst(...parts: readonly (string | null)[]): boolean {
     const { size } = this.#counted;
     return this.#counted.add(JSON.stringify(parts)).size > size;
   }
 
+  /** Adds `amount` to a measure. `place` is null for a quantity that counts whole rows. */
   #add(change: StoredChange, place: Cell | null, quantity: Quantity, amount = 1, value: string | null = null): void {
     const { server, system, table } = change;
     const row = place !== null && this.#rules.fixedRows.has(toRowId(change)) ? toRowId(change) : toTableId(change);

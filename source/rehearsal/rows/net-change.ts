@@ -6,7 +6,7 @@ import { type StoredChange, toTableId } from './types.ts';
 /** Pairing compares each removed row with each added one. */
 const maxComparisons = 250_000;
 
-/** Changes stay apart if another request has changed the row between them. */
+/** Joins successive changes of one row. They stay apart if another request has changed the row between them. */
 function joinChanges(changes: readonly StoredChange[]): StoredChange[] {
   const joined: StoredChange[] = [];
   for (const change of changes) {

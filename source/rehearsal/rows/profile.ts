@@ -1,4 +1,8 @@
-/** Learns from clean requests which values are constant, which move by a step, and which are new each time (*fresh*). */
+/**
+ * Learns the *profile* of a request from clean requests (its *samples*): the writes that it makes and, for each table,
+ * the range of each measure (see measure.ts). That shows which values are constant, which move by a step, and which are
+ * new each time (*fresh*). Trials are compared with the profile.
+ */
 import { keyValueColumn } from '../../systems/contract/relay/rows.ts';
 import { type ExpectedWrite, learnWrites } from '../trace/expected.ts';
 import { findPurposeByName, isActivityColumn, maxRateWindowMs, type WritePurpose } from '../trace/purpose.ts';
@@ -30,11 +34,12 @@ export type Profile = MeasureRules & {
   /** By `toTableId`. */
   readonly tables: ReadonlyMap<string, TableProfile>;
   readonly samples: readonly ObservedRequest[];
+  /** The patterns of the tables and keys whose differences the user has accepted. */
   readonly accepted: readonly string[];
 };
 
 /** Measures of these quantities are kept even if their amounts vary between clean requests. */
-const amounts: readonly Quantity[] = ['added', 'removed', 'updated', 'up', 'down', 'grown'];
+const variableQuantities: readonly Quantity[] = ['added', 'removed', 'updated', 'up', 'down', 'grown'];
 /** Matches a generated value, such as a token. A shorter value that varies may be a state that each run advances. */
 const tokenPattern = /\{(id|uuid|time)\}|(?=.*\d).{8}|.{16}/s;
 
@@ -47,6 +52,7 @@ const isVaryingExtension = (measure: ExpectedMeasure): boolean =>
   !isConstant(measure) &&
   !isActivityColumn(measure.column ?? '');
 
+/** Whether the request's changes to this table are known. */
 export function hasRead({ rows }: ObservedRequest, tableId: string): boolean {
   const isUnread = rows?.unread.some((unread) =>
     unread.table === allTables ? tableId.startsWith(`${unread.server} `) : toTableId(unread) === tableId,
@@ -54,6 +60,7 @@ export function hasRead({ rows }: ObservedRequest, tableId: string): boolean {
   return isUnread === false;
 }
 
+/** Tells what a table or a Redis key is for, from its name and from one of its changes. */
 export function findTablePurpose(
   change: StoredChange,
   id: string | undefined,
@@ -68,6 +75,7 @@ export function findTablePurpose(
   return findPurposeByName(object, accepted, { isExpiringCopy, isCounter: isNumber && !isElement });
 }
 
+/** Finds the rows that every clean request updates, such as a shared counter. That takes at least two requests. */
 function findFixedRows(requests: readonly (readonly StoredChange[])[]): ReadonlySet<string> {
   const updated = requests.map((changes) => changes.filter(({ key, before, after }) => key && before && after));
   const [first, ...others] = updated.map((changes) => new Set(changes.map(toRowId))).filter(({ size }) => size > 0);
@@ -78,9 +86,11 @@ function findFixedRows(requests: readonly (readonly StoredChange[])[]): Readonly
 function isCellExact(measures: readonly ExpectedMeasure[]): boolean {
   const select = (...wanted: Quantity[]) => measures.filter(({ quantity }) => wanted.includes(quantity));
   if (!select('added', 'removed', 'updated').every(isConstant) || measures.some(isVaryingExtension)) return false;
+  // The cell always gets the same value, or the key of a new row.
   if (select('set').every(isConstant) || select('linked').some(isConstant)) return true;
   const steps = [...select('up', 'down'), ...select('grown').filter(({ min }) => min > 0)];
   if (steps.length > 0) return steps.every(isConstant);
+  // The value varies without a step, which is safe only for a switch or a generated value.
   return select('set').every(({ value }) => value === 'true' || value === 'false' || tokenPattern.test(value ?? ''));
 }
 
@@ -95,7 +105,7 @@ function learnTable(tableId: string, purpose: WritePurpose, samples: readonly Me
 
   // One request does not tell which values differ between any two.
   const isKept = (measure: ExpectedMeasure): boolean =>
-    amounts.includes(measure.quantity) ||
+    variableQuantities.includes(measure.quantity) ||
     isVaryingExtension(measure) ||
     (isConstant(measure) && (samples.length > 1 || measure.quantity === 'linked'));
   const measures = new Map([...all].filter(([, measure]) => isKept(measure)));
@@ -135,6 +145,7 @@ export function learnProfile(
   const purposes = new Map<string, WritePurpose>();
   for (const { id, rows } of samples) {
     for (const change of rows?.changes ?? []) {
+      // A table holds data if any one of its changes says so.
       if (purposes.get(toTableId(change)) !== 'data')
         purposes.set(toTableId(change), findTablePurpose(change, id, { accepted, clocks }));
     }

@@ -3,7 +3,6 @@ import type { WriteComparison, WriteDifference } from '../../model/drills/rehear
 import { listStoredWrites } from '../trace/stored.ts';
 import { idValue } from '../trace/values.ts';
 import {
-  condense,
   countsRows,
   type Deviation,
   describeDeviation,
@@ -11,11 +10,13 @@ import {
   isStep,
   isUsualLink,
   listDeviations,
+  selectWorstPerColumn,
 } from './deviations.ts';
 import { NetChange } from './judge.ts';
 import { isConstant, type Profile } from './profile.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
+/** The profiles of one clean request, and of a clean request that was sent twice in sequence. */
 export type RaceProfiles = { readonly single: Profile; readonly pair: Profile };
 
 function judgeDeviation(deviation: Deviation): Pick<WriteDifference, 'kind' | 'weight'> {
@@ -41,11 +42,14 @@ function listDifferences(profile: Profile, race: ObservedRequest): WriteDifferen
       if (excuse !== null) return { ...difference, weight: 'harmless', reason: excuse };
       return table === undefined ? { ...difference, kind: 'unexpected', weight: 'unknown' } : difference;
     });
-    return condense(differences);
+    return selectWorstPerColumn(differences);
   });
 }
 
-/** A lost update has the usual statements, so only rows that are read, and that do not vary, can rule it out. */
+/**
+ * Lists the writes for which the race may have done unseen damage. A lost update has the usual statements, so only rows
+ * that are read, and that do not vary, can rule it out.
+ */
 function listBlindSpots({ pair }: RaceProfiles, race: ObservedRequest): WriteDifference[] {
   const change = new NetChange(pair, race);
   const isClear = (tableId: string): boolean =>
@@ -55,6 +59,7 @@ function listBlindSpots({ pair }: RaceProfiles, race: ObservedRequest): WriteDif
     const { server, tables = [] } = example.statement;
     if (purpose !== 'transient')
       return pair.tables.size === 0 || ![toTableId({ server, table: allTables }), ...tables].every(isClear);
+    // A job leaves no row, so count its statements: the race may have added more jobs than any pair does.
     const count = (request: ObservedRequest) =>
       listStoredWrites(request).filter(({ key }) => key === example.key).length;
     return example.action === 'add' && count(race) > Math.max(...pair.samples.map(count));
@@ -72,7 +77,10 @@ function listBlindSpots({ pair }: RaceProfiles, race: ObservedRequest): WriteDif
 const countSerious = (differences: readonly WriteDifference[]): number =>
   differences.filter(({ weight }) => weight !== 'harmless').length;
 
-/** `race` has the statements and the rows of both requests. One that was refused may have stored all or nothing. */
+/**
+ * `race` has the statements and the rows of both requests, and `acknowledged` counts those that succeeded. One that
+ * failed may have stored all or nothing, so the race may also match a single request, or none.
+ */
 export function compareRace(profiles: RaceProfiles, race: ObservedRequest, acknowledged: number): WriteComparison {
   const { single, pair } = profiles;
   const candidates = [listDifferences(pair, race)];

@@ -1,4 +1,7 @@
-/** Tells which tables and columns a write can change, as far as the readings have shown. It is pure. */
+/**
+ * Tells which tables a write *reaches*: its target, and any that it may change through a trigger, a function or a
+ * cascade, as far as the readings have shown. The code is pure.
+ */
 import { timeValue } from '../../systems/contract/relay/effects.ts';
 import type { Write } from '../trace/stored.ts';
 import type { Profile } from './profile.ts';
@@ -30,6 +33,7 @@ export function mayFireTrigger(profile: Profile, runs: readonly Write[]): boolea
   }
 
   return runs.some((run) => {
+    // Only a Redis write has an exact key, and Redis has no triggers.
     if (run.exactKey !== undefined) return false;
     return listTables(run).length === 0 || listTables(run).some((tableId) => hasOtherEffect(run, tableId));
   });

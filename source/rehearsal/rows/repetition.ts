@@ -7,7 +7,10 @@ import type { Deviation } from './deviations.ts';
 import type { Measure, Measures } from './measure.ts';
 import { isConstant, type TableProfile } from './profile.ts';
 
-/** A second run is not always a copy: one statement may store the work, and also a warning or a failed attempt. */
+/**
+ * Whether a repeated write had its usual effect again. A second run is not always a copy: one statement may store the
+ * work, and also a warning or a failed attempt.
+ */
 export function repeatsEffect({ difference, write, expected }: StatementFinding, matching: Matching): boolean {
   if (difference.kind !== 'repeated' || expected === undefined) return false;
   const runs = matching.runs.get(expected) ?? [];
@@ -30,7 +33,10 @@ export function addsAgain(finding: StatementFinding, matching: Matching): boolea
   return new Set(usual.map((run) => listAllValues(run).join())).size > 1;
 }
 
-/** A job's record with a stack trace is too long to compare, and only for that reason counts as damage. */
+/**
+ * Whether a rewritten Redis key may only be a queue's record of a failed attempt. A finding of damage rules that out,
+ * unless it arose only because the value, such as one with a stack trace, was too long to compare.
+ */
 export function mayRecordAttempt({ difference, write, expected }: StatementFinding, matching: Matching): boolean {
   if (write.action !== 'set' || write.exactKey === undefined) return false;
   const runs = (expected && matching.runs.get(expected)) ?? [];

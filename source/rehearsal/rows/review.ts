@@ -1,4 +1,7 @@
-/** Decides what remains of a statement's finding once the rows have been compared. It is pure. */
+/**
+ * Decides what remains of a finding about a statement, such as "this INSERT ran twice", once the rows have been
+ * compared. The rows are the better evidence, so a finding stands only where they cannot refute it. The code is pure.
+ */
 import type { WriteDifference } from '../../model/drills/rehearsal.ts';
 import type { StatementFinding } from '../trace/compare.ts';
 
@@ -12,12 +15,15 @@ export type ReviewFacts = StatementFinding & {
   readonly isRead: boolean;
   /** Clean requests agree on the changes to the write's tables. */
   readonly isExact: boolean;
-  readonly restsOnIgnoredCell: boolean;
+  /** The finding is about a clock or a number of attempts, which the comparison of rows leaves out. */
+  readonly concernsIgnoredCell: boolean;
   /** The write may be a queue's script that delivers a job, which leaves no row. */
   readonly mayDeliverJob: boolean;
   /** The rows would show whether the write is stored. */
   readonly leavesRows: boolean;
+  /** The write assigns a column whose value differs in every request, and so is not compared. */
   readonly setsFreshColumn: boolean;
+  /** The write only counts attempts. */
   readonly adjustsAttempts: boolean;
   /** Another run of the same kind of write is stored. */
   readonly hasSimilarRun: boolean;
@@ -35,17 +41,19 @@ const generalRules: readonly Rule[] = [
   ['drop', ({ expected }) => expected === undefined],
   ['keep', ({ difference }) => difference.weight === 'harmless'],
   // Rows without damage prove nothing about what they cannot show.
-  ['keep', ({ isExact, restsOnIgnoredCell }) => !isExact || restsOnIgnoredCell],
+  ['keep', ({ isExact, concernsIgnoredCell }) => !isExact || concernsIgnoredCell],
   ['keep', ({ expected, mayDeliverJob }) => expected?.purpose === 'transient' || mayDeliverJob],
   ['drop', ({ difference }) => difference.kind === 'changed'],
 ];
 
+/** For a write that ran twice, although the rows show no damage. */
 const rulesForRepetitions: readonly Rule[] = [
   ['excuse', ({ write, adjustsAttempts }) => write.action === 'set' || adjustsAttempts],
   ['keep', ({ setsFreshColumn }) => setsFreshColumn],
   ['excuse', ({ write, leavesRows }) => write.action !== 'adjust' || leavesRows],
 ];
 
+/** For a write that seems to be missing, or whose commit is in doubt, although the rows show no damage. */
 const rulesForOtherKinds: readonly Rule[] = [
   ['keep', ({ leavesRows }) => !leavesRows],
   ['drop', ({ difference, isReplaced }) => difference.kind === 'unobserved' || isReplaced],

@@ -1,3 +1,4 @@
+/** The types for changed rows. A *reading* asks a server for all rows that have changed since the previous reading. */
 import type { RowChange, UnreadTable } from '../../systems/contract/relay/rows.ts';
 import type { RequestTrace } from '../trace/stored.ts';
 

@@ -1,4 +1,8 @@
-/** Takes readings of all servers, one at a time, and gives each changed row to the request that has caused it. */
+/**
+ * Finds out which rows each request has changed. A *reading* asks a server for all changes since the previous one, by
+ * any client. Each changed row is given to its *owner*, the request whose statements can have caused it. Where that is
+ * unclear, the table is marked as unread for the requests concerned. Readings never overlap.
+ */
 import { StackError } from '../../base/errors.ts';
 import { type RowReader, type RowReading, readingIntervalMs } from '../../systems/contract/relay/rows.ts';
 import { isInDoubt, isStored } from '../trace/stored.ts';
@@ -16,7 +20,7 @@ type FindOwners = (statement: TracedStatement) => readonly RowOwner[];
 const maxFailures = 3;
 const maxPendingStatements = 20_000;
 const maxKeptCharacters = 128_000_000;
-const sharedText = 'other work changed it at the same time';
+const sharedTableReason = 'other work changed it at the same time';
 
 const mayHaveWritten = ({ changes }: TracedStatement): boolean =>
   changes.some((change) => isStored(change) || isInDoubt(change));
@@ -28,6 +32,7 @@ function carriesId({ before, after, exactKey }: StoredChange, id: string): boole
 }
 
 class ServerWatch {
+  /** The writes whose rows have not been read yet. */
   readonly pending = new Set<TracedStatement>();
   /** The tables that change while no request is in progress, so that a change there may be background work. */
   readonly #busyTables = new Set<string>();
@@ -37,6 +42,7 @@ class ServerWatch {
   #reader: RowReader | null = null;
   #failures = 0;
   #keptCharacters = 0;
+  /** The reason to report if a reading yields nothing. The initial one applies if the source cannot be opened. */
   #lastFailure = 'no primary accepts the login of paws-top';
 
   constructor(source: RowSource, server: number, findOwners: FindOwners) {
@@ -73,6 +79,7 @@ class ServerWatch {
     try {
       if (this.#keptCharacters > maxKeptCharacters || this.pending.size >= maxPendingStatements)
         throw new StackError('precondition', 'the requests have changed too much data');
+      // A new reader's first reading only marks the start, and so has no changes.
       const isFirst = this.#reader === null;
       this.#reader ??= this.#source.open();
       const reading = await this.#reader.read(async () => this.#listWriters());
@@ -95,10 +102,10 @@ class ServerWatch {
     readAt: number,
   ): void {
     const place = { server: this.#server, system: this.#source.system, readAt };
-    for (const { table, why } of unread) this.#markUnread(this.#link(statements, table), table, why);
+    for (const { table, why } of unread) this.#markUnread(this.#linkWriters(statements, table), table, why);
 
     for (const [table, rows] of Map.groupBy(changes, (change) => change.table)) {
-      const writers = this.#link(statements, table);
+      const writers = this.#linkWriters(statements, table);
       const owners = this.#listOwners(writers.length > 0 ? writers : statements);
       if (isIdle && this.#listOwners(writers).length === 0) this.#busyTables.add(table);
       // A poller's function or script may reach any table, but the idle time has shown which ones it changes.
@@ -106,13 +113,13 @@ class ServerWatch {
         (writer) => this.#findOwners(writer).length === 0 && writer.changes.some(({ isCounted }) => isCounted),
       );
       const isShared = owners.length > 1 || hasOtherWriter || this.#busyTables.has(table);
-      const left = rows.filter((row) => !this.#give({ ...row, ...place }, owners, isShared));
-      if (left.length > 0) this.#markUnread(writers.length > 0 ? writers : statements, table, sharedText);
+      const unowned = rows.filter((row) => !this.#giveToOwner({ ...row, ...place }, owners, isShared));
+      if (unowned.length > 0) this.#markUnread(writers.length > 0 ? writers : statements, table, sharedTableReason);
     }
   }
 
   /** Gives the row to its request, and returns whether that is known. In a shared table, only an id in the row can tell. */
-  #give(change: StoredChange, owners: readonly RowOwner[], isShared: boolean): boolean {
+  #giveToOwner(change: StoredChange, owners: readonly RowOwner[], isShared: boolean): boolean {
     const isOwnRow = ({ id }: RowOwner): boolean =>
       carriesId(change, id) && (change.before === null || carriesId({ ...change, after: null }, id));
     const [owner, ...others] = isShared ? owners.filter(isOwnRow) : owners;
@@ -123,7 +130,7 @@ class ServerWatch {
   }
 
   /** Returns the statements that can reach the table, and adds the table to their `tables`. */
-  #link(statements: readonly TracedStatement[], table: string): TracedStatement[] {
+  #linkWriters(statements: readonly TracedStatement[], table: string): TracedStatement[] {
     const tableId = toTableId({ server: this.#server, table });
     const writers = statements.filter((statement) => this.#reader?.mayChange(statement, table));
     for (const writer of writers) writer.tables = [...new Set(writer.tables).add(tableId)];
@@ -142,7 +149,8 @@ class ServerWatch {
 
 export class RowWatch {
   readonly #servers: readonly ServerWatch[];
-  #last: Promise<unknown> = Promise.resolve();
+  /** The latest reading. The next one waits for it. */
+  #lastReading: Promise<unknown> = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
   #state: 'paused' | 'watching' | 'closed' = 'paused';
   #isIdle = false;
@@ -164,12 +172,12 @@ export class RowWatch {
   }
 
   /** Brings the rows of all requests up to date. It asks no server if nothing was written. */
-  async catchUp(): Promise<void> {
-    await this.#last;
+  async readPending(): Promise<void> {
+    await this.#lastReading;
     if (this.#servers.some(({ pending }) => [...pending].some(mayHaveWritten))) await this.#read();
   }
 
-  /** Whatever changes during `wait` is other work. */
+  /** Learns which tables change without a request: whatever changes during `wait` is background work. */
   async learnIdle(wait: () => Promise<void>): Promise<void> {
     await this.#read();
     this.#isIdle = true;
@@ -185,9 +193,9 @@ export class RowWatch {
 
   /** Releases the snapshots until `resume`, because CREATE INDEX CONCURRENTLY in a migration would wait for them. */
   async pause(): Promise<void> {
-    await this.catchUp();
+    await this.readPending();
     if (this.#state === 'watching') this.#state = 'paused';
-    await this.#last;
+    await this.#lastReading;
     this.#release();
   }
 
@@ -202,13 +210,13 @@ export class RowWatch {
   }
 
   #read(): Promise<unknown> {
-    this.#last = this.#last.then(async () => {
+    this.#lastReading = this.#lastReading.then(async () => {
       clearTimeout(this.#timer);
       if (this.#state !== 'watching') return;
       await Promise.all(this.#servers.map((server) => server.read(this.#isIdle)));
       // Regular readings renew the snapshots, so that none is held for long.
       this.#timer = setTimeout(() => void this.#read(), readingIntervalMs).unref();
     });
-    return this.#last;
+    return this.#lastReading;
   }
 }

@@ -1,4 +1,8 @@
-/** Compares a request's writes with those of clean requests, by statements alone. rows/judge.ts adds the rows. Pure. */
+/**
+ * Compares a request's writes with those of clean requests, by their statements alone; rows/judge.ts adds the rows. A
+ * *run* is one execution of a write. Each difference has a `kind`, such as `missing` or `repeated`, and a `weight`:
+ * `damage`, `unknown` or `harmless`. The code is pure.
+ */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { type ExpectedWrite, recordsActivity } from './expected.ts';
@@ -26,6 +30,7 @@ export function toDifference({ statement, target }: Write, kind: Kind, weight: W
   return { kind, ...weight, system: statement.system, target, statement: clip(statement.summary, maxStatementColumns) };
 }
 
+/** A difference in a write that is not judged, such as one to a cache, is harmless. */
 function weigh({ purpose, isJudged }: ExpectedWrite, isCertain: boolean): Weight {
   if (!isJudged && purpose !== 'data') return { weight: 'harmless', reason: purpose };
   return isCertain ? { weight: 'damage' } : { weight: 'unknown', reason: 'opaque' };
@@ -34,11 +39,8 @@ function weigh({ purpose, isJudged }: ExpectedWrite, isCertain: boolean): Weight
 /** A missing write is certain damage, except for a call without a row count, which may have written nothing anyway. */
 const toMissing = (expected: ExpectedWrite, isCertain = true): WriteDifference => {
   const { example } = expected;
-  return toDifference(
-    example,
-    'missing',
-    weigh(expected, isCertain && (example.action !== 'opaque' || example.isCounted)),
-  );
+  const hasKnownEffect = example.action !== 'opaque' || example.isCounted;
+  return toDifference(example, 'missing', weigh(expected, isCertain && hasKnownEffect));
 };
 
 const haveEqualValues = (runs: readonly Write[]): boolean =>
@@ -48,6 +50,7 @@ function toRepeated(expected: ExpectedWrite, areEqualRuns: boolean): WriteDiffer
   const { example } = expected;
   if (example.action === 'set' && areEqualRuns)
     return toDifference(example, 'repeated', { weight: 'harmless', reason: 'same-result' });
+  // A second adjustment with another step may take the first one back, so only equal steps are certain damage.
   const isCertain =
     example.action === 'adjust' ? areEqualRuns : example.action === 'add' || example.action === 'remove';
   return toDifference(example, 'repeated', weigh(expected, isCertain));
@@ -75,6 +78,7 @@ function findLoopDifference(expected: ExpectedWrite, runs: readonly Write[], tra
     : toRepeated(expected, !expected.loop.isAtomic || expected.example.action !== 'set');
 }
 
+/** Compares the stored `runs` of one write with what clean requests do. Returns null if they agree. */
 function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace): WriteDifference | null {
   const { example, isRequired, isRegular, purpose } = expected;
   const [first] = runs;
@@ -106,7 +110,10 @@ function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accep
 /** The verb is checked too, because a DELETE within WITH has the action `opaque`. */
 const isRemoval = ({ action, verb }: Write): boolean => action === 'remove' || verb === 'DELETE';
 
-/** A job or a lock that stays, and does not expire, may have its effect long after the rehearsal. */
+/**
+ * Whether a job or a lock was stored, but not removed as usual. Unless it expires, it may have its effect long after
+ * the rehearsal.
+ */
 function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
   const { example, purpose, isRequired, isJudged } = removal;
   if (purpose !== 'transient' || !isRemoval(example) || !isRequired || isJudged) return false;
@@ -115,6 +122,10 @@ function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
   return stored.length > 0 && !stored.some((write) => isRemoval(write) || write.expires);
 }
 
+/**
+ * Whether another write to the same target may have done the missing work, or undone the repeated work. The statements
+ * alone then prove no damage.
+ */
 function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, unexpected }: Matching): boolean {
   if (purpose === 'transient') return false;
   if (unexpected.some(({ target }) => target === example.target)) return true;
@@ -131,8 +142,10 @@ function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, une
   return hasUnusualRun && alike.flatMap(([, stored]) => stored).length === alike.length;
 }
 
+/** Lists how the request differs from clean ones, with at most one finding for each write. */
 export function listFindings(matching: Matching, trace: RequestTrace, accepted: readonly string[]): StatementFinding[] {
   const all = [...matching.runs.keys()];
+  // These runs reached the server, but the relay did not see whether they were committed.
   const inDoubt = matchWrites(all, listWrites(trace).filter(isInDoubt)).runs;
   const findings: StatementFinding[] = [];
   for (const [expected, runs] of matching.runs) {
@@ -154,6 +167,7 @@ export function listFindings(matching: Matching, trace: RequestTrace, accepted: 
   return findings;
 }
 
+/** Sums the differences up in one result. `isEmpty`: none of the work of the request is stored. */
 export function decideResult(differences: readonly WriteDifference[], isAcknowledged: boolean, isEmpty: boolean) {
   const damage = differences.filter(({ weight }) => weight === 'damage');
   if (damage.some(({ kind }) => kind === 'repeated')) return 'repeated';

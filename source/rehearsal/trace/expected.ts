@@ -14,6 +14,7 @@ import { areEqual, listAllValues, listStoredWrites, nameObject, type RequestTrac
 import { idValue } from './values.ts';
 
 export type ExpectedWrite = {
+  /** The write as one clean request made it. */
   readonly example: Write;
   readonly purpose: WritePurpose;
   /** A difference in this write can fail a trial. That holds for `data`; see `markJudged` for the other purposes. */
@@ -41,7 +42,9 @@ export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   columns.every(isActivityColumn) &&
   values.every((value) => value === timeValue);
 
-/** An ORM may write a session's or a token's whole row to record its use. */
+/**
+ * Whether the write only records when something was used. An ORM may write a session's or a token's whole row for that.
+ */
 function isBookkeeping(write: Write, isConstant: boolean): boolean {
   if (recordsActivity(write)) return true;
   if (!holdsLogins(write.target)) return false;
@@ -54,7 +57,7 @@ function isTransient(writes: readonly Write[]): boolean {
   const added = writes.find(({ action, columns }) => action === 'add' || (action === 'set' && columns.length === 0));
   const removed = writes.findLast(({ action }) => action === 'remove');
   if (added === undefined || removed === undefined) return false;
-  // A worker's blocking command is sent before the job that it receives.
+  // A worker's blocking Redis command is sent before the job that it receives, so the order does not count there.
   const isByWorker = removed.statement.connection !== added.statement.connection;
   if (isByWorker && removed.exactKey !== undefined) return true;
   const countRows = (wanted: Write['action']): number =>
@@ -78,6 +81,9 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
 
 type PurposeContext = { readonly accepted: readonly string[]; readonly ofTables: ReadonlyMap<string, WritePurpose> };
 
+/**
+ * Tells what a write is for, from its target's name, the rows that it changed, and the other writes of its `request`.
+ */
 function findPurpose(
   write: Write,
   request: readonly Write[],
@@ -112,7 +118,10 @@ function describeSamples(example: Write, samples: readonly Write[]) {
   };
 }
 
-/** The first of these groups that a request always writes is judged, together with those before it. */
+/**
+ * The purposes by importance. Differences are judged down to the first group that has a write in every request. So a
+ * cache counts only if the request stores no data.
+ */
 const judgedPurposes: readonly (readonly WritePurpose[])[] = [
   ['data', 'accepted'],
   ['cache', 'transient'],
@@ -131,21 +140,22 @@ function leadsToData({ example }: LearnedWrite, writes: readonly LearnedWrite[])
   return later.some(({ purpose, isRequired }) => isRequired && (purpose === 'data' || purpose === 'accepted'));
 }
 
-/** Beside its queue, a worker may note the jobs in progress in other keys, as Celery does in `unacked`. */
+/** Whether the write only notes a job in progress, in a key beside the queue, as Celery does in `unacked`. */
 function tracksDelivery({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
   const deliveries = writes
     .map((write) => write.example)
     .filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
-  const isField = example.exactKey !== undefined && /^[HZ]/.test(example.verb);
-  return isField && deliveries.length > 0 && deliveries.every(({ target }) => target !== example.target);
+  const isHashOrSortedSet = example.exactKey !== undefined && /^[HZ]/.test(example.verb);
+  return isHashOrSortedSet && deliveries.length > 0 && deliveries.every(({ target }) => target !== example.target);
 }
 
 function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
-  const last = judgedPurposes.findIndex((group) =>
+  const lastJudgedGroup = judgedPurposes.findIndex((group) =>
     writes.some(({ purpose, isRequired }) => isRequired && group.includes(purpose)),
   );
-  const judged = judgedPurposes.slice(0, Math.max(0, last) + 1).flat();
+  const judged = judgedPurposes.slice(0, Math.max(0, lastJudgedGroup) + 1).flat();
   function isJudged(write: LearnedWrite): boolean {
+    // A job or a lock is judged only if it is the sole sign of its work.
     if (write.purpose === 'transient' && write.isRegular)
       return !leadsToData(write, writes) && !tracksDelivery(write, writes);
     return write.purpose !== 'accepted' && judged.includes(write.purpose);

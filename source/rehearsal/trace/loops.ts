@@ -30,7 +30,10 @@ export function learnLoop(requests: readonly (readonly Write[])[]): Loop {
   };
 }
 
-/** `runs` are the stored ones, of which there is at least one. */
+/**
+ * Looks for runs that the cut made the application lose or repeat. `runs` are the stored ones, of which there is at
+ * least one. Returns null if nothing is wrong.
+ */
 export function judgeLoop(loop: Loop, runs: readonly Write[], trace: RequestTrace): LoopFinding | null {
   const cut = trace.statements.find((statement) => statement.cut !== null);
   if (cut === undefined) return null;

@@ -1,4 +1,7 @@
-/** Judges two runs of a write that sets values, which the application may have calculated from the old ones. It is pure. */
+/**
+ * Judges two runs of a write that sets values, such as `SET balance = 90`. That is harmless to repeat, unless the
+ * application has calculated the second value from the first, and so applied its change twice. The code is pure.
+ */
 import type { ExpectedWrite } from './expected.ts';
 import { countsAttempts } from './purpose.ts';
 import { areEqual, type RequestTrace, type Write } from './stored.ts';
@@ -7,6 +10,7 @@ import { hideTimes, isShortened, listSteps } from './values.ts';
 /** An application reads the clock some time before it sends the statement. */
 const maxLagSeconds = 5;
 
+/** Replaces each number, and a boolean, with 0, so that only the form of the value remains. */
 const toOutline = (value: string): string => value.replace(/-?\d[\d.]*|^(t|f|true|false)$/gi, '0');
 
 /** Whether `longer` is `shorter` with text inserted in any places, and perhaps with other numbers. */
@@ -52,6 +56,10 @@ function listValueSteps(first: Write, second: Write): number[] {
   return listLastingValues(second).map((value, index) => listSteps(earlier[index] ?? '', value)?.find(Boolean) ?? 0);
 }
 
+/**
+ * Compares the step from the `first` run to the `second` with the usual step, which is that from one clean request
+ * (`example`) to the next (`successor`).
+ */
 export function judgeRewrite(
   first: Write,
   second: Write,
@@ -80,6 +88,8 @@ export function judgeRewrite(
   const earlier = listLastingValues(first);
   const later = listLastingValues(second);
   if (areEqual(earlier, later)) return 'same';
+  // The values differ. The change was applied again if a statement between the runs found rows, and the new value looks
+  // calculated from the old one.
   const hasReadAgain = statements.some(
     ({ number, role, rows }) =>
       number > first.statement.number && number < second.statement.number && role !== 'end' && (rows ?? 0) > 0,

@@ -32,6 +32,7 @@ export function listWrites({ id, statements }: RequestTrace): Write[] {
 const mayChangeData = ({ isCounted, rows }: TracedChange): boolean => !isCounted || rows !== 0;
 
 export const isStored = (change: TracedChange): boolean => change.fate === 'committed' && mayChangeData(change);
+/** Whether the server may have committed the change, but the relay did not see the answer. */
 export const isInDoubt = (change: TracedChange): boolean => change.fate === 'unknown' && mayChangeData(change);
 
 export const listStoredWrites = (trace: RequestTrace): Write[] => listWrites(trace).filter(isStored);

@@ -25,6 +25,7 @@ export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'>
   durationMs: number | null;
   rows: number | null;
   error: string | null;
+  /** Whether it was committed. It is `open` until its transaction ends, and `unknown` if no answer was seen. */
   fate: Fate;
   cut: CutKind | null;
   /** The statement, or its answer, contains the id of a test request. */

@@ -10,7 +10,7 @@ const maxZoneOffsetMs = 15 * 3_600_000;
 const maxExpiryMs = 32 * dayMs;
 
 const isoTime = /(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d{1,9})?(?:Z| ?[+-]\d\d(?::?\d\d){0,2})?/g;
-/** Seconds since 1970, or a finer unit. */
+/** Seconds since 1970, or a finer unit. The lookbehind rules out a negative number, and the decimals of another. */
 const unixTime = /(?<!^-|\d\.)\b(\d{10})(?:\d{3}){0,3}(?:\.\d{1,9})?\b/g;
 
 /** Replaces a time with its distance from now, in days. That is constant for an expiry, but not for an extended date. */
@@ -18,6 +18,7 @@ function formatOffset(offsetMs: number): string {
   return Math.abs(offsetMs) < maxZoneOffsetMs ? timeValue : `${timeValue}${Math.round(offsetMs / dayMs)}`;
 }
 
+/** Replaces the times in a value, and shortens a long value to its beginning and a checksum. */
 function normalize(value: string, nowMs: number): string {
   const text = value
     .replace(isoTime, (_, date: string, time: string) => formatOffset(Date.parse(`${date}T${time}Z`) - nowMs))
@@ -26,7 +27,7 @@ function normalize(value: string, nowMs: number): string {
       return offsetMs > -dayMs && offsetMs < maxExpiryMs ? formatOffset(offsetMs) : number;
     });
   if (text.length <= maxValueLength) return text;
-  // A slice would keep the whole text in memory.
+  // Copy the beginning, because a slice would keep the whole text in memory.
   const beginning = Buffer.from(text.slice(0, maxValueLength)).toString();
   return `${beginning}…${crc32(text)}`;
 }

@@ -52,7 +52,7 @@ export async function startTracer({ urls }: ShopServers) {
     const [{ status }] = await Promise.allSettled([program({ id: request.id, url, sql, redis })]);
     request.isAcknowledged = status === 'fulfilled';
     log.close();
-    await log.rows.catchUp();
+    await log.rows.readPending();
     if (cutAt === null && !request.isAcknowledged) throw new Error('a clean request failed');
     if (cutAt !== null && request.cut === null) throw new Error(`not reached: ${cutAt}`);
     return request;
