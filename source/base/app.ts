@@ -50,6 +50,7 @@ const placeholders = { id: /(?<!\$)\{id\}/g, setup: /(?<!\$)\{setup\}/g };
 
 export const insertId = (text: string, id: string): string => text.replace(placeholders.id, id);
 
+/** Replaces the placeholder `name` with `value` in every part of a request. */
 export function fillRequest(request: AppRequest, value: string, name: keyof typeof placeholders = 'id'): AppRequest {
   const fill = (text: string): string => text.replace(placeholders[name], () => value);
   if ('command' in request)
@@ -119,6 +120,7 @@ function listSentTexts(request: AppRequest): readonly string[] {
 export const hasIdPlaceholder = (request: AppRequest): boolean =>
   listSentTexts(request).some((text) => insertId(text, '') !== text);
 
+/** Fails unless the write and the read contain `{id}`. If ids are optional, the write needs one only if the read has one. */
 export function requireIds({ write, read }: WritingApp, ids: IdRule, fail: Fail): void {
   const failFor = (name: string): never =>
     fail(`the ${name} must contain {id} in its URL, body, headers or command; in YAML, put quotes around it`, name);
@@ -127,6 +129,7 @@ export function requireIds({ write, read }: WritingApp, ids: IdRule, fail: Fail)
   if (read !== undefined && !readsId && ids === 'required') failFor('read');
 }
 
+/** The start of a URL-encoded form, such as `name=…`. */
 const formPattern = /^[\w.%[\]-]+=/;
 const jsonStartPattern = /^\s*(\{\s*"|\[)/;
 

@@ -16,12 +16,12 @@ export type HeartbeatState = {
 const downMs = 10_000;
 
 /** Returns how long writes have gone unacknowledged; null if they are acknowledged or the heartbeat is off. */
-const unacknowledgedMs = (beat: HeartbeatState | undefined, at: number): number | null =>
+const measureUnacknowledgedMs = (beat: HeartbeatState | undefined, at: number): number | null =>
   beat === undefined || beat.since === null ? null : Math.max(0, at - beat.since);
 
 /** Returns the `unwrittenMs` field of a report, which is omitted while writes are acknowledged. */
 export function unwrittenMsField(beat: HeartbeatState | undefined, at: number): { readonly unwrittenMs?: number } {
-  const ms = unacknowledgedMs(beat, at);
+  const ms = measureUnacknowledgedMs(beat, at);
   return ms === null ? {} : { unwrittenMs: ms };
 }
 
@@ -30,7 +30,7 @@ export function describeUnacknowledgedWrites(
   beat: HeartbeatState | undefined,
   at: number,
 ): { readonly level: 'degraded' | 'down'; readonly text: string } | null {
-  const ms = unacknowledgedMs(beat, at);
+  const ms = measureUnacknowledgedMs(beat, at);
   if (ms === null) return null;
 
   const why = beat?.why == null ? '' : `: ${sanitizeLine(beat.why)}`;

@@ -46,6 +46,7 @@ export const areInternalErrorsFatal = (): boolean => process.env.PAWS_TOP_STRICT
 export function reportInternalError(task: string, error: unknown): string {
   const text = `internal error: cannot ${task}: ${describe(error)}`;
   const previous = recentByTask.get(task);
+  // The same error has occurred again. It is not reported twice, but stays listed for longer.
   if (previous?.text === text) {
     previous.expiry.refresh();
     return text;

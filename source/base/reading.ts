@@ -25,7 +25,10 @@ export const emptyReading: Reading<never> = { status: 'absent', value: null, at:
 
 const silentKinds: readonly ProblemKind[] = ['timeout', 'refused', 'closed', 'not-running'];
 
-/** A rejected login is an answer, and so is the lack of a route, because waiting would change neither. */
+/**
+ * Whether the poll had a definite result, so that there is no point in waiting for the member. A rejected login counts as
+ * one, and so does the lack of a route, because waiting would change neither.
+ */
 export const isAnswer = (reading: Reading<unknown>): boolean =>
   reading.status === 'ok' || !silentKinds.includes(reading.problem?.kind ?? 'timeout');
 

@@ -29,6 +29,7 @@ export function createReplicaNamer(stack: readonly Named[]): (container: Named) 
     const siblings = services.get(serviceWithHostSuffix(container)) ?? [];
     if (service === null || siblings.every((other) => stripComposeTempPrefix(other.name) === name)) return {};
 
+    // Splits `shop-api-2` into `shop-api` and `2`.
     const [, stem = '', number] = /^(.*)[-_](\d+)$/.exec(withoutHostSuffix(name)) ?? [];
     const short = serviceWithHostSuffix({ service: `${service}-${number}`, name });
     // Keep the full container name if the short one, such as `api-2`, is also the name of a service.

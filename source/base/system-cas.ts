@@ -19,7 +19,7 @@ function readOr<T>(fallback: T, read: () => T): T {
   }
 }
 
-/** Returns PEM texts. */
+/** Returns the trusted certificates as PEM texts, from the system's files, the variables that override them, and Node.js. */
 export function readSystemCas(env: Env): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders = '', NODE_EXTRA_CA_CERTS: extraFile } = env;
   const listFiles = (folder: string) => readOr([], () => readdirSync(folder)).map((name) => join(folder, name));

@@ -52,6 +52,7 @@ export type ServiceFacts = {
  */
 export type ServiceSign = 'awaited' | 'server' | 'image-server' | 'health-check';
 
+/** The last run of a container that has exited. */
 type EndedRun = {
   readonly exitCode: number | null;
   /** Null if the engine has forgotten whether it was asked to stop. */
@@ -65,6 +66,7 @@ type KindEvidence = {
   readonly run: EndedRun | null;
   /** Another service depends on its start. */
   readonly hasDependents: boolean;
+  /** The service belongs to a Compose profile. */
   readonly hasProfile?: boolean;
 };
 
@@ -94,6 +96,7 @@ export function classifyService({ sign, run, hasDependents, hasProfile }: KindEv
   if (sign === 'image-server') return mayHaveBeenStopped ? 'server' : 'unknown';
   if (exitCode === 0 && wasStopped === false) return 'job';
 
+  // What remains has either failed, or exited with 0 without a record of whether it was asked to stop.
   const mayBeCrash = exitCode !== 0 && !hasProfile;
   if (mayBeCrash || ranMs >= longestJobMs) return 'server';
   if (sign === 'health-check') return mayHaveBeenStopped ? 'server' : 'unknown';
@@ -312,6 +315,7 @@ export function isServed(
   const expected = listExpectedPorts(container);
   if (expected.length === 0) return open.some(isOwnPort);
 
+  // A port that is bound only to IPv6 may still be reached, so it is given the benefit of the doubt.
   const unreachable = confined.filter(({ scope }) => scope !== 'ipv6').map(({ port }) => port);
   return expected.some((port) => open.includes(port) && !unreachable.includes(port));
 }

@@ -32,7 +32,7 @@ export async function tryLock(
 
   const ownClaim = claimFileName(await currentProcessIdentity());
   const release = () => rm(join(folder, ownClaim), { force: true });
-  // A claim appears with its contents, so that it never seems to cover everything.
+  // Write the claim under another name first. A rival that saw it still empty would take it to cover everything.
   const draft = join(folder, `${ownClaim}.new`);
   await writeFile(draft, parts.join('\n'), { mode: 0o600 });
   await rename(draft, join(folder, ownClaim));

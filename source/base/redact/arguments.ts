@@ -72,6 +72,7 @@ export function redactUrl(address: string): string {
   return url.href;
 }
 
+/** Quotes a word for a shell. A `{placeholder}` or an ellipsis needs no quotes, because the result is only displayed. */
 const quoteWord = (word: string): string =>
   /^[\w.,:@%+=/{}…-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 

@@ -88,13 +88,16 @@ const assignment = /(?<![\w-])([\w-]+)(\\?["'])?[ \t]*(=>|=|:(?![:/]))[ \t]*/g;
 const phraseLabel = /(?:password|passphrase|secret(?:[_-]?id)?|authorization|cookie)$/i;
 /** A colon also precedes a port, as in `auth:8080`, or a reason, as in `fe_sendauth: no password supplied`. */
 const portOrSentence = /^:(?:\d{2,5}\b| +(?:[A-Za-z][a-z]{0,14}|[A-Z]{2,7}):? )/;
+/** A value that an earlier step has already replaced by an ellipsis. */
 const redactedValue = /^'?…'?(?:[\s,;)]|$)/;
 
+/** Finds the values whose name suggests a secret, as in `token=…`. A "label" is an unquoted name that ends in a colon. */
 function* findNamedValues(text: string): Iterable<Span> {
   let end = 0;
   for (const { 0: prefix, 1: name = '', 2: quote, 3: separator, index } of text.matchAll(assignment)) {
     const start = index + prefix.length;
-    if (start < end || !namesSecretValue(name) || redactedValue.test(text.slice(start, start + 4))) continue;
+    const isInsidePreviousValue = start < end;
+    if (isInsidePreviousValue || !namesSecretValue(name) || redactedValue.test(text.slice(start, start + 4))) continue;
 
     const isLabel = separator === ':' && quote === undefined;
     // A name after a slash is a file's, or a URL's user. Test runners print `PASS: title`.
@@ -126,8 +129,10 @@ const maxLoginLength = 200;
 
 /** Finds the values of options such as `--password` and redis-cli's `-a`. Logs quote commands too. */
 export function* findOptionValues(text: string): Iterable<Span> {
+  // The password options of the programs that the current command has named so far.
   const expectedOptions = new Set<RegExp>();
   let end = 0;
+  // Visits each word, and each `;`, `|` or `&` that ends a command.
   for (const { 0: word, index } of text.matchAll(/[^\s'"`(;|&]+|[;|&](?=\s)/g)) {
     if (index < end) continue;
     if (!word.startsWith('-')) {
@@ -170,6 +175,7 @@ function skipArgumentGap(text: string, index: number): number {
   return index + (gap.exec(text)?.[0].length ?? 0);
 }
 
+/** Matches up to the password in a directive of Redis or Sentinel. */
 const redisDirective = /\b(?:requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
 /** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt or lack an argument. */
 const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)(?:'(?!\S)|$)/dgim;
@@ -186,7 +192,9 @@ function* findRedisPasswords(text: string): Iterable<Span> {
   for (const { 1: name = '', 2: values = '', indices } of text.matchAll(rejectedDirective)) {
     const [start = 0, end = 0] = indices?.[2] ?? [];
     const isMalformedRule = values.includes(' >') && (name !== 'user' || !hasPlainPassword(values));
-    if (/requ|pass|auth|mastera/i.test(name) || isMalformedRule) yield { start, end };
+    // These fragments also match a misspelt `requirepass` or `masterauth`.
+    const mayHoldPassword = /requ|pass|auth|mastera/i.test(name);
+    if (mayHoldPassword || isMalformedRule) yield { start, end };
   }
 
   let end = 0;
@@ -197,6 +205,7 @@ function* findRedisPasswords(text: string): Iterable<Span> {
     yield { start, end };
   }
 
+  // In an ACL rule, which follows `user NAME` or `SETUSER NAME`, each word that begins with `>` is a password.
   const ruleStart = text.search(/(?<![\w-])(?:set)?user \S/i);
   if (ruleStart < 0) return;
   for (const { 0: password, index } of text.matchAll(/(?<=\s['"]?>)\S+/g))

@@ -48,14 +48,20 @@ const isName = (token: SqlToken | undefined): token is SqlToken =>
   token?.kind === 'word' || token?.kind === 'identifier';
 const lower = (token: SqlToken | undefined): string => token?.text.toLowerCase() ?? '';
 
+/** `hidesAll` is for a statement that may involve a secret: it hides every string, comment and token that could be one. */
 function redactTokens(tokens: readonly SqlToken[], hidesAll: boolean, isTruncated: boolean): string {
   const code = tokens.filter(({ kind }) => kind !== 'space' && kind !== 'comment');
   const hidesStrings = hidesAll || isTruncated || tokens.at(-1)?.isOpen === true || hasInsertWithoutColumns(code);
-  const strings = hidesStrings ? code.filter(({ kind }) => kind === 'string') : opaqueStrings(code);
+  const strings = hidesStrings ? code.filter(({ kind }) => kind === 'string') : findOpaqueStrings(code);
   const hidden = new Set(strings);
   if (hidesAll) {
     const comments = tokens.filter(({ kind }) => kind === 'comment');
-    const others = [...secretNumbers(code), ...misquotedSecrets(code), ...brokenPasswords(tokens), ...comments];
+    const others = [
+      ...findSecretNumbers(code),
+      ...findMisquotedSecrets(code),
+      ...findBrokenPasswords(tokens),
+      ...comments,
+    ];
     for (const token of others) hidden.add(token);
   }
 
@@ -83,8 +89,8 @@ function hasInsertWithoutColumns(code: readonly SqlToken[]): boolean {
 }
 
 /** Yields string arguments of functions, procedures and prepared statements, and strings containing nested strings. */
-function* opaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
-  // A stack with one entry for each open parenthesis.
+function* findOpaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
+  // A stack with one entry for each open parenthesis, which is true if that parenthesis lies within a call's arguments.
   const isInCall: boolean[] = [];
   for (const [index, token] of code.entries()) {
     const before = code[index - 1];
@@ -103,20 +109,23 @@ function hasNestedString(literal: string): boolean {
 }
 
 /** Finds numbers that may be PINs or codes. Short numbers, LIMIT values and values such as `id = 4711` are skipped. */
-const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
+const findSecretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
   code.filter(({ kind, text }, index) => {
     if (kind !== 'number' || text.length < 3) return false;
     const name = code[index - 2];
     const before = code[index - 1];
     if (['limit', 'offset'].includes(lower(before))) return false;
-    return !(before?.text === '=' && isName(name) && /(?:^"?|_)(?:id|cost|rows|width)"?$/i.test(name.text));
+    // `cost`, `rows` and `width` are the estimates in an EXPLAIN plan.
+    const isHarmless = before?.text === '=' && isName(name) && /(?:^"?|_)(?:id|cost|rows|width)"?$/i.test(name.text);
+    return !isHarmless;
   });
 
 /** Yields wrongly quoted secrets such as `password "hunter2"`, since pg_stat_activity also shows failed statements. */
-function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
+function* findMisquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
   const isAboutRole = isRoleStatement(code);
   for (const [index, token] of code.entries()) {
-    if (!isName(token) || ['(', '.'].includes(code[index + 1]?.text ?? '')) continue;
+    const isCallOrQualifier = ['(', '.'].includes(code[index + 1]?.text ?? '');
+    if (!isName(token) || isCallOrQualifier) continue;
     if (['null', 'default', 'true', 'false', 'case'].includes(lower(token))) continue;
 
     const isAssigned = code[index - 1]?.text === '=';
@@ -131,7 +140,7 @@ function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
 }
 
 /** Yields the tokens of a password that is unquoted or badly escaped: `password my-s3cret`, `password 'it's me'`. */
-function* brokenPasswords(tokens: readonly SqlToken[]): Iterable<SqlToken> {
+function* findBrokenPasswords(tokens: readonly SqlToken[]): Iterable<SqlToken> {
   // Find a `password` whose value runs on into another token. The end of such a value is unknown, so in CREATE or ALTER
   // ROLE, everything after the keyword is hidden. If there is none, `start` is -1 and nothing is yielded.
   const start = tokens.findIndex((token, index) => {

@@ -92,7 +92,9 @@ function findSchemelessPassword(name: string, value: string): string | undefined
   const [, oracleUser, oraclePassword] = (isOracle && /^(?:jdbc:oracle:\w+:)?(\w+)\/(.+)@[^@]*$/s.exec(value)) || [];
   if (oraclePassword !== undefined) return oraclePassword === oracleUser ? undefined : oraclePassword;
   // In `jdbc:postgresql://…@HOST`, the supposed password is the rest of a URL's scheme and login.
-  return password === user || user === 'mailto' || /^[\w+:]+\/\//.test(password ?? '') ? undefined : password;
+  const isUrl = user === 'mailto' || /^[\w+:]+\/\//.test(password ?? '');
+  // A password that equals the user's name is left out, because masking that name would reveal it.
+  return password === user || isUrl ? undefined : password;
 }
 
 /** Yields the password of a login without a scheme, and the unquoted values of options such as `--password`. */

@@ -2,6 +2,9 @@
 import { isSecretVariable } from './variable-secrets.ts';
 
 const mask = '***';
+const tokenAsUrlUser = /(?<=\bhttps?:\/\/)[^\s/@:]+(?=@)/g;
+/** Does not match the tag in an image reference such as `app:1.0@sha256:…`. */
+const passwordWithoutScheme = /(?<=(?:^|[\s=])[\w.-]{1,64}:)(?!\/\/)\S{1,200}(?=@(?!sha256:))/g;
 const longWord = /[\w+=-]{20,}/g;
 /** A generated key changes between letters and digits far more often than a name or a version does. */
 const minKeyAlternations = 3;
@@ -9,8 +12,8 @@ const minKeyAlternations = 3;
 /** Masks what looks like a generated key, a token that is the user of an HTTP URL, and `USER:PASSWORD@` without a scheme. */
 export function maskKeys(text: string): string {
   return text
-    .replace(/(?<=\bhttps?:\/\/)[^\s/@:]+(?=@)/g, mask)
-    .replace(/(?<=(?:^|[\s=])[\w.-]{1,64}:)(?!\/\/)\S{1,200}(?=@(?!sha256:))/g, mask)
+    .replace(tokenAsUrlUser, mask)
+    .replace(passwordWithoutScheme, mask)
     .replace(longWord, (word) => ((word.match(/\d[a-z]/gi)?.length ?? 0) >= minKeyAlternations ? mask : word));
 }
 
