@@ -1,3 +1,4 @@
+/** The log of a ledger's write attempts, with running counts of their outcomes. All writers of a ledger share one. */
 import type { WriteAttempt, WriteCounts } from '../model/drills/ledger.ts';
 import type { HeldBack, OwnTrouble } from '../model/drills/outage.ts';
 import { countStalledMs } from './own-stalls.ts';
@@ -32,11 +33,13 @@ export function createWriteAttemptLog(
 ): WriteAttemptLog {
   const attempts: MutableWriteAttempt[] = [];
   const counts = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
-  const lastAck = new Map<string, number>();
+  const lastAckAtByMember = new Map<string, number>();
   const listeners: ((attempt: WriteAttempt) => void)[] = [];
+  /** Attempts whose login was rejected. Until a later write succeeds, paws-top assumes that its password has expired. */
   const rejectedLogins = new Set<MutableWriteAttempt>();
   let stalledMsAtLastAck = countStalledMs();
 
+  /** Records on the write for how long this process did not run since the previous acknowledgement. */
   function noteStallsBefore(acked: MutableWriteAttempt): void {
     const totalMs = countStalledMs();
     if (totalMs > stalledMsAtLastAck) acked.stalledMs = totalMs - stalledMsAtLastAck;
@@ -84,7 +87,7 @@ export function createWriteAttemptLog(
       // An attempt that paws-top itself could not make, as with expired credentials, is not counted as a write.
       if (ownTrouble === undefined) counts[outcome] += 1;
       else counts.attempted -= 1;
-      if (outcome === 'acked') lastAck.set(attempt.member, attempt.endedAt);
+      if (outcome === 'acked') lastAckAtByMember.set(attempt.member, attempt.endedAt);
       for (const listener of listeners) listener(attempt);
     },
     acknowledgeLate(attempt) {
@@ -95,8 +98,8 @@ export function createWriteAttemptLog(
       log.end(attempt, { outcome: 'acked' });
     },
     isSuperseded(member) {
-      const ownLastAck = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
-      return [...lastAck].some(([other, at]) => other !== member && at > ownLastAck);
+      const ownLastAck = lastAckAtByMember.get(member) ?? Number.NEGATIVE_INFINITY;
+      return [...lastAckAtByMember].some(([other, at]) => other !== member && at > ownLastAck);
     },
     onEnd: (listener) => void listeners.push(listener),
   };

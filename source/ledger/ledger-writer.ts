@@ -1,7 +1,11 @@
 /**
- * Sends a drill's test writes to one member, to time an outage as exactly as possible. The caller starts a turn on each
- * tick. If a turn hangs, it may be "unblocked": it goes on waiting on its connection, while the next turn opens
- * another. An old primary also gets writes without a timeout on a spare connection, to catch late acknowledgements.
+ * Sends a drill's test writes to one member, to time an outage as exactly as possible. On each tick, the caller starts a
+ * "turn", which is one write, or one check of whether the member accepts writes. If a turn hangs, it may be "unblocked":
+ * it goes on waiting on its connection, while the next turn opens another. An old primary also gets writes without a
+ * timeout on a spare connection, to catch late acknowledgements.
+ *
+ * Three cases have rules of their own. In a multi-writer system such as etcd, every member accepts writes. Behind a proxy,
+ * each new connection may reach another server. Through a Kubernetes port-forward, a connection is slow to open.
  */
 
 import { loadMultiplier } from '../base/timeout-multiplier.ts';
@@ -63,18 +67,22 @@ export class LedgerWriter {
   readonly #verified = new WeakSet<LedgerConnection>();
   /** A connection opened while the member was healthy, which `forceWrites` uses for writes without a timeout. */
   #spare: SpareConnection | null = null;
+  /** The spare connection, once `forceWrites` has put it to use. */
   #noTimeoutConnection: LedgerConnection | null = null;
   /** The connection of the last write that timed out, which stays open until the next write has ended. */
-  #overdue: LedgerConnection | null = null;
+  #timedOutConnection: LedgerConnection | null = null;
   /** Identifies the turn in progress, so that an unblocked turn that ends late does not release its successor. */
   #activeTurn: object | null = null;
-  #isNoTimeoutBusy = false;
+  #isNoTimeoutWritePending = false;
+  /** Whether the member is believed to accept writes, in which case a turn begins as a write attempt. */
   #isWritable = false;
   #isOldPrimary = false;
+  /** How long the last check on an already open connection took. */
   #lastCheckMs: number;
+  /** No turn starts before this time, which is set after a port-forward has failed to open. */
   #retryAt = 0;
   /** How long it took to open the first port-forward; null until one has worked. */
-  #forwardMs: number | null = null;
+  #firstForwardMs: number | null = null;
 
   constructor(options: WriterOptions) {
     this.member = options.member;
@@ -92,7 +100,7 @@ export class LedgerWriter {
   /** Starts a turn (a write or a writability check) unless one is in progress. Returns true if it began with a write attempt. */
   turn(): boolean {
     if (this.#stopping.signal.aborted) return false;
-    if (this.#noTimeoutConnection !== null && !this.#isNoTimeoutBusy)
+    if (this.#noTimeoutConnection !== null && !this.#isNoTimeoutWritePending)
       this.#track(this.#turnWithoutTimeout(this.#noTimeoutConnection));
     if (this.#activeTurn !== null || performance.now() < this.#retryAt) return false;
 
@@ -129,12 +137,12 @@ export class LedgerWriter {
   async stop(): Promise<void> {
     this.#stopping.abort();
     while (this.#running.size > 0) await Promise.all(this.#running);
-    this.#closeOverdue();
+    this.#closeTimedOutConnection();
   }
 
   close(): void {
     this.#stopping.abort();
-    this.#closeOverdue();
+    this.#closeTimedOutConnection();
     for (const connection of [this.#current, this.#spare?.connection, this.#noTimeoutConnection]) connection?.close();
   }
 
@@ -174,9 +182,9 @@ export class LedgerWriter {
     const write = connection.write(attempt.id);
     const result = await withDeadline(write, deadline).catch(() => null);
     clearTimeout(unblockTimer);
-    this.#closeOverdue();
-    if (result === null) this.#timeOut(attempt, write, connection);
-    else this.#settle(attempt, result, connection);
+    this.#closeTimedOutConnection();
+    if (result === null) this.#recordTimeout(attempt, write, connection);
+    else this.#recordAnswer(attempt, result, connection);
   }
 
   /** Warms up a replica's connection, so that the first write after its promotion is no slower than others. */
@@ -189,7 +197,7 @@ export class LedgerWriter {
    * Records a timeout, and keeps listening for a late acknowledgement unless another write is waiting too. A new
    * leader's commits wait for its standby, and a new connection would notice the end of that wait too late.
    */
-  #timeOut(attempt: MutableWriteAttempt, write: Promise<WriteOutcome>, connection: LedgerConnection): void {
+  #recordTimeout(attempt: MutableWriteAttempt, write: Promise<WriteOutcome>, connection: LedgerConnection): void {
     const why = `no answer within ${this.#timeoutMs} ms`;
     this.#attemptLog.end(attempt, {
       outcome: 'indeterminate',
@@ -204,11 +212,11 @@ export class LedgerWriter {
     }
 
     if (connection === this.#current) this.#current = null;
-    this.#overdue = connection;
+    this.#timedOutConnection = connection;
     void write.then(({ outcome }) => {
-      if (this.#overdue !== connection) return;
+      if (this.#timedOutConnection !== connection) return;
       if (outcome === 'acked') this.#resumeAfterLateAck(attempt, connection);
-      else this.#closeOverdue();
+      else this.#closeTimedOutConnection();
     });
   }
 
@@ -218,24 +226,24 @@ export class LedgerWriter {
     if (this.#activeTurn === null) this.#current?.close();
     this.#activeTurn = null;
     this.#current = connection;
-    this.#overdue = null;
+    this.#timedOutConnection = null;
   }
 
-  #closeOverdue(): void {
-    this.#overdue?.close();
-    this.#overdue = null;
+  #closeTimedOutConnection(): void {
+    this.#timedOutConnection?.close();
+    this.#timedOutConnection = null;
   }
 
   /** Grows with the machine's load. If a busy machine never finished a login, the outage would seem endless. */
   #loginTimeoutMs(): number {
     const timeoutMs = this.#timeoutMs * loadMultiplier();
     if (!this.#isPortForwarded) return timeoutMs;
-    if (this.#forwardMs === null) return firstForwardTimeouts * this.#timeoutMs;
-    return Math.max(timeoutMs, 3 * this.#forwardMs);
+    if (this.#firstForwardMs === null) return firstForwardTimeouts * this.#timeoutMs;
+    return Math.max(timeoutMs, 3 * this.#firstForwardMs);
   }
 
   #recordCheckDuration(durationMs: number, isNewConnection: boolean): void {
-    if (this.#isPortForwarded) this.#forwardMs ??= durationMs;
+    if (this.#isPortForwarded) this.#firstForwardMs ??= durationMs;
     if (!isNewConnection) this.#lastCheckMs = durationMs;
   }
 
@@ -297,8 +305,8 @@ export class LedgerWriter {
    */
   #checkUnblockMs(isNewConnection: boolean): number | null {
     if (!this.#isPortForwarded) return this.#store.isProxy ? unblockAfterMs : null;
-    if (this.#forwardMs === null) return null;
-    if (this.#store.isProxy) return Math.max(forwardedProxyUnblockMs, this.#forwardMs / 3);
+    if (this.#firstForwardMs === null) return null;
+    if (this.#store.isProxy) return Math.max(forwardedProxyUnblockMs, this.#firstForwardMs / 3);
     if (isNewConnection) return null;
     return Math.max(overdueCheck.minMs, overdueCheck.factor * this.#lastCheckMs);
   }
@@ -308,7 +316,7 @@ export class LedgerWriter {
     return this.#store.isMultiWriter && !this.#store.isProxy ? unblockAfterMs : null;
   }
 
-  #settle(attempt: MutableWriteAttempt, result: WriteOutcome, connection: LedgerConnection): void {
+  #recordAnswer(attempt: MutableWriteAttempt, result: WriteOutcome, connection: LedgerConnection): void {
     this.#attemptLog.end(attempt, { ...result, heldBack: connection.heldBack?.() });
     this.#closeUnlessCurrent(connection);
 
@@ -324,7 +332,10 @@ export class LedgerWriter {
     }
   }
 
-  /** The proxy routed to a read-only server. Drop the connection, since the next one may reach another server. */
+  /**
+   * The proxy routed to a read-only server. Drops the connection, but goes on treating the proxy as writable, since the
+   * next connection may reach another server.
+   */
   #dropReadOnlyConnection(connection: LedgerConnection): void {
     this.#drop(connection);
     this.#isWritable = true;
@@ -347,11 +358,11 @@ export class LedgerWriter {
     const attempt = connection.isDead() ? null : this.#attemptLog.begin(this.member, true);
     if (attempt === null) return this.#dropNoTimeoutConnection(connection);
 
-    this.#isNoTimeoutBusy = true;
-    const result = await this.#untilStopped(connection.write(attempt.id), attempt.sentAt);
+    this.#isNoTimeoutWritePending = true;
+    const result = await this.#awaitWriteUntilStopped(connection.write(attempt.id), attempt.sentAt);
     this.#attemptLog.end(attempt, result);
     if (result.outcome !== 'acked') this.#dropNoTimeoutConnection(connection);
-    this.#isNoTimeoutBusy = false;
+    this.#isNoTimeoutWritePending = false;
   }
 
   #dropNoTimeoutConnection(connection: LedgerConnection): void {
@@ -360,7 +371,7 @@ export class LedgerWriter {
   }
 
   /** Waits for the write without a timeout while the ledger runs. Once the ledger stops, the normal timeout applies. */
-  #untilStopped(write: Promise<WriteOutcome>, sentAt: number): Promise<WriteOutcome> {
+  #awaitWriteUntilStopped(write: Promise<WriteOutcome>, sentAt: number): Promise<WriteOutcome> {
     return new Promise((resolve) => {
       let cancelCountdown = () => {};
 

@@ -81,6 +81,7 @@ const findBackend = (proxy: MeasuredSystem, access: readonly MemberAccess[]): Me
     Object.groupBy(access, ({ member }) => member.system),
   );
 
+/** Makes the PostgreSQL members' logins use `database`, if one is given. */
 const withDatabase = (access: readonly MemberAccess[], database: string | undefined): readonly MemberAccess[] =>
   access.map((item) =>
     database === undefined || item.postgres === null ? item : { ...item, postgres: { ...item.postgres, database } },

@@ -55,6 +55,7 @@ export const formatWriteTargetTitle = (
 export function systemsInDrillOrder(): readonly string[] {
   const entries = Object.entries<System>(systems);
   const writable = entries.filter(([, { writes }]) => writes?.ledger !== undefined);
+  // For example, Patroni depends on etcd, and so comes before it.
   const dependent = writable.filter(([, { dependsOn }]) => dependsOn !== undefined);
   const independent = writable.filter(([, { dependsOn }]) => dependsOn === undefined);
 

@@ -13,5 +13,6 @@ export async function explainMissingWrites(
   const acked = attempts.filter(({ outcome }) => outcome === 'acked');
   const firstMissing = acked.findIndex(({ id }) => !ids.has(id));
   if (firstMissing === -1 || explainMissing === undefined) return null;
-  return withReservedConnections(() => explainMissing(member, firstMissing === 0));
+  const isOldestMissing = firstMissing === 0;
+  return withReservedConnections(() => explainMissing(member, isOldestMissing));
 }

@@ -46,6 +46,7 @@ export type Availability = {
   readonly ending: Ending;
 };
 
+/** The time between two successes. `closedBy` is the second one, or null if the gap lasted until the end. */
 type Gap = Interval & { readonly closedBy: TimedAttempt | null };
 
 /** A final outage that is shorter than this may be a single failure, or a stall of a busy machine. */
@@ -62,27 +63,28 @@ const isSuccess = ({ outcome }: TimedAttempt): boolean => outcome === 'acked';
 const isError = ({ outcome, isUnanswered, ownTrouble }: TimedAttempt): boolean =>
   outcome !== null && outcome !== 'acked' && !isUnanswered && ownTrouble === undefined;
 
-/** The attempts may be in any order. */
+/** Examines each gap between two successes, and decides whether it was an outage. The attempts may be in any order. */
 export function assessAvailability(attempts: readonly TimedAttempt[], rules: OutageRules): Availability {
   const successes = attempts.filter(isSuccess).sort((a, b) => endOf(a) - endOf(b));
   const errors = attempts.filter(isError);
   const unsuccessful = attempts.filter((attempt) => !isSuccess(attempt));
   const takeErrors = createSweep(errors, endOf);
-  const takeIgnored = createSweep(listFrequentlyUnanswered(attempts, rules), ({ sentAt }) => sentAt);
+  const takeUnanswered = createSweep(listFrequentlyUnanswered(attempts, rules), ({ sentAt }) => sentAt);
   const takeUnsuccessful = createSweep(unsuccessful, ({ sentAt }) => sentAt);
 
   const outages: FoundOutage[] = [];
   const untested: Availability['untested'][number][] = [];
   const failingGaps: Interval[] = [];
   let longestGapMs = 0;
+  // Whether own trouble hid the state of the service at the end. Each gap overwrites it, so the last gap decides.
   let isEndHidden = false;
   for (const gap of listGaps(successes, rules)) {
     const { start, end } = gap;
     // Skip errors of requests that were sent well before this gap, because they belong to an earlier outage.
     const errorsInGap = takeErrors(gap).filter(({ sentAt }) => sentAt > start - rules.toleratedGapMs);
-    const ignored = takeIgnored(gap);
+    const unanswered = takeUnanswered(gap);
     // In a short gap, frequent unanswered attempts count as errors. A longer gap is an outage even without errors.
-    if (lengthOf(gap) <= rules.toleratedGapMs && gap.closedBy !== null) errorsInGap.push(...ignored);
+    if (lengthOf(gap) <= rules.toleratedGapMs && gap.closedBy !== null) errorsInGap.push(...unanswered);
     const isOutage = (ms: number): boolean => errorsInGap.length > 0 || ms > rules.toleratedGapMs;
     const { tested, ownTrouble } = findTestedPart(gap, takeUnsuccessful(gap), rules);
     // If paws-top ran out of connections, the gap still counts, because they were all waiting for the server.
@@ -97,7 +99,7 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
 
     longestGapMs = Math.max(longestGapMs, lengthOf(gap));
     if (!isOutage(lengthOf(gap))) continue;
-    if (errorsInGap.length + ignored.length > 0) failingGaps.push(gap);
+    if (errorsInGap.length + unanswered.length > 0) failingGaps.push(gap);
     const why = errorsInGap[0]?.why ?? null;
     const outage = { start, end, isOngoing, errors: errorsInGap.length, why, ownTrouble, minMs: lengthOf(tested) };
     outages.push(discountStall(outage, gap.closedBy?.stalledMs ?? 0));
@@ -130,19 +132,20 @@ const unansweredThreshold = { minCount: 3, minShare: 0.3 };
 /** Lists the unanswered attempts that are too frequent for chance, as when one server behind a balancer is silent. */
 function listFrequentlyUnanswered(attempts: readonly TimedAttempt[], { steadyMs }: OutageRules): TimedAttempt[] {
   const sent = attempts.filter(({ ownTrouble }) => ownTrouble === undefined).sort((a, b) => a.sentAt - b.sentAt);
-  const ignored: TimedAttempt[] = [];
-  let first = 0;
+  const frequent: TimedAttempt[] = [];
+  // A sliding window holds the attempts of the last `steadyMs`. `count` is the number of unanswered ones in it.
+  let windowStart = 0;
   let count = 0;
   for (const [index, attempt] of sent.entries()) {
     if (!attempt.isUnanswered) continue;
     count += 1;
-    for (; (sent[first] ?? attempt).sentAt < attempt.sentAt - steadyMs; first++) {
-      if (sent[first]?.isUnanswered) count -= 1;
+    for (; (sent[windowStart] ?? attempt).sentAt < attempt.sentAt - steadyMs; windowStart++) {
+      if (sent[windowStart]?.isUnanswered) count -= 1;
     }
-    const share = count / (index - first + 1);
-    if (count >= unansweredThreshold.minCount && share >= unansweredThreshold.minShare) ignored.push(attempt);
+    const share = count / (index - windowStart + 1);
+    if (count >= unansweredThreshold.minCount && share >= unansweredThreshold.minShare) frequent.push(attempt);
   }
-  return ignored;
+  return frequent;
 }
 
 /** Subtracts a stall of paws-top from `minMs` if it makes up at least half of an outage without errors. */
@@ -163,7 +166,10 @@ function* listGaps(successes: readonly TimedAttempt[], { faultAt, to }: OutageRu
   yield { start, end: Math.max(start, to), closedBy: null };
 }
 
-/** Returns a function that takes the attempts within an interval. The intervals must be asked for in order. */
+/**
+ * Returns a function that returns the attempts within an interval. The intervals must be asked for in order, because each
+ * call discards the attempts up to its interval's end, so that no later call has to search them again.
+ */
 function createSweep(attempts: readonly TimedAttempt[], timeOf: (attempt: TimedAttempt) => number) {
   const latestFirst = attempts.toSorted((a, b) => timeOf(a) - timeOf(b)).reverse();
   return ({ start, end }: Interval): TimedAttempt[] => {
@@ -178,6 +184,7 @@ function createSweep(attempts: readonly TimedAttempt[], timeOf: (attempt: TimedA
  * counts as down between two real failures, and while the attempt that closed the gap was waiting.
  */
 function findTestedPart({ start, end, closedBy }: Gap, unsuccessful: readonly TimedAttempt[], rules: OutageRules) {
+  // While all of paws-top's connections hung, it made no attempt, so the service may have returned at any time since.
   const heldBack = closedBy?.heldBack;
   if (heldBack !== undefined && heldBack.end > start)
     return { tested: { start, end: Math.max(start, heldBack.start) }, ownTrouble: budgetTrouble };
@@ -185,18 +192,19 @@ function findTestedPart({ start, end, closedBy }: Gap, unsuccessful: readonly Ti
   const attempts = unsuccessful.filter(({ sentAt }) => sentAt <= (closedBy?.sentAt ?? end));
   const isReal = ({ ownTrouble }: TimedAttempt): boolean => ownTrouble === undefined;
   const leadingTrouble = attempts[0]?.ownTrouble;
-  const trailing = attempts[attempts.findLastIndex(isReal) + 1];
+  // The first of the attempts at the gap's end that all failed because of own trouble.
+  const firstTrailing = attempts[attempts.findLastIndex(isReal) + 1];
   const hasWaited = closedBy !== null && end - closedBy.sentAt > rules.toleratedGapMs;
   const firstReal = attempts.find(isReal) ?? (hasWaited ? closedBy : undefined);
 
   const tested = {
     start: leadingTrouble === undefined ? start : (firstReal?.sentAt ?? start),
-    end: hasWaited ? end : (trailing?.sentAt ?? end),
+    end: hasWaited ? end : (firstTrailing?.sentAt ?? end),
   };
   const hiddenMs = end - start - lengthOf(tested);
   const isNegligible = firstReal === undefined ? end - start <= rules.toleratedGapMs : hiddenMs <= rules.toleratedGapMs;
   if (isNegligible) return { tested: { start, end }, ownTrouble: null };
-  return { tested, ownTrouble: trailing?.ownTrouble ?? leadingTrouble ?? null };
+  return { tested, ownTrouble: firstTrailing?.ownTrouble ?? leadingTrouble ?? null };
 }
 
 function classifyEnding(

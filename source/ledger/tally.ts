@@ -1,3 +1,4 @@
+/** Derives a report's figures from the test writes: downtime, lost writes, split brain, and the histogram for the chart. */
 import { median } from '../base/median.ts';
 import type { Gap, Outage, WriteAvailability } from '../model/drills/client.ts';
 import type { WriteAttempt, WriteCounts, WriteHistogram } from '../model/drills/ledger.ts';
@@ -5,7 +6,7 @@ import type { LossUnknown, TimedAttempt } from '../model/drills/outage.ts';
 import type { SystemDrillResult } from '../model/drills/report.ts';
 import { type Availability, assessAvailability, type FoundOutage, lengthOf, type OutageRules } from './outages.ts';
 
-type History = {
+type WriteHistory = {
   readonly attempts: readonly WriteAttempt[];
   /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
@@ -54,7 +55,7 @@ const maxReportedOutages = 100;
  * was read but was never attempted or definitely failed. Without a final read, these counts and the downtime are null,
  * and every acknowledged write is assumed to have survived.
  */
-export function tallyWrites(history: History): WriteTally {
+export function tallyWrites(history: WriteHistory): WriteTally {
   const { injectedAt, lossUnknown } = history;
   const read = lossUnknown === undefined ? history.read : null;
   const attempts = history.attempts.filter(({ ownTrouble }) => ownTrouble === undefined);
@@ -63,9 +64,10 @@ export function tallyWrites(history: History): WriteTally {
   const lostIds = new Set(lost.map(({ id }) => id));
 
   const rules = chooseOutageRules(history.attempts, history);
-  const takeovers = listFirstAcks(acks);
-  const relevant = history.attempts.map((attempt) => discountMemberError(attempt, history, takeovers));
+  const firstAcks = listFirstAcks(acks);
+  const relevant = history.attempts.map((attempt) => discountMemberError(attempt, history, firstAcks));
   const surviving = relevant.filter(({ id }) => !lostIds.has(id));
+  // `served` is the availability that clients saw at the time. In `durable`, a write that was lost later is no success.
   const served = assessAvailability(relevant, rules);
   const durable = lost.length === 0 ? served : assessAvailability(surviving, rules);
   const outages = durable.outages.map((outage) => toOutage(outage, lost, rules));
@@ -73,10 +75,11 @@ export function tallyWrites(history: History): WriteTally {
   const ownTrouble = summarizeOwnTrouble(durable);
 
   const wasRead = history.read !== null || lossUnknown !== undefined;
-  const hasStart = history.isUserFault || acks.length > lost.length;
-  const mayBeLonger = durable.untested.some((gap) => lengthOf(gap) > durable.downtimeMs);
+  // Downtime needs a starting point: either the start of the user's command, or a write that survived.
+  const canMeasureDowntime = history.isUserFault || acks.length > lost.length;
+  const mayHideLongerOutage = durable.untested.some((gap) => lengthOf(gap) > durable.downtimeMs);
   return {
-    outageMs: wasRead && hasStart && !mayBeLonger ? Math.round(durable.downtimeMs) : null,
+    outageMs: wasRead && canMeasureDowntime && !mayHideLongerOutage ? Math.round(durable.downtimeMs) : null,
     outages,
     serviceOutages: served.outages,
     availability: {
@@ -100,21 +103,23 @@ export function tallyWrites(history: History): WriteTally {
       ),
     },
     lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
-    twoPrimariesMs: splitBrainMs(acks, injectedAt),
+    twoPrimariesMs: measureSplitBrainMs(acks, injectedAt),
   };
 }
 
 /** Without an error, a gap is an outage only if it is this many times longer than usual, and exceeds a minimum. */
 const unusualGap = { factor: 5, minDrillMs: 250, minUserFaultMs: 30 };
 
+/** Derives the tolerated gap from the rate of the attempts, and from the usual gap between successes before the fault. */
 export function chooseOutageRules(
   attempts: readonly TimedAttempt[],
-  { injectedAt, from, to, perSecond = 20, isUserFault }: Omit<History, 'attempts' | 'read'>,
+  { injectedAt, from, to, perSecond = 20, isUserFault }: Omit<WriteHistory, 'attempts' | 'read'>,
 ): OutageRules {
   const faultAt = injectedAt ?? from;
   const ackTimes = attempts.filter(({ outcome }) => outcome === 'acked').map(({ endedAt }) => endedAt ?? faultAt);
   const before = ackTimes.filter((at) => at < faultAt).sort((a, b) => a - b);
-  const usualMs = median(before.slice(1).map((at, index) => at - (before[index] ?? at))) ?? 0;
+  const gapsBeforeMs = before.slice(1).map((at, index) => at - (before[index] ?? at));
+  const usualMs = median(gapsBeforeMs) ?? 0;
   const minMs = isUserFault ? unusualGap.minUserFaultMs : unusualGap.minDrillMs;
   const toleratedGapMs = Math.max(minMs, unusualGap.factor * Math.max(1000 / perSecond, usualMs));
   return { faultAt, to, toleratedGapMs, steadyMs: writeSteadyMs };
@@ -123,19 +128,20 @@ export function chooseOutageRules(
 /** Treats a failed write as still pending if a client could have written to another member instead. */
 function discountMemberError(
   attempt: WriteAttempt,
-  { isMultiWriter }: History,
-  takeovers: readonly Ack[],
+  { isMultiWriter }: WriteHistory,
+  firstAcks: readonly Ack[],
 ): WriteAttempt {
   if (attempt.outcome === 'acked') return attempt;
   const { member, sentAt, endedAt } = attempt;
   // The last attempt on a dead leader may fail just after its successor's first write.
-  const wasOvertaken = takeovers.some(
+  const wasOvertaken = firstAcks.some(
     (ack) => ack.member !== member && ack.at >= sentAt && ack.at <= (endedAt ?? sentAt),
   );
   const hasAlternative = isMultiWriter || attempt.isToOldPrimary || wasOvertaken;
   return hasAlternative ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
 }
 
+/** Returns each member's first acknowledgement, which marks the moment at which it took over. */
 function listFirstAcks(acks: readonly Ack[]): readonly Ack[] {
   const byMember = new Map<string, Ack>();
   for (const ack of acks) if (!byMember.has(ack.member)) byMember.set(ack.member, ack);
@@ -150,7 +156,8 @@ export const toGap = (outage: FoundOutage, faultAt: number): Gap => ({
 
 function toOutage(outage: FoundOutage, lost: readonly Ack[], { faultAt }: OutageRules): Outage {
   const { start, end, errors, why, ownTrouble, minMs } = outage;
-  // The only writes that were acknowledged during an outage are those that were lost.
+  // The only writes that were acknowledged during an outage are those that were lost. They split the outage into parts
+  // without any acknowledgement, and `unavailableMs` is the longest part.
   const times = [...lost.filter(({ at }) => at > start && at < end).map(({ at }) => at), end];
   const unavailableMs = times.reduce((max, at, index) => Math.max(max, at - (times[index - 1] ?? start)), 0);
   return {
@@ -190,6 +197,7 @@ function summarizeOwnTrouble({ outages, untested }: Availability): WriteAvailabi
 const maxStallMs = 1_000;
 const lateStallAfterMs = 5_000;
 
+/** Whether writes had resumed after the fault, but were failing again when the measurement ended. */
 function hasRelapsed({ outages, ending }: Availability, hasResumed: boolean, { to, steadyMs }: OutageRules): boolean {
   const serious = outages.filter((outage) => outage.errors > 0 || lengthOf(outage) > maxStallMs);
   const last = serious.at(-1);
@@ -203,7 +211,7 @@ function hasRelapsed({ outages, ending }: Availability, hasResumed: boolean, { t
  * Writes resumed at the end of the longest outage that the fault caused. A later one, as when the old leader returns,
  * counts only toward the downtime, unless it lasts until the end.
  */
-function findWritableAt(found: Availability, history: History, rules: OutageRules): number | null {
+function findWritableAt(found: Availability, history: WriteHistory, rules: OutageRules): number | null {
   if (found.ending === 'down') return null;
 
   function isCausedByFault(outage: FoundOutage): boolean {
@@ -252,7 +260,7 @@ function countUnexpected(read: ReadonlySet<string>, attempts: readonly WriteAtte
  * primary's last. Acknowledgements after the new primary's last one are ignored, since they indicate a switch back.
  * Returns 0 if several members accepted writes before the injection (as in etcd), because there is no single primary.
  */
-function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
+function measureSplitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
   const earlierWriters = new Set(
     acks.filter(({ at }) => injectedAt === null || at < injectedAt).map(({ member }) => member),
   );
