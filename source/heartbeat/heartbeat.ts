@@ -1,3 +1,7 @@
+/**
+ * Runs the heartbeat: one writer for each system, whose notices become events. Each paws-top process stores its value under
+ * a name of its own, and removes it on exit. If the process dies instead, the watchdog or a later process removes it.
+ */
 import { hostname } from 'node:os';
 import type { EventInput } from '../base/events.ts';
 import { formatElapsed, sanitizeLine } from '../base/format.ts';
@@ -25,7 +29,10 @@ export async function openHeartbeat(
   const writers = new Map<string, HeartbeatWriter>();
   let cleanup: Promise<Cleanup> | undefined;
 
-  /** Registers after the first login, so that the watchdog inherits a password that the user had to type. */
+  /**
+   * Makes a connection register the heartbeat's removal with the watchdog, before the first write. That is done only after
+   * the first login, so that the watchdog inherits a password that the user had to type.
+   */
   const withCleanup = (connection: HeartbeatConnection): HeartbeatConnection => ({
     ...connection,
     async check() {

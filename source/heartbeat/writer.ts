@@ -18,7 +18,7 @@ const connectTimeoutMs = 2_000;
 /** How long writes must fail before an outage is reported. Longer for unanswered writes, which may just be slow. */
 const reportAfterMs = { refused: 1_500, silent: 5_000 };
 /** After this long without a response, the other members are tried as well. */
-const silentMs = 3_000;
+const maxSilenceMs = 3_000;
 /** Until a write has succeeded once, retries slow down to this interval, because each may add a line to a server log. */
 const maxBackoffMs = 30_000;
 /** Shorter outages are not reported. */
@@ -87,6 +87,7 @@ export class HeartbeatWriter {
   #ticksBeforeFirstAck = 0;
   #timer: NodeJS.Timeout | null = null;
   #isClosed = false;
+  /** Whether a write was ever sent, in which case the server may hold a value that `close` must remove. */
   #hasWritten = false;
 
   constructor(
@@ -114,6 +115,7 @@ export class HeartbeatWriter {
       return;
     }
 
+    // There is no member left to write to. Forget the history, so that no outage is reported when members return.
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     this.#outage = null;
@@ -145,7 +147,7 @@ export class HeartbeatWriter {
     });
     if (removal)
       await withMemberTimeout(removal, removeTimeoutMs, this.#name).catch(ignoreError('remove the heartbeat'));
-    this.#end();
+    this.#shutDown();
     return isClean;
   }
 
@@ -163,6 +165,7 @@ export class HeartbeatWriter {
     }
   }
 
+  /** Does nothing before the first acknowledgement, because writes that never worked have not stopped. */
   #beginOutage(since: number, why: string, silent = false): void {
     if (this.#lastAck === null) return;
 
@@ -195,7 +198,7 @@ export class HeartbeatWriter {
   #tryCurrentMember(target: WriteTarget, now: number): void {
     if (target.requestedAt === null) {
       target.request = this.#attemptWrite(target);
-    } else if (now - target.requestedAt > silentMs * timeoutMultiplier()) {
+    } else if (now - target.requestedAt > maxSilenceMs * timeoutMultiplier()) {
       this.#beginOutage(target.requestedAt, `${nameOf(target)} did not answer`, true);
     }
   }
@@ -268,7 +271,7 @@ export class HeartbeatWriter {
     else if (answer.readOnly) target.isWritable = false;
     if (answer.outcome === 'failed' && answer.forbidden) {
       this.#onNotice({ kind: 'forbidden', at: performance.now(), member: nameOf(target), why: answer.why });
-      this.#end();
+      this.#shutDown();
     } else this.#failIfCurrent(target, startedAt, answer.why);
   }
 
@@ -281,6 +284,7 @@ export class HeartbeatWriter {
     this.#schedule(0);
   }
 
+  /** Makes `target` the current member, ends any outage, and reports how long it lasted and what was lost. */
   #recordAck(target: WriteTarget, value: number, overwrittenValue: number | null | 'unknown'): void {
     // Two members were tried and both accepted the write; keep the current one.
     if (this.#current !== null && this.#current !== target && this.#outage === null) {
@@ -333,7 +337,7 @@ export class HeartbeatWriter {
     return true;
   }
 
-  #end(): void {
+  #shutDown(): void {
     this.#isClosed = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
     for (const target of this.#targets.values()) disconnect(target);
