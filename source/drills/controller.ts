@@ -50,10 +50,11 @@ export function createDrillController(options: {
   let appNames: readonly string[] = [];
   let refreshing: Promise<void> | null = null;
   const progress = createStore<DrillProgress>();
-  let running: Readonly<{ stop: AbortController; release?: AbortController; ended: Promise<unknown> }> | null = null;
+  /** The drill or held fault in progress. Only a held fault has `release`. */
+  let activeRun: Readonly<{ stop: AbortController; release?: AbortController; ended: Promise<unknown> }> | null = null;
 
   const onEnd = (): void => {
-    running = null;
+    activeRun = null;
   };
   const open = async (): Promise<DrillControllerDependencies> => {
     opening ??= options.open();
@@ -68,7 +69,7 @@ export function createDrillController(options: {
   const refreshFacts = async ({ runner, abandonedEntries: listAbandoned }: DrillControllerDependencies) => {
     abandonedEntries = await listAbandoned();
     // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
-    if (running !== null) return;
+    if (activeRun !== null) return;
     await runner.refresh(false);
     // With `true`, the refresh also checks whether the kernel can delay packets (netem). That is not awaited, because
     // it may have to build the helper image.
@@ -93,7 +94,7 @@ export function createDrillController(options: {
       latest: () => dependencies?.lease?.latest() ?? null,
       update: async (failedAt) => (await open()).lease?.update(failedAt),
     },
-    release: () => running?.release?.abort(),
+    release: () => activeRun?.release?.abort(),
     refresh() {
       refreshing = refresh();
       return refreshing;
@@ -101,7 +102,7 @@ export function createDrillController(options: {
     progress,
     appNames: () => appNames,
     start(plan) {
-      if (running !== null)
+      if (activeRun !== null)
         throw new StackError('precondition.busy', `${progress.get()?.plan.drill.id ?? 'a drill'} is still running`);
       if (dependencies === null) throw new StackError('precondition.not-ready', 'drills are still loading; try again');
 
@@ -110,25 +111,25 @@ export function createDrillController(options: {
       if (plan.drill.isHeldByUser) {
         const release = new AbortController();
         const held = dependencies.hold({ ...common, plan, released: release.signal });
-        running = { stop, release, ended: held.finally(onEnd) };
+        activeRun = { stop, release, ended: held.finally(onEnd) };
         return;
       }
 
       const runOptions = { ...common, apps: awaitApps(), perSecond: options.perSecond };
       const ended = dependencies.runner.run(plan, runOptions).finally(onEnd);
-      running = { stop, ended };
+      activeRun = { stop, ended };
       void ended.then(
         (report) => addComparisons(report, dependencies, progress),
-        () => {},
-      ); // `stop` rethrows the error
+        () => {}, // `stop` rethrows the error
+      );
     },
     async stop() {
-      running?.stop.abort();
-      await running?.ended;
+      activeRun?.stop.abort();
+      await activeRun?.ended;
     },
     dismiss: () => {
       // A finished drill may still be writing its report to disk.
-      if (running === null || progress.get()?.stage === 'done') progress.publish(null);
+      if (activeRun === null || progress.get()?.stage === 'done') progress.publish(null);
     },
     journal: () => abandonedEntries,
     async heal() {

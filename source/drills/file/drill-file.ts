@@ -1,3 +1,4 @@
+/** Turns a drill file into the steps to run, and checks them against the stack. `schema.ts` defines the file's syntax. */
 import { basename, dirname, extname, resolve } from 'node:path';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
@@ -160,6 +161,7 @@ function chooseMeasuredSystems(
   state: StackState | undefined,
 ): readonly MeasuredSystem[] {
   const targets = breaks.map(({ target }) => target);
+  // A target that is a string is a role, such as `patroni.leader`. Any other names a member.
   const byRole = targets
     .filter((target) => typeof target === 'string')
     .map((role) => findMeasuredSystem(findRoleDefinition(role).system, {}));

@@ -147,6 +147,7 @@ const invalidStep = z
   .strictObject(Object.fromEntries(stepKeys.map((key) => [key, z.unknown().optional()])))
   .refine(() => false, `a step must have exactly one of the keys ${Object.keys(stepKinds).join(', ')}`);
 
+/** The key of a step, such as `wait`, selects its schema, so that an error is reported against that schema alone. */
 const step = unionChosenBy(
   [stepKinds.drill, stepKinds.break, severalFaults, stepKinds.wait, stepKinds.until, stepKinds.run],
   (value) => {

@@ -50,7 +50,7 @@ export async function prepareImitationHold(context: ImitationContext) {
 
   return async function hold(): Promise<ImitationOutcome> {
     const start = performance.now();
-    const isLengthFixed = typeof plan.drill.hold === 'object';
+    const isLengthFixed = typeof plan.drill.hold === 'object'; // `{ ms }`, and not a keyword such as `recovered`
     const holdMs = maxFaultHoldMs(plan);
     const hasNoPool = habits?.isPerRequest === true;
     let hasReconnected = false;
@@ -72,7 +72,7 @@ export async function prepareImitationHold(context: ImitationContext) {
       return hasReconnected ? 'replaced' : 'kept';
     }
 
-    async function prove(): Promise<void> {
+    async function waitForAppsToWork(): Promise<void> {
       const limitMs = holdMs - appSteadyMs;
       const options = { limitMs, isLengthFixed, faultAt: preparedAt, describeConnections, hasNoPool, signal };
       try {
@@ -82,7 +82,7 @@ export async function prepareImitationHold(context: ImitationContext) {
       }
     }
 
-    await Promise.all([watchConnections(), prove()]);
+    await Promise.all([watchConnections(), waitForAppsToWork()]);
     await endAppChecks(probes, signal);
     // If the checks never used a pool, the new connections were opened for the checks, and replaced none in a pool.
     if (probes.every((probe) => describeConnections(probe) === 'unused')) hasReconnected = false;

@@ -33,6 +33,7 @@ const intervalMs = 50;
 const maxWaitMs = 10_000;
 /** How long after a response the server may take to count the request's connection. */
 const drainMs = 300;
+/** For how long the other clients' connections are counted, while the checks are paused. */
 const quietMs = 1_000;
 
 /** Call this before `--workload` starts. @throws StackError `precondition` if no application is connected */
@@ -67,7 +68,8 @@ async function observeServer(list: () => Promise<OpenConnections>, { probes, sig
     return waitUntil(() => countChecks() >= count, { intervalMs, timeoutMs: maxWaitMs, signal });
   }
 
-  async function watch(wait: () => Promise<unknown>) {
+  /** Counts the connections and the checks while `wait` runs. `hasLasting` is true if a connection stayed open throughout. */
+  async function countDuring(wait: () => Promise<unknown>) {
     const before = await list();
     const start = performance.now();
     const countChecks = startCounting();
@@ -84,7 +86,7 @@ async function observeServer(list: () => Promise<OpenConnections>, { probes, sig
     };
   }
 
-  const busy = await watch(() => waitForChecks(checksToWatch));
+  const busy = await countDuring(() => waitForChecks(checksToWatch));
   const { hasClients, hasLasting, checks: requests } = busy;
   const toHabit = (opened: number) => ({ hasClients, use: classifyConnectionUse({ requests, opened, hasLasting }) });
   const habit = toHabit(busy.opened);
@@ -96,7 +98,7 @@ async function observeServer(list: () => Promise<OpenConnections>, { probes, sig
   const timeoutMs = maxWaitMs + Math.max(...probes.map(({ writer }) => writer?.withinMs ?? 0));
   await waitUntil(() => probes.every((probe) => probe.isIdle()), { intervalMs, timeoutMs, signal });
   await pause(drainMs, signal);
-  const quiet = await watch(() => pause(quietMs, signal));
+  const quiet = await countDuring(() => pause(quietMs, signal));
   for (const probe of probes) probe.setPaused(false);
   await waitForChecks(2);
 

@@ -1,3 +1,4 @@
+/** Injects a plan's faults. Each is prepared, and its undo is journaled, before anything is changed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../base/debug.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
@@ -75,9 +76,10 @@ async function prepareInjections(
   for (const { fault, target, afterMs } of distinct.values()) {
     const what = `${formatFault(fault)}: ${faultedHostOf(fault) ?? target.name}`;
     // An imitated failover acts only on the applications' open connections, so it fails if there are none.
-    const list = options.observesConnections ? listOpenConnections : requireOpenConnections;
+    const listConnections = options.observesConnections ? listOpenConnections : requireOpenConnections;
+    // On a server where the applications connect for each request, having no open connection is normal.
     const mayBeNone = options.habits?.withoutPool.includes(target.name) === true;
-    const findConnections = async () => ({ ...(await list(fault, target, access)), mayBeNone });
+    const findConnections = async () => ({ ...(await listConnections(fault, target, access)), mayBeNone });
     const { undo, inject } = await prepareFault(fault, target, { ...faultContext, findConnections });
     const injectIfConnected: typeof inject = (interrupt) => findConnections().then(() => inject(interrupt));
     prepared.push({ undo, inject: imitatesFailover(fault) ? injectIfConnected : inject, afterMs, what });

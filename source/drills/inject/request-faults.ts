@@ -1,3 +1,4 @@
+/** A "request fault" is one that a system causes itself when asked, such as a switchover. The platform injects all others. */
 import { StackError } from '../../base/errors.ts';
 import { systemsInDrillOrder } from '../../ledger/measured-systems.ts';
 import type { PreparedFault } from '../../platform/faults/injector.ts';

@@ -1,4 +1,7 @@
-/** A suite decides whether CI passes, so it fails if it cannot check something that the user asked for. */
+/**
+ * A suite decides whether CI passes, so it fails if it cannot check something that the user asked for. That is either a
+ * "target", which here is a limit that the user gave the suite, or a drill of the baseline (the reports of an earlier run).
+ */
 import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
 import { drillCatalogue } from '../plan/catalogue.ts';
 import { hostCutId } from '../plan/host-drills.ts';
@@ -25,6 +28,7 @@ export function judgeCoverage({ targets, baseline, drills, skipped }: SuiteCover
   for (const id of new Set(baseline.map(({ drill }) => drill))) {
     if (running.includes(id) || selectBaselineRuns(baseline, id).length === 0) continue;
     const why = skipped.find(({ drill }) => drill === id)?.why;
+    // A drill without a reason was not even considered for this stack.
     if (why === undefined && !shouldStillApply(id, running)) continue;
     const text = `${id} is in the baseline, but cannot run now: ${why ?? 'it does not apply to this stack'}`;
     failures.push({ code: 'drill.baseline-skipped', text });

@@ -1,5 +1,6 @@
 /**
- * Compares one ledger's measurements with what the drill expects of its system. A ledger is one stream of test writes.
+ * Compares the measurements of one stream of test writes with what the drill expects of its system, and describes a pass.
+ * A measurement of the kind `client` comes from `paws-top measure`, and one of the kind `ledger` from a drill.
  * `writes.lost` is null if the loss is unknown, and a `predicted.maxMs` of 0 predicts no downtime.
  */
 
@@ -33,24 +34,24 @@ const ledgerFullText = 'the drill reached the maximum number of test writes; use
  * Whether downtime has a starting point: a write from before the fault that survived or, if nothing was read back, any
  * acknowledged write. `paws-top measure` needs none, because it counts from the start of the user's command.
  */
-function hasBaselineWrites(measurement: WriteMeasurement): boolean {
+function hasWritesBeforeFault(measurement: WriteMeasurement): boolean {
   if (measurement.kind === 'client') return true;
   const { survivedMs, writes } = measurement;
   return survivedMs.some((at) => at < 0) || (writes.lost === null && writes.acked > 0);
 }
 
-/** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline. */
+/** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no starting point. */
 function isTimingValid(measurement: WriteMeasurement, evidence: DrillEvidence): boolean {
   if (evidence.stopped || wasHealedExternally(evidence) || areTimesUnreliable(evidence)) return false;
-  return !measurement.isLedgerFull && hasBaselineWrites(measurement);
+  return !measurement.isLedgerFull && hasWritesBeforeFault(measurement);
 }
 
 /** Returns the reasons why the measurement is inconclusive. */
 export function findDoubts(measurement: WriteMeasurement, evidence: DrillEvidence): DrillReason[] {
   const subject = formatLedgerSubject(measurement);
   const { isLedgerFull, hasRelapsed = false } = measurement;
-  const noBaseline = `${subject}: cannot measure downtime, because no test write made before the fault was read back`;
-  if (!hasBaselineWrites(measurement)) return [{ code: 'drill.no-baseline', text: noBaseline }];
+  const noEarlierWriteText = `${subject}: cannot measure downtime, because no test write made before the fault was read back`;
+  if (!hasWritesBeforeFault(measurement)) return [{ code: 'drill.no-baseline', text: noEarlierWriteText }];
 
   return [
     ...reasonIf(hasRelapsed && !isLedgerFull, 'drill.writes-stalled', 'writes were failing again at the end'),

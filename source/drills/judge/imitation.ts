@@ -15,6 +15,7 @@ export function findImitationDoubts(
   { apps, stopped }: DrillEvidence,
 ): readonly DrillReason[] {
   if (stopped || apps.some(isAppFailing)) return [];
+  // An application that connects for each request has no open connection for the fault to reach.
   if (apps.length > 0 && apps.every(({ connectsPerRequest }) => connectsPerRequest)) return [];
   return reasonIf(!imitation.hasReconnected || apps.length === 0, 'drill.app-unaffected', unaffectedText);
 }

@@ -1,4 +1,7 @@
-/** The one place that decides whether a drill passed. */
+/**
+ * The one place that decides whether a drill passed. The rules in this folder return two kinds of reasons: a "failure" is
+ * something that certainly went wrong, and a "doubt" is something that the drill could not establish.
+ */
 
 import { describeAppResult, isAppAtFault, isAppFailing } from '../../application/app-result.ts';
 import type {
@@ -44,6 +47,7 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
   const doubts = findAllDoubts(evidence);
   const context = { ...evidence, isComplete: doubts.length === 0 };
 
+  // The times are judged at their lower bounds, so that a problem of paws-top itself cannot fail the drill.
   const measurements = evidence.measurements.map((measurement) => ({
     measurement,
     unmet: toPublicCodes(measurement, findUnmetExpectations(withLowerBounds(measurement), evidence)),
@@ -179,14 +183,14 @@ function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
   const { error, stopped, wasConnectionLost = false, measurements, apps } = evidence;
   const excusedApps = apps.filter((app) => isAppFailing(app) && !isBlamed(app, evidence));
   const workloadDoubts = judgeWorkload(evidence.workload, evidence).doubts;
-  const isExplained = evidence.fault.kind === 'rehearsed' || error !== undefined || workloadDoubts.length > 0;
+  const mayMeasureNothing = evidence.fault.kind === 'rehearsed' || error !== undefined || workloadDoubts.length > 0;
 
   return [
     ...(error === undefined ? [] : [error]),
     ...(stopped ? [describeStop(evidence.fault)] : []),
     ...reasonIf(wasHealedExternally(evidence), 'drill.healed-externally', healedExternallyText),
     ...measurements.flatMap((measurement) => findMeasurementDoubts(measurement, evidence)),
-    ...reasonIf(measurements.length === 0 && !isExplained, 'drill.nothing-measured', 'No system was measured'),
+    ...reasonIf(measurements.length === 0 && !mayMeasureNothing, 'drill.nothing-measured', 'No system was measured'),
     ...judgeFault(evidence).doubts,
     ...excusedApps.map((app) => ({ code: 'drill.app-inconclusive', text: describeAppResult(app) })),
     ...apps.flatMap(findAppWriteDoubts),

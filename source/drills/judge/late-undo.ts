@@ -5,6 +5,7 @@ import { findLimit } from './limits.ts';
 const hasResumedBy = ({ expects, phases }: LedgerMeasurement, healingMs: number): boolean =>
   expects.outage !== 'until-healed' && phases.writableMs !== null && phases.writableMs <= healingMs;
 
+/** Whether the system had already broken an expectation or a limit when the undo began, at `healingMs`. */
 function hasFailedBy(measurement: LedgerMeasurement, healingMs: number, evidence: DrillEvidence): boolean {
   const { expects, phases, survivedMs, stopsByMs } = measurement;
   if (expects.outage === 'until-healed') return survivedMs.some((at) => at > stopsByMs && at < healingMs);

@@ -12,8 +12,8 @@ export function withLowerBounds(measurement: WriteMeasurement): WriteMeasurement
   if (availability?.ownTrouble === undefined) return measurement;
 
   const { minOutageMs, untestedMs } = availability.ownTrouble;
-  const blursMs = availability.outages.map(({ durationMs, minMs = durationMs }) => durationMs - minMs);
-  const hiddenMs = Math.max(untestedMs, ...blursMs);
+  const uncertaintiesMs = availability.outages.map(({ durationMs, minMs = durationMs }) => durationMs - minMs);
+  const hiddenMs = Math.max(untestedMs, ...uncertaintiesMs);
   const writableMs = phases.writableMs === null ? null : Math.max(0, phases.writableMs - hiddenMs);
   return { ...measurement, outageMs: minOutageMs, phases: { ...phases, writableMs } };
 }

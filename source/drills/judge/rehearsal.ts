@@ -25,7 +25,9 @@ export type RehearsedFault = {
   readonly isBypassed: boolean;
   /** A clean request commits no data through the relay, and no read or check verifies the data. */
   readonly hasUnseenWrite: boolean;
+  /** No statement that passed the relay carries the request's `{id}`. */
   readonly hasUnseenId: boolean;
+  /** Writes become readable only some time after the response, but no worker uses the relay. */
   readonly hasUnseenWorker: boolean;
   readonly hasTwoPhaseCommit: boolean;
   /** The statements that were not cut because they differ between requests. */
@@ -63,6 +65,7 @@ const unseenIdText =
 const twoPhaseText =
   'Nothing was cut between PREPARE TRANSACTION and its commit, which would leave locks behind; test that with paws-top relay on a server of your own';
 
+/** Returns the doubts that concern the whole rehearsal, and not one trial. */
 function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
   const { isBypassed, unusedServers, expectsAllServers, unmatched, uncutWrites, lateWrites, cleanAnswer } = fault;
   const noWriteText = `The write is answered with ${cleanAnswer}, but commits no data through the relay. Check its login and its body`;

@@ -25,6 +25,7 @@ export function listDecisive({ result, differences }: WriteComparison) {
   return differences.filter(({ weight }) => weight === (result === 'unknown' ? 'unknown' : 'damage'));
 }
 
+/** Lists the jobs and locks that the trial left behind, although a clean request removes them. */
 export const listLeftovers = (data: WriteComparison | undefined): readonly WriteDifference[] =>
   data?.differences.filter(({ kind, weight }) => kind === 'left' && weight !== 'harmless') ?? [];
 
@@ -42,11 +43,12 @@ export function classifyOtherRows({
   if (outcome !== 'unverified' || data?.result !== 'unknown') return null;
   const others = listOtherRows(data);
   if (others.length === 0 || others.length < listDecisive(data).length) return null;
-  // `rows.clean` is a text. If it ends in "row" or "rows", the difference is in the number of rows.
-  return others.some(({ kind, rows }) => kind === 'unexpected' && rows?.column === null && /rows?$/.test(rows.clean))
-    ? 'extra'
-    : 'changed';
+  return others.some(isExtraRow) ? 'extra' : 'changed';
 }
+
+/** `rows.clean` is a text such as `3 rows`. If it ends in "row" or "rows", the difference is in the number of rows. */
+const isExtraRow = ({ kind, rows }: WriteDifference): boolean =>
+  kind === 'unexpected' && rows?.column === null && /rows?$/.test(rows.clean);
 
 function listDamagedTables(data: WriteComparison | null | undefined): ReadonlySet<string> {
   const decisive = data ? listDecisive(data) : [];
@@ -67,6 +69,7 @@ export function groupByDamage<Item>(
     tables: listDamagedTables(readData(item)),
   }));
   described.sort((a, b) => b.tables.size - a.tables.size);
+  // The key is the first trial whose damage covers this one's. A trial without damaged tables joins the first group.
   const groups = Map.groupBy(described, ({ result, tables }) =>
     described.find(
       (other) =>

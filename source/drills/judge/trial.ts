@@ -42,7 +42,7 @@ function isUnverified({ data, check, isCoveredByRead }: Trial): boolean {
   return !isVouchedFor || hasPossibleCopy(data);
 }
 
-/** Returns what is wrong with the data, or unknown about it; null if it is intact. */
+/** Returns what is wrong with the data, or unknown about it; null if it is intact. Proven damage takes precedence. */
 export function classifyData(trial: Trial): TrialOutcome | null {
   const { duplicatedIds, lostIds, unread, data, check, isConfirmed, health } = trial;
   if (duplicatedIds.length > 0) return 'duplicated';
@@ -63,6 +63,10 @@ export function classifyData(trial: Trial): TrialOutcome | null {
 export const isFailure = (outcome: TrialOutcome | null): boolean =>
   outcome !== null && problems[outcome]?.isFailure === true;
 
+/**
+ * Returns the one outcome that the report shows. Problems come first. The outcomes from `unaffected` on all pass, and only
+ * say how the application dealt with the fault.
+ */
 function classifyTrial(trial: Trial): TrialOutcome {
   const { health, contact, isAcknowledged, isResent } = trial;
   const dataProblem = classifyData(trial);
@@ -72,7 +76,7 @@ function classifyTrial(trial: Trial): TrialOutcome {
   if (dataProblem !== null) return dataProblem;
   if (contact !== 'met') return 'unaffected';
   if (trial.kind === 'race') return isAcknowledged ? 'serialized' : 'refused';
-  if (isAcknowledged === undefined) return 'recovered';
+  if (isAcknowledged === undefined) return 'recovered'; // the trial was a fault, and cut no write
   if (!isAcknowledged) return 'error';
   return isResent ? 'retried' : 'stored';
 }

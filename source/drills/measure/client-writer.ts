@@ -1,5 +1,6 @@
 /**
- * Test writes on new connections. No write waits for another, so a connection that hangs does not lengthen an outage.
+ * Sends the test writes of `paws-top measure`. They use new connections, to find out when a client that reconnects could
+ * write again. No write waits for another, so a connection that hangs does not lengthen an outage.
  * Each tick either opens a connection and writes on it, or reuses the newest one that worked. Asking a new connection
  * for its server's identity doubles as the test read.
  */
@@ -48,6 +49,7 @@ type WriterOptions = {
   readonly onAck: (connected: Connected) => void;
 };
 
+/** Identifies a server process. A restart gives it a new key, provided that the server reveals its `instance`. */
 export const serverKeyOf = ({ name, instance }: ServerIdentity): string => instance ?? name;
 
 /** Writes from its construction until `stop`. */
@@ -67,11 +69,13 @@ export class ClientWriter {
   /** The unanswered writes. A write is removed early if the same server acknowledges a later one. */
   readonly #waiting = new Set<PendingWrite>();
   readonly #inUse = new Set<Connected>();
+  /** The connection that the next write may reuse: the newest one on which a write was acknowledged. */
   #newest: OpenConnection | null = null;
   #lastAck = { target: '', at: Number.NEGATIVE_INFINITY };
-  #failedAt = Number.NEGATIVE_INFINITY;
+  #lastFailureAt = Number.NEGATIVE_INFINITY;
   /** The number of connection attempts in progress. */
   #connecting = 0;
+  /** How many of those attempts wait for `patientTimeoutMs`. */
   #patientConnects = 0;
   /** How long the last new connection took to answer. */
   #loginMs: number;
@@ -107,12 +111,12 @@ export class ClientWriter {
   }
 
   #hasFailedSinceLastAck(): boolean {
-    return this.#failedAt > this.#lastAck.at;
+    return this.#lastFailureAt > this.#lastAck.at;
   }
 
   #areWritesSucceeding(now: number): boolean {
     const isAckRecent = now - this.#lastAck.at < 3 * Math.max(this.#periodMs, connectIntervalMs);
-    return isAckRecent && this.#lastAck.at > this.#failedAt;
+    return isAckRecent && this.#lastAck.at > this.#lastFailureAt;
   }
 
   /** Returns the newest connection, if it is idle and recent enough to stand in for a new one. */
@@ -122,7 +126,10 @@ export class ClientWriter {
     return now - this.#newest.openedAt < maxAgeMs ? this.#newest : null;
   }
 
-  /** Slow logins are spaced out. Otherwise they could keep a busy server or pooler from ever catching up. */
+  /**
+   * Returns how long after the last connection attempt the next one is due. The interval grows with the time that a login
+   * takes, because overlapping slow logins could keep a busy server or pooler from ever catching up.
+   */
   #chooseConnectIntervalMs(hasWorkingConnection: boolean): number {
     if (this.#hasFailedSinceLastAck() && this.#connecting === 0) return this.#retryIntervalMs;
     if (hasWorkingConnection) return Math.max(connectIntervalMs, 2 * this.#loginMs);
@@ -138,7 +145,8 @@ export class ClientWriter {
     const waitMs = this.#chooseConnectIntervalMs(hasWorkingConnection);
 
     // Allow a quarter of a period, because ticks are closer together after a timer has fired late.
-    if (now - this.#lastConnectAttemptAt >= waitMs - this.#periodMs / 4) this.#track(this.#connectAndWrite());
+    const isConnectDue = now - this.#lastConnectAttemptAt >= waitMs - this.#periodMs / 4;
+    if (isConnectDue) this.#track(this.#connectAndWrite());
     else if (usable !== null) this.#track(this.#write(usable, now));
 
     // After a failure, tick at the retry rate until a write succeeds.
@@ -201,6 +209,7 @@ export class ClientWriter {
     // `declined` means that the writable server already has `maxWaitingWrites`, so nothing was sent to it.
     if (result.outcome === 'declined' || result.outcome === 'no-answer') return this.writes.record('indeterminate');
 
+    // No writable server was found. That counts as a failed write, although nothing was sent.
     const attempt = this.log.begin(this.#route.name, false, sentAt);
     const why = result.outcome === 'failed' ? result.why : readOnlyText;
     if (attempt !== null) this.log.end(attempt, { outcome: 'failed', why, ownTrouble });
@@ -238,7 +247,7 @@ export class ClientWriter {
   /** Records a failure, unless the request was sent well before the last acknowledgement and so is outdated. */
   #noteFailure(sentAt: number): void {
     if (sentAt < this.#lastAck.at - maxConnectionAgeMs) return;
-    this.#failedAt = performance.now();
+    this.#lastFailureAt = performance.now();
     this.#replaceNewest(null);
   }
 }

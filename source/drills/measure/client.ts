@@ -1,4 +1,8 @@
-/** Acts as an application on one route: it writes and reads on new connections, and keeps one connection open. */
+/**
+ * The client of `paws-top measure` for one route, which is the way to one database. Like an application, it writes and
+ * reads on new connections, and keeps one connection open. It notes in the timeline when writes stop, resume or reach
+ * another server, and reads the writes back at the end.
+ */
 
 import { StackError, toProblem } from '../../base/errors.ts';
 import { formatDuration, plural } from '../../base/format.ts';
@@ -36,6 +40,8 @@ export type FinalRead = {
 
 const minConnectTimeoutMs = 1_000;
 const stallCheckIntervalMs = 250;
+/** How long a write that was under way when new connections moved to another server may take to be acknowledged. */
+const inFlightMarginMs = 250;
 const readRetryIntervalMs = 500;
 
 export type MeasuredClient = Awaited<ReturnType<typeof startClient>>;
@@ -56,6 +62,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
   let ackedAt = performance.now();
   let resumedAt = Number.NEGATIVE_INFINITY;
   let isDown = false;
+  /** Since when paws-top has been unable to log in, as after its token has expired; null while it can. */
   let lockedOutAt: number | null = null;
 
   function onAck({ server, askedAt }: Connected): void {
@@ -69,11 +76,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
 
     const key = serverKeyOf(server);
     const sighting = sightings.get(key) ?? { server, firstAt: now, lastAt: now, aliveAt: askedAt };
-    if (sightings.size > 0 && !sightings.has(key)) {
-      const age =
-        server.uptimeMs === null ? '' : `, which has been up for ${formatDuration(Math.max(0, server.uptimeMs))}`;
-      note(`writes now reach ${server.name}${age}`);
-    }
+    if (sightings.size > 0 && !sightings.has(key)) note(describeNewServer(server));
 
     sighting.lastAt = now;
     sighting.aliveAt = Math.max(sighting.aliveAt, askedAt);
@@ -88,7 +91,9 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
   const writer = new ClientWriter(route, { perSecond, connectTimeoutMs, firstLoginMs, onAck });
   const stopping = new AbortController();
   writer.log.onEnd(({ why, sentAt, isUnanswered, ownTrouble }) => {
-    if (sentAt <= ackedAt - stallMs || stopping.signal.aborted || isUnanswered) return;
+    const isOutdated = sentAt <= ackedAt - stallMs;
+    // Unanswered writes are left to `stallTimer`, which notices a silence.
+    if (isOutdated || stopping.signal.aborted || isUnanswered) return;
     if (ownTrouble === undefined) {
       // Logins work again. Restart the healthy period, because nothing was tested while they were rejected.
       if (lockedOutAt !== null) resumedAt = performance.now();
@@ -110,8 +115,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
   const open = followOpenConnection(firstConnection, {
     isSuperseded(server) {
       const lastAt = sightings.get(serverKeyOf(server))?.lastAt ?? Number.POSITIVE_INFINITY;
-      // The margin covers writes that were still on their way when new connections moved.
-      return ackedAt - lastAt > 250;
+      return ackedAt - lastAt > inFlightMarginMs;
     },
     onChange: ({ fate, at }) => note(`the open connection ${connectionFateTexts[fate].event}`, at),
   });
@@ -160,6 +164,11 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
     clean: (): Promise<void> => (needsOpenConnection() ? firstConnection.connection.asTestData() : route).clean(),
     close: (): void => firstConnection.connection.close(),
   };
+}
+
+function describeNewServer({ name, uptimeMs }: ServerIdentity): string {
+  const age = uptimeMs === null ? '' : `, which has been up for ${formatDuration(Math.max(0, uptimeMs))}`;
+  return `writes now reach ${name}${age}`;
 }
 
 async function retryRead(readOnce: () => Promise<FinalRead>, timeoutMs: number, note: (text: string) => void) {
@@ -225,8 +234,8 @@ const hasSeveralServers = (writable: readonly Connected[]): boolean =>
 /** @throws StackError if no server is writable, or if several are, since it is then unknown whose writes survive */
 async function findOnlyWritableServer(route: MeasuredRoute, timeoutMs: number): Promise<Connected> {
   const writable = await findWritableServers(route, timeoutMs);
-  const [firstConnection] = writable;
-  if (firstConnection === undefined) throw new StackError('rejected.not-writable', 'no server accepts writes');
+  const [first] = writable;
+  if (first === undefined) throw new StackError('rejected.not-writable', 'no server accepts writes');
   if (hasSeveralServers(writable)) throw new StackError('rejected.not-writable', 'several servers accept writes');
-  return firstConnection;
+  return first;
 }

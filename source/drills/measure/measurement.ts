@@ -69,6 +69,7 @@ type Session = MeasurementOptions & {
 };
 
 const intervalMs = 50;
+/** How long test writes must succeed before the user's command starts. */
 const leadInMs = 1_000;
 const leadInTimeoutMs = 15_000;
 const readBackTimeoutMs = 10_000;
@@ -176,7 +177,7 @@ async function measure(session: Session): Promise<DrillReport> {
 
   const load = startHostLoadSampling();
   onClose(load.stop);
-  const { exit, hasSettled } = await waitForFaultToPass(session, clients);
+  const { exit, hasSettled } = await causeFaultAndWait(session, clients);
   if (probes.length > 0 && hasSettled) {
     recorder.enter('healing', 'the application to recover');
     await waitForAppRecovery(probes, signal);
@@ -243,7 +244,8 @@ async function waitForSteadyStart(session: Session, clients: readonly MeasuredCl
     throw new StackError('precondition.app-unhealthy', `${unhealthy.name} is already unhealthy: ${unhealthy.error()}`);
 }
 
-async function waitForFaultToPass(session: Session, clients: readonly MeasuredClient[]) {
+/** Runs the user's command, or lets the user cause the fault by hand, and waits until the fault is over. */
+async function causeFaultAndWait(session: Session, clients: readonly MeasuredClient[]) {
   const { command, recorder, signal } = session;
   relocateWhileDown(session, clients);
   if (command === null) {
@@ -276,6 +278,7 @@ async function waitUntilSettled(session: Session, clients: readonly MeasuredClie
 
   /** A stall is noticed only after a while, so the healthy time ends with the last acknowledgement. */
   function isSettled({ healthySince, lastAckAt, lockedOutMs, writer }: MeasuredClient): boolean {
+    // Both a long lock-out and a full ledger end the wait, because no further write can be tested.
     if (lockedOutMs() >= Math.max(settleMs, minLockOutMs)) return true;
     const since = healthySince();
     return writer.log.isFull() || (since !== null && lastAckAt() - Math.max(since, begunAt) >= settleMs);

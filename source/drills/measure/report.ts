@@ -1,3 +1,4 @@
+/** Builds the report of `paws-top measure`. It has the form of a drill's, with the user's command in place of the fault. */
 import { type AppProbe, measureAppDowntime } from '../../application/probe.ts';
 import type { CommandExit } from '../../application/workload/process.ts';
 import type { Workload } from '../../application/workload/workload.ts';
@@ -120,6 +121,7 @@ function measureApps(
   return data.probes.map((probe): AppDrillResult => measureAppDowntime(probe, times));
 }
 
+/** Returns one client's `result` for the report, its `measurement` for the judge, and the `tally` of its writes. */
 function evaluateClient(client: MeasuredClient, read: FinalRead | null, data: MeasurementData, injectedAt: number) {
   const { route, writer, open, durability } = client;
   const { recorder, perSecond } = data;
@@ -130,11 +132,11 @@ function evaluateClient(client: MeasuredClient, read: FinalRead | null, data: Me
   const to = Math.max(injectedAt, isLedgerFull ? (attempts.at(-1)?.sentAt ?? 0) : data.writtenUntil);
   const span: MeasuredSpan = { injectedAt, to };
   const from = Math.min(injectedAt, attempts[0]?.sentAt ?? injectedAt);
-  const sliceFactor = Math.max(1, Math.ceil((to - from) / minSliceMs / maxSlices));
-  const window = { ...span, from, sliceMs: minSliceMs * sliceFactor };
+  const sliceMultiplier = Math.max(1, Math.ceil((to - from) / minSliceMs / maxSlices));
+  const window = { ...span, from, sliceMs: minSliceMs * sliceMultiplier };
 
   const sightings = client.sightings();
-  const server = classifyServerChange(sightings, read?.server ?? null);
+  const serverChange = classifyServerChange(sightings, read?.server ?? null);
   const readBack = { read: read?.ids ?? null, lossUnknown: read?.lossUnknown };
   const tally = tallyWrites({ attempts, ...readBack, ...span, from, perSecond, isUserFault: true });
   const { outages, hasRelapsed } = tally;
@@ -143,6 +145,7 @@ function evaluateClient(client: MeasuredClient, read: FinalRead | null, data: Me
   const readPeriodMs = Math.max(2 * connectIntervalMs, 1000 / perSecond);
   const periods = toConnectionPeriods(open.states(), { injectedAt, to: data.writtenUntil });
   const lastPeriod = periods.at(-1) ?? { fate: 'kept', startMs: 0, durationMs: 0, why: null };
+  // In these periods, the open connection still wrote to the old server while new connections wrote to another.
   const oldServerPeriods = periods.filter(({ fate }) => fate === 'old-server');
 
   const result: Measured = {
@@ -172,7 +175,7 @@ function evaluateClient(client: MeasuredClient, read: FinalRead | null, data: Me
         earlier: periods.slice(0, -1).filter(({ fate }) => fate !== 'kept'),
         lane: open.lane.histogram(window),
       },
-      server,
+      server: serverChange,
       nameChanges: client.nameChanges.map(({ at, ...change }) => ({ ...change, atMs: Math.round(at - injectedAt) })),
     },
   };

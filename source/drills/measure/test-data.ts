@@ -42,7 +42,8 @@ export async function journalTestData(routes: readonly MeasuredRoute[], safety: 
 
   return {
     /**
-     * Marks a route as needing cleanup. Others are skipped: with a wrong password, their cleanup could never succeed.
+     * Records that a route has test writes to remove. `remove` does not connect to a route that was never marked, because
+     * the reason may be a wrong password, with which the cleanup could never succeed.
      */
     markWritten: (route: MeasuredRoute, clean = route.clean): void => void cleaners.set(route, clean),
     /** Skips a route's cleanup, which the watchdog then retries. Use it if no server is writable now. */

@@ -20,7 +20,7 @@ export function createLeaseWatch(readLeftMs: () => Promise<number | null>) {
       const isEnding = latest !== null && latest.readAt >= failedAt && latest.endsAt - readAt < intervalMs;
       if (readAt < nextReadAt || isEnding || readAt - failedAt > maxWatchMs) return;
 
-      nextReadAt = Number.POSITIVE_INFINITY;
+      nextReadAt = Number.POSITIVE_INFINITY; // no second read starts while this one is pending
       const leftMs = await readLeftMs().catch(ignoreError("read the leader's lease", null));
       nextReadAt = Date.now() + intervalMs;
       if (leftMs !== null) latest = { readAt, endsAt: Date.now() + leftMs + roundingMs };

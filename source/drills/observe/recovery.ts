@@ -89,7 +89,7 @@ export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: Ab
   throw new StackError('precondition.not-writable', why.join('; '));
 }
 
-/** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its target. */
+/** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its deadline. */
 export async function waitWhileFaultIsHeld(context: RecoveryContext): Promise<void> {
   const { plan, ledgers, signal } = context;
   const { hold } = plan.drill;
@@ -105,8 +105,8 @@ export async function waitWhileFaultIsHeld(context: RecoveryContext): Promise<vo
 }
 
 /**
- * Waits until every ledger's writes are steady, so that a drill ends neither during a short stall nor before a target
- * has passed. A stack can look healthy earlier: PgBouncer refuses clients for server_login_retry, 15 s by default.
+ * Waits until every ledger's writes are steady, so that a drill ends neither during a short stall nor before the recovery
+ * deadline. The stack can look healthy before writes succeed: PgBouncer refuses clients for server_login_retry (15 s).
  */
 export async function waitForRecentWrites(
   { plan, ledgers, signal, injectedAt }: Pick<RecoveryContext, 'plan' | 'ledgers' | 'signal' | 'injectedAt'>,
@@ -169,17 +169,18 @@ export async function waitForRedundancy(
       }),
     );
     const targets = plan.breaks.flatMap((injection) => injection.targets);
-    const names = new Set(targets.map(({ container }) => container).filter(Boolean));
+    const targetContainers = new Set(targets.map(({ container }) => container).filter(Boolean));
 
     // If an unrelated part of the stack was unhealthy before the drill, do not require an overall ok verdict.
-    const wasHealthy = before.report.verdict.level === 'ok';
-    const wasReady = drillProblemsOf(before.report.verdict).length === 0;
+    const wasAllHealthy = before.report.verdict.level === 'ok';
+    // This is also true if the only problems were those of clients, or stopped containers that hold no member.
+    const wereMembersHealthy = drillProblemsOf(before.report.verdict).length === 0;
     const areMembersHealthy = ({ verdict }: Report): boolean =>
       drillProblemsOf(verdict).every(({ system }) => system === 'containers');
     const isFullyRecovered = ({ report }: StackState) =>
-      (serverProblemsOf(report.verdict).length === 0 || !wasHealthy) &&
-      (areMembersHealthy(report) || !wasReady) &&
-      haveTargetsReturned(names, before.report, report);
+      (serverProblemsOf(report.verdict).length === 0 || !wasAllHealthy) &&
+      (areMembersHealthy(report) || !wereMembersHealthy) &&
+      haveTargetsReturned(targetContainers, before.report, report);
     const recoveredState = await monitor.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
     return isRedundantBySystem.every(Boolean) && recoveredState !== null;
   } catch (error) {

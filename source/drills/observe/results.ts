@@ -1,3 +1,4 @@
+/** Builds a drill's report: from what it measured, or from the reason why it was not run or was aborted. */
 import { type AppProbe, measureAppDowntime } from '../../application/probe.ts';
 import { errorCodeOf, toProblem } from '../../base/errors.ts';
 import { findMainDatabase } from '../../ledger/measured-systems.ts';

@@ -1,3 +1,4 @@
+/** The built-in drills: those that each system defines, and `cascade`, which kills all leaders at once. */
 import { formatList } from '../../base/format.ts';
 import { measuredSystems, systemsInDrillOrder, writeSupportOf } from '../../ledger/measured-systems.ts';
 import type { MeasuredSystem } from '../../model/drills/ledger.ts';

@@ -1,3 +1,4 @@
+/** Reads the "facts" for planning a drill: what a snapshot lacks, such as the journal, the storage and the permissions. */
 import process from 'node:process';
 import { doPartsOverlap } from '../../base/process/lock.ts';
 import { readCrashLosses } from '../../guard/crash-losses.ts';
@@ -97,6 +98,7 @@ async function findForbiddenFaults(
   return forbidden;
 }
 
+/** Reads where the members and the project's other containers store data, for the guard's check for data loss. */
 function readStorage(
   { platform, project }: DrillContext,
   all: readonly ContainerDetails[],

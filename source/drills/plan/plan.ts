@@ -1,3 +1,4 @@
+/** Makes a drill's plan from the stack's state, and detects when a confirmed plan has become outdated. */
 import { findBackendSystem, measuredSystems, membersOf, systemReportOf } from '../../ledger/measured-systems.ts';
 import type { MeasuredSystem } from '../../model/drills/ledger.ts';
 import type { DrillLimits, DrillReason } from '../../model/drills/report.ts';

@@ -1,3 +1,4 @@
+/** Finds the "blockers" of a drill: the reasons why it cannot run now, such as an unhealthy system or an earlier fault. */
 import { formatList, plural } from '../../base/format.ts';
 import { isActionEntry } from '../../journal/journal-entry.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from '../../ledger/measured-systems.ts';
@@ -100,8 +101,9 @@ function journalBlockers({ journal: entries }: DrillFacts): readonly DrillReason
 function verdictBlockers(system: string, { report }: StackState): readonly DrillReason[] {
   const level = systemReportOf(report, system)?.verdict ?? 'ok';
   const relevant = problemsOf(report.verdict).filter((reason) => [system, 'engine'].includes(reason.system));
-  const ofServers = serverProblemsOf(report.verdict);
-  if (relevant.length > 0 && !relevant.some((reason) => ofServers.includes(reason))) return [];
+  const serverProblems = serverProblemsOf(report.verdict);
+  const areOnlyClientsFailing = relevant.length > 0 && !relevant.some((reason) => serverProblems.includes(reason));
+  if (areOnlyClientsFailing) return [];
 
   const reasons = relevant.slice(0, maxReasons);
   const detail = reasons.length === 0 ? '' : ` (${reasons.map(({ text }) => text).join('; ')})`;
@@ -161,6 +163,7 @@ function toleranceBlockers(drill: Drill, breaks: DrillPlan['breaks'], { report }
   return blockers;
 }
 
+/** A delay fault needs the kernel's netem module. `netem` is null while the check for it is still running. */
 function netemBlockers(drill: Drill, { netem }: DrillFacts): readonly DrillReason[] {
   if (netem === true || !drill.breaks.some(({ fault }) => fault.kind === 'delay')) return [];
   const unchecked = 'still checking whether the kernel can delay packets; try again in a moment';

@@ -1,3 +1,7 @@
+/**
+ * Narrows a stack to the part that a run of drills concerns, so that unrelated clusters and plain containers neither block
+ * the run nor make its targets ambiguous. The run's "subjects" are the members and systems that its steps mention.
+ */
 import type { SystemName } from '../../base/topology.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';

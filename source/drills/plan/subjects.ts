@@ -22,6 +22,7 @@ export function listSubjects(steps: readonly DrillSequenceStep[]): Subjects {
     if (step.kind === 'until' && step.condition !== 'ok') observed.push(step.condition.replace(/\.writable$/, ''));
     if (step.kind !== 'drill') continue;
 
+    // A string names a built-in drill, as `ID` or `ID:MEMBER`. Anything else is a drill that the file defines.
     const [id, member] = typeof step.drill === 'string' ? step.drill.split(':') : [];
     const drill = typeof step.drill === 'string' ? drillCatalogue.find((known) => known.id === id) : step.drill;
     if (drill === undefined) continue;

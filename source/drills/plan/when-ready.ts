@@ -1,3 +1,4 @@
+/** The waits between the steps of a run: for the first poll, for a drill's blockers to clear, and for an `until` step. */
 import { ignoreError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { isSettledOk } from '../../model/finding.ts';

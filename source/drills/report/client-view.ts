@@ -7,6 +7,7 @@ import { describeOwnTrouble, formatBounds } from './availability-view.ts';
 
 export const laneNames = { writes: 'writes', reads: 'reads', open: 'open connection' } as const;
 
+/** Describes each state of the connection that was kept open: as an `event` in the timeline, and in the report. */
 export const connectionFateTexts: Readonly<Record<ConnectionFate, Readonly<{ event: string; state: string }>>> = {
   kept: { event: 'works again', state: 'working' },
   closed: { event: 'was closed', state: 'closed' },
@@ -65,10 +66,10 @@ function describeOpenConnection({ openConnection }: ClientResult): string {
   const { fate, earlier } = openConnection;
   if (fate === 'kept' && earlier.length === 0) return 'kept working';
   const last = `${describeConnectionPeriod(openConnection)}${fate === 'closed' ? '' : ' until the end'}`;
-  return [...abbreviate(earlier.map(describeConnectionPeriod)), last].join(', then ');
+  return [...limitList(earlier.map(describeConnectionPeriod)), last].join(', then ');
 }
 
-const abbreviate = (texts: readonly string[]): readonly string[] =>
+const limitList = (texts: readonly string[]): readonly string[] =>
   texts.length <= maxListed ? texts : [...texts.slice(0, maxListed), `${texts.length - maxListed} more`];
 
 /** Returns the findings as labels and texts. */
@@ -82,24 +83,25 @@ export function listClientFacts(result: SystemDrillResult, client: ClientResult)
   const names = nameChanges.map(
     ({ host, atMs, from, to }) => `${host} moved from ${from.join(', ')} to ${to.join(', ')} at ${formatTime(atMs)}`,
   );
-  const readOutages = abbreviate(reads.outages.map(describeGap)).join(', ');
-  const label = (name: string, texts: readonly string[]) => abbreviate(texts).map((text) => [name, text] as const);
+  const readOutages = limitList(reads.outages.map(describeGap)).join(', ');
+  const toFacts = (name: string, texts: readonly string[]) => limitList(texts).map((text) => [name, text] as const);
   const trouble = describeOwnTrouble(result);
   const lossNote = result.writes.lost ? ', counting the time of the lost writes' : '';
   const noReadOutage = result.availability?.ownTrouble?.untestedMs ? 'downtime unknown' : 'no downtime';
 
   return [
     ['writes', `${describeDowntime({ ...result, client })}${outages.length === 0 ? longestGap : lossNote}`],
-    ...label('accuracy', trouble === '' ? [] : [trouble]),
-    ...label('outage', outages.map(describeOutage)),
-    ...label('slow', slow),
+    ...toFacts('accuracy', trouble === '' ? [] : [trouble]),
+    ...toFacts('outage', outages.map(describeOutage)),
+    ...toFacts('slow', slow),
     ['reads', readOutages === '' ? noReadOutage : `down for ${readOutages}`],
     ['connection', `the one that was open before: ${describeOpenConnection(client)}`],
     ['server', describeServer(result, client)],
-    ...label('name', names),
+    ...toFacts('name', names),
   ];
 }
 
+/** Returns the chart rows that follow that of the writes: the reads, and the connection that was kept open. */
 export function listOtherLanes({ reads, openConnection }: ClientResult) {
   const { lane, fate, startMs } = openConnection;
   return [

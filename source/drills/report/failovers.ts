@@ -85,6 +85,7 @@ function findDecidingTest(tests: readonly FailoverTest[]): FailoverTest | undefi
 
 const historyTimeoutMs = 10_000;
 
+/** Returns a function that each inspection calls. It gives one row for each cluster: what the saved drill reports prove. */
 export function createFailoverTracker({ env, isContinuous, emit, now }: FailoverTrackerOptions) {
   const readTests = createRecentReportsReader(env, listFailoverTests);
   /** The settings last read from each cluster's leader, kept as a cache and to compare the next leader with. */
@@ -103,8 +104,8 @@ export function createFailoverTracker({ env, isContinuous, emit, now }: Failover
   ) {
     const key = `${system} ${cluster}`;
     const previous = lastRead.get(key);
-    if (previous?.leader === leader && previous.at > Math.max(since, now() - expensiveCheckIntervalMs))
-      return previous.digest;
+    const isCacheFresh = previous?.leader === leader && previous.at > Math.max(since, now() - expensiveCheckIntervalMs);
+    if (isCacheFresh) return previous.digest;
     if (context.hasKnownProblem(system, leader)) return null;
 
     const read = () => readConfiguration(system, leader, context, context.access);
@@ -130,6 +131,7 @@ export function createFailoverTracker({ env, isContinuous, emit, now }: Failover
     const rows = systemNames.flatMap((system) =>
       clustersIn(context.report, system).map(async ({ name: cluster, report }): Promise<FailoverRow | null> => {
         const member = (systems[system] as System).leader?.(report) ?? null;
+        // A single server has no failover to verify.
         if (tests === null || member === null || report.members.length < 2) return null;
 
         const clusterTests = tests.filter(

@@ -1,3 +1,4 @@
+/** Saves drill reports in the state directory, in one folder for each drill, and reads them back. */
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
@@ -49,6 +50,7 @@ export async function readDrillHistory(
   };
 }
 
+/** File names hold only the start time, so a search by end time assumes that no drill takes longer than this. */
 const maxDrillMs = 3_600_000;
 
 /** Reads the reports of all drills that ended at or after `since` (epoch ms), oldest first. Skips invalid files. */

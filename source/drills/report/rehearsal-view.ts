@@ -67,9 +67,11 @@ export function formatOutcome(trial: TrialResult | undefined): string {
   if (outcome === 'error' && trial.data?.result === 'nothing') return 'error, not stored';
   const label = nameOutcome(trial);
   if (outcome !== 'recovered' || recoveryMs == null) return label;
+  // Less than 50 ms would be rounded to "0 s".
   return recoveryMs < 50 ? `${label} at once` : `${label} in ${formatSeconds(recoveryMs)}`;
 }
 
+/** Returns one row for each statement or server, with one cell for each of the `kinds` of trial. */
 function listRows(trials: readonly TrialResult[], kinds: readonly TrialResult['kind'][]): TrialRow[] {
   const selected = trials.filter(({ kind }) => kinds.includes(kind));
   // A trial without a statement is grouped by its server: `redis` for the id `redis:outage`.
@@ -123,27 +125,23 @@ export function listHeadlines({ trials, requests, isComplete }: RehearsalResult)
   }
 
   const missed = trials.filter(({ outcome }) => outcome === 'not-reached');
-  const listMissed = (isCut: boolean): Problem[] =>
-    missed.filter(({ statement }) => isCut === (statement !== undefined));
-  const ofData = trials.map((trial) => ({ ...trial, outcome: classifyData(trial) }));
-  const dataProblems = [...ofData.filter((trial): trial is TrialResult => trial.outcome !== null), ...listMissed(true)];
+  // A cut that was not reached leaves the data untested, and a fault that was not reached leaves the recovery untested.
+  const missedCuts = missed.filter(({ statement }) => statement !== undefined);
+  const missedFaults = missed.filter(({ statement }) => statement === undefined);
+  const dataOutcomes = trials.map((trial) => ({ ...trial, outcome: classifyData(trial) }));
+  const dataProblems = [...dataOutcomes.filter((trial): trial is TrialResult => trial.outcome !== null), ...missedCuts];
   const healths = trials.map(({ health }) => health).filter((health) => health !== 'working');
   const healthProblems = [
     ...healths.map((outcome) => ({ outcome })),
     ...trials.filter(({ outcome }) => outcome === 'suspected'),
-    ...listMissed(false),
+    ...missedFaults,
   ];
   const intact = isComplete === false ? 'inconclusive: not every write was tested' : `no damage in ${total}`;
   const hasFaults = trials.some(({ statement }) => statement === undefined);
+  const recovered = hasFaults ? 'works again after each trial' : 'works again after each trial; no fault was held';
   return [
     ['data', describe(dataProblems, requests === 0 ? 'not tested' : intact)],
-    [
-      'recovery',
-      describe(
-        healthProblems,
-        hasFaults ? 'works again after each trial' : 'works again after each trial; no fault was held',
-      ),
-    ],
+    ['recovery', describe(healthProblems, recovered)],
   ];
 }
 
@@ -209,15 +207,15 @@ function formatAcceptance(trials: readonly TrialResult[]): string {
     ({ outcome, data }) => outcome === 'unverified' || (isDamaged(data) && outcome === data.result),
   );
   const serious = judged.flatMap(({ data }) => data?.differences.filter(({ weight }) => weight !== 'harmless') ?? []);
-  const names = new Set(
-    serious.map(({ target }) => (/^[a-z_][\w.]*$/i.test(target) ? target : JSON.stringify(target))),
-  );
+  const quoteForYaml = (name: string): string => (/^[a-z_][\w.]*$/i.test(name) ? name : JSON.stringify(name));
+  const names = new Set(serious.map(({ target }) => quoteForYaml(target)));
   return names.size === 0 ? '' : `rehearse: { accept: [${[...names].join(', ')}] }`;
 }
 
 /** Suggests accepting only the smallest damage, the group's last, which may be harmless even if the rest is not. */
 function formatLeastAcceptance(group: readonly TrialResult[]): string {
   const least = formatAcceptance(group.slice(-1));
+  // A trial is covered if accepting its differences too would add nothing to the line.
   const covered = group.filter((trial) => formatAcceptance([...group.slice(-1), trial]) === least);
   if (least === '' || covered.length === group.length) return least;
   return `${least}  # covers only ${clip(covered.map(({ id }) => id).join(', '), 60)}`;
@@ -228,6 +226,7 @@ const checkNotes: Readonly<Partial<Record<TrialCheck['result'], string>>> = {
   shared: 'The check failed after the late writes of several trials; repair the data, and run this one alone.',
 };
 
+/** Describes one trial in detail. The facts that do not apply have an empty text, and are left out. */
 export function toTrialProblem(trial: TrialResult): TrialProblem {
   const { lostIds, duplicatedIds, why, fixes = [], output = [], repeat = '' } = trial;
   const facts: TrialProblem['facts'] = [

@@ -14,6 +14,7 @@ export function computeChartScale(systems: readonly SystemDrillResult[], healedM
   const ends = systems.flatMap((result) => [laneEnd(result), result.predicted.maxMs, ...Object.values(result.phases)]);
   const toMs = Math.max(1_000, healedMs ?? 0, ...ends.filter((ms) => ms !== null));
   const fromMs = Math.min(0, ...systems.map(({ lane }) => lane.fromMs));
+  // Unless the range ends on a whole second, leave a margin after the last mark.
   return { fromMs, toMs: toMs + (toMs % 1_000 === 0 ? 0 : 300) };
 }
 
@@ -149,6 +150,7 @@ function findOutageStart({ outageMs, phases, lane }: SystemDrillResult): number 
     else if (slices > longestGap.slices) longestGap = { start: gapStart, slices };
   }
 
+  // The chart's longest gap is taken for the outage only if their lengths agree to within a few slices.
   const matchesOutage = Math.abs(longestGap.slices * lane.sliceMs - outageMs) <= 4 * lane.sliceMs;
   return matchesOutage ? lane.fromMs + longestGap.start * lane.sliceMs : null;
 }

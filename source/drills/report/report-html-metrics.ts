@@ -76,13 +76,16 @@ function renderWritesTable({ writes }: SystemDrillResult): string {
   }
 
   const oldPrimaryTitle = hasOldPrimary ? 'to old primary' : '';
+  const lossTitle = `${writes.lost ? '<i class="key lost"></i>' : ''}Data loss (RPO)`;
+  const lossExplanation =
+    writes.lost === null ? escapeMarkup(writes.lossUnknown?.text ?? 'no final read') : 'acknowledged but missing';
   return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${oldPrimaryTitle}</th></tr></thead><tbody>
 ${renderRow('Attempted', writes.attempted, old.attempted)}
 ${renderRow('<i class="key acked"></i>Acknowledged', writes.acked, old.acked)}
 ${renderRow('<i class="key failed"></i>Failed', writes.failed, old.failed)}
 ${renderRow('<i class="key indeterminate"></i>Indeterminate', writes.indeterminate, old.indeterminate)}
 </tbody><tbody class="read">
-${renderReadBackRow(`${writes.lost ? '<i class="key lost"></i>' : ''}Data loss (RPO)`, writes.lost, writes.lost === null ? escapeMarkup(writes.lossUnknown?.text ?? 'no final read') : 'acknowledged but missing', writes.lost !== 0)}
+${renderReadBackRow(lossTitle, writes.lost, lossExplanation, writes.lost !== 0)}
 ${renderReadBackRow('Unexpected', writes.unexpected, 'stored, although the write failed or was never sent', (writes.unexpected ?? 0) > 0)}
 ${renderReadBackRow('Recovered', writes.recovered, 'indeterminate but stored', false)}
 </tbody></table>`;

@@ -18,6 +18,7 @@ export const formatUtcTime = (iso: string): string => iso.replace('T', ' ').repl
 export const formatFaultOffset = (ms: number, digits = 3): string =>
   `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(digits)}`;
 
+/** Says in a few words how writes recovered. Only a result of `paws-top measure` has a `client`, and gives the downtime. */
 export function describeWritable(result: SystemDrillResult): string {
   const { phases, client, availability, writes } = result;
   if (phases.writableMs === null)

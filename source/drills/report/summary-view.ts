@@ -132,6 +132,7 @@ export function explainVerdict(report: DrillReport): string {
   for (const app of apps) if (!isAppFailing(app)) why = why.replace(describeAppResult(app), '');
 
   const sentences = why.trim().split(/(?<=\.) +/); // at the spaces after each period
+  // The rows only mark a failure, so add the text of each one that the reason does not contain.
   for (const { failures = [] } of [...systems, ...services]) {
     const unmentioned = failures.filter((text) => !why.includes(text));
     sentences.push(...unmentioned.map((text) => `${text}.`));

@@ -1,4 +1,7 @@
-/** The options for holding a fault: keeping it in place while the caller works, without test writes or a verdict. */
+/**
+ * Holds a fault, as for `paws-top break`: injects it, keeps it in place while the caller works, and undoes it. Unlike a
+ * drill, it sends no test writes and gives no verdict.
+ */
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
 import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
 import { type Journal, openJournal } from '../../journal/journal.ts';
@@ -93,8 +96,8 @@ async function injectAndHold(options: HoldOptions): Promise<void> {
   for (const line of [...(plan.warnings ?? []), ...(plan.commands ?? [])]) print(line);
 
   function note(_source: string, text: string, at?: number): void {
-    if (at !== undefined) return; // an event for a drill's timeline, such as the injection itself
-    print(text);
+    // A note with a time, such as that of the injection itself, is meant for a drill's timeline, and is not printed.
+    if (at === undefined) print(text);
   }
 
   const recorder = { ...createDrillRecorder(plan, () => {}), note };
@@ -150,7 +153,7 @@ async function waitWhileHeld(session: HoldSession, isJournaled: boolean): Promis
     return !entries.some(({ id }) => id.startsWith(`${run}-`));
   }
 
-  async function watch(): Promise<void> {
+  async function throwIfEndedEarly(): Promise<void> {
     const wasUndone = await waitUntil(isUndone, { intervalMs, timeoutMs: maxMs, signal: stopped });
     if (stopped.aborted) return;
 
@@ -161,7 +164,7 @@ async function waitWhileHeld(session: HoldSession, isJournaled: boolean): Promis
   }
 
   try {
-    await Promise.race([whileHeld(plan), watch()]);
+    await Promise.race([whileHeld(plan), throwIfEndedEarly()]);
   } finally {
     ended.abort();
   }

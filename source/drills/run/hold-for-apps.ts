@@ -9,7 +9,8 @@ import { isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.
 import type { WritingSession } from './session.ts';
 
 /** In a drill of fixed length, an application is unproven if it still fails after this long of steady test writes. */
-const minLagMs = 5_000;
+const appFollowMs = 5_000;
+/** A gap in the test writes up to this long is no outage. */
 const toleratedGapMs = 1_000;
 /** How long to wait for an application's writes to be read back, which prolongs a fault of fixed length. */
 const maxReadMs = 5_000;
@@ -19,13 +20,15 @@ export async function holdFaultForApps(session: WritingSession, faultAt: number)
   const { plan, writers, probes, recorder, signal } = session;
   if (probes.length === 0 || signal.aborted || plan.breaks.every(({ fault }) => isNetworkDegradation(fault))) return;
 
-  const rules = { faultAt, to: performance.now(), toleratedGapMs, steadyMs: minLagMs };
+  const rules = { faultAt, to: performance.now(), toleratedGapMs, steadyMs: appFollowMs };
   const endings = writers.map(({ ledger }) => assessAvailability(ledger.attempts(), rules).ending);
   if (plan.drill.hold === 'recovered' && !endings.includes('down')) {
     recorder.enter('recovering', 'the application to recover while the fault holds');
     return proveAppWork(probes, { limitMs: appLimitMs(plan), faultAt, signal });
   }
 
+  // Otherwise the fault is not prolonged. An application that has not worked by now is only marked as unproven, provided
+  // that its databases have been steady for long enough for it to follow them.
   if (endings.some((ending) => ending !== 'steady')) return;
   const checks = probes.map(async (probe) => {
     const hasWorked = await hasWorkedSince(probe, faultAt, signal);
@@ -34,8 +37,9 @@ export async function holdFaultForApps(session: WritingSession, faultAt: number)
   await Promise.race([Promise.all(checks), whenAborted(signal)]);
 }
 
+/** Whether a recent check of the application succeeded and, if it is sent writes, it has stored one since the fault. */
 async function hasWorkedSince({ samples, writer }: AppProbe, faultAt: number, signal: AbortSignal): Promise<boolean> {
-  const recent = samples().filter(({ endedAt }) => endedAt >= performance.now() - minLagMs);
+  const recent = samples().filter(({ endedAt }) => endedAt >= performance.now() - appFollowMs);
   if (recent.every(({ failure }) => failure !== null)) return false;
   // Read a write back too. Its acknowledgement may only mean that a job is queued, while the worker hangs.
   return (

@@ -1,3 +1,4 @@
+/** The part of a drill from the injection to the report. The test writes are already flowing when it begins. */
 import { endAppChecks, readBackAppWrites, waitForAppRecovery } from '../../application/probe.ts';
 import { addRemediesToReport } from '../../application/remedies.ts';
 import { addStrandedClientsToReport } from '../../application/stranded.ts';
@@ -35,8 +36,8 @@ export async function injectAndMeasure(
   const { plan, context, monitor, access, writers, recorder, signal, onClose } = session;
   const topology = trackTopology((state) => selectDrillTopology(plan, state), monitor, before);
   onClose(topology.stop);
-  const written = writers.map(({ ledger }) => ledger.system);
-  const connection = watchForLostConnection(monitor, access, written);
+  const writtenSystems = writers.map(({ ledger }) => ledger.system);
+  const connection = watchForLostConnection(monitor, access, writtenSystems);
   onClose(connection.stop);
 
   const wasAttachedBefore = await isFaultChangedByRelay(session);
@@ -44,9 +45,10 @@ export async function injectAndMeasure(
     session,
     before,
   );
-  const isOutOfSight = connection.isLost();
+  const areMembersUnreachable = connection.isLost();
   const wasChangedByRelay = wasAttachedBefore || (await isFaultChangedByRelay(session));
   await session.startedWorkload?.finish();
+  // An imitation has already ended the applications' checks, before its fault was undone.
   if (imitation === undefined) await endAppChecks(session.probes, signal);
   if (isRedundant && (session.probes.length > 0 || session.startedWorkload !== undefined)) {
     // Wait for steady writes again after waiting for the clients, because a brief stall at the end fails the drill.
@@ -89,7 +91,7 @@ export async function injectAndMeasure(
     imitation,
     // If the user stopped the drill, do not require all members to have recovered.
     healed: healOutcome !== 'failed' && (isRedundant || signal.aborted),
-    isHealingUnknown: healOutcome !== 'failed' && isOutOfSight,
+    isHealingUnknown: healOutcome !== 'failed' && areMembersUnreachable,
     stopped: signal.aborted,
     wasHealedExternally: healOutcome === 'already-undone',
     wasConnectionLost: connection.wasLost(),
@@ -112,8 +114,8 @@ async function isFaultChangedByRelay({ plan, context }: WritingSession): Promise
 }
 
 /**
- * Each writer has a ledger, which sends test writes and records their outcomes. In the result, `isRedundant` means that
- * all members are back, and `healingAt` is null if the fault left nothing to undo.
+ * Injects the faults, holds them, undoes them, and waits for the stack to recover. In the result, `isRedundant` means that
+ * all members are back, `healingAt` is null if the fault left nothing to undo, and only an imitation has `imitation`.
  */
 async function breakAndHeal(session: WritingSession, before: StackState) {
   const { context, monitor, safety, writers, probes, recorder, signal } = session;

@@ -154,6 +154,7 @@ export function requireState(monitor: DrillMonitor): StackState {
   return state;
 }
 
+/** Opens the direct ledgers, and those that write through a Kubernetes Service, which share their system's durability. */
 async function openWriters(
   ledgers: readonly Ledger[],
   openServices: () => Promise<readonly ServiceWriter[]>,

@@ -18,8 +18,9 @@ export type DrillSafetyNet = {
   /** Like `recordFault`, but for the ledgers' test data. The entry stays until `removeEntry`. */
   readonly recordLedgerCleanup: (undo: JournalEntry['undo'], timeoutMs: number) => Promise<string>;
   /**
-   * Undoes every fault journaled so far. Returns false if another process had already undone one. With `unanswered`,
-   * waits for an injection that the engine did not confirm to take effect. @throws StackError if an undo fails
+   * Undoes every fault journaled so far. Returns false if another process had already undone one. Set `unanswered` if the
+   * engine did not confirm an injection, so that healing waits in case it takes effect late.
+   * @throws StackError if an undo fails
    */
   readonly heal: (options?: Pick<HealOptions, 'unanswered' | 'wasNeverInjected'>) => Promise<boolean>;
   /** Whether `heal` has had to change something, which shows that a fault was still in place. */
@@ -63,7 +64,7 @@ export async function startSafetyNet(options: {
   const platform: Platform = { ...context.platform, close: () => {} };
 
   const nextId = () => `${run}-${++entryCount}`;
-  async function write(id: string, what: string, undo: JournalEntry['undo'], timeoutMs: number): Promise<string> {
+  async function writeEntry(id: string, what: string, undo: JournalEntry['undo'], timeoutMs: number): Promise<string> {
     const now = Date.now();
     const origin = {
       project: context.project,
@@ -82,9 +83,9 @@ export async function startSafetyNet(options: {
     recordFault(what, undo, timeoutMs) {
       const id = nextId();
       faultIds.add(id); // before the write, so that `heal` covers the entry even if the write fails halfway
-      return write(id, what, undo, timeoutMs);
+      return writeEntry(id, what, undo, timeoutMs);
     },
-    recordLedgerCleanup: (undo, timeoutMs) => write(nextId(), 'test writes', undo, timeoutMs),
+    recordLedgerCleanup: (undo, timeoutMs) => writeEntry(nextId(), 'test writes', undo, timeoutMs),
     async heal({ unanswered = false, wasNeverInjected = false } = {}) {
       isUnanswered ||= unanswered; // remember the flag for later calls
       const { entries, unreadable } = await journal.list();
@@ -92,7 +93,7 @@ export async function startSafetyNet(options: {
       if (unreadableId !== undefined) throw new StackError('precondition.journal-unreadable', unreadable.join('; '));
 
       const presentIds = new Set(entries.map(({ id }) => id));
-      const isIntact = [...faultIds].every((id) => presentIds.has(id));
+      const areAllStillJournaled = [...faultIds].every((id) => presentIds.has(id));
       const undo = createUndoHandler(context.discoverMembers, (error) => {
         // Only a timeout prolongs the fault. Other errors are returned at once.
         wasUndoDelayed ||= error.kind === 'timeout';
@@ -115,7 +116,7 @@ export async function startSafetyNet(options: {
         throw error;
       });
       faultIds.clear();
-      return isIntact;
+      return areAllStillJournaled;
     },
     hasUndoneFault: () => hasUndoneFault,
     wasUndoDelayed: () => wasUndoDelayed,

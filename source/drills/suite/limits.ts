@@ -98,6 +98,7 @@ function addNoise(samples: readonly Sample[], writesPerSecond: number): DrillLim
   const lossNoise = Math.max(spread(losses), writesInLossWindow, lost ?? 0);
 
   return {
+    // Rounded up to a tenth of a second.
     ...(outageMs !== null && { outageMs: Math.ceil((outageMs + noiseMs) / 100) * 100 }),
     ...(lost !== null && { lost: Math.ceil(lost + lossNoise) }),
   };

@@ -1,3 +1,4 @@
+/** Plans a suite, which runs every drill that applies to the stack. The baseline is the reports of an earlier run. */
 import { StackError } from '../../base/errors.ts';
 import { harmCodes } from '../../guard/guard.ts';
 import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
