@@ -23,8 +23,11 @@ type DeclaredPort = { readonly path: string; readonly published: string; readonl
 /** Also reads the files that are included or extended. They come first, because a later declaration wins. */
 async function readDeclarations(project: ComposeProject, section: Section): Promise<readonly Declaration[]> {
   const mainPaths = listComposePaths(project);
-  const others = [...mainPaths, ...project.envFiles, ...overrideFileNames.map((name) => join(project.folder, name))];
-  const included = [...(await readFileTimes(project))].filter(([path, time]) => time > 0 && !others.includes(path));
+  const defaultOverrides = overrideFileNames.map((name) => join(project.folder, name));
+  const notIncluded = [...mainPaths, ...project.envFiles, ...defaultOverrides];
+  // `readFileTimes` finds every file that the project refers to. A missing file has the time 0.
+  const fileTimes = await readFileTimes(project);
+  const included = [...fileTimes].filter(([path, time]) => time > 0 && !notIncluded.includes(path));
 
   const declarations: Declaration[] = [];
   for (const path of [...included.map(([name]) => name), ...mainPaths]) {

@@ -1,3 +1,4 @@
+/** Finds and reads the Compose files and env files of a project: those that Compose would use, or those in its labels. */
 import { existsSync, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { ComposeFlags } from '../../config/startup.ts';
@@ -62,10 +63,10 @@ export function pickComposeContainer<Listed extends ContainerSummary>(
   }
 
   const byMainFile = Map.groupBy(described, ({ files }) => files.path);
-  const countUsers = ({ path }: ComposeFilePaths): number => byMainFile.get(path)?.length ?? 0;
+  const countContainersFrom = ({ path }: ComposeFilePaths): number => byMainFile.get(path)?.length ?? 0;
   const [best] = described.toSorted(
     (a, b) =>
-      countUsers(b.files) - countUsers(a.files) ||
+      countContainersFrom(b.files) - countContainersFrom(a.files) ||
       b.files.overrides.length - a.files.overrides.length ||
       a.details.container.name.localeCompare(b.details.container.name),
   );
@@ -105,6 +106,7 @@ export async function readComposeChoice(
   const splitPaths = (list: string | undefined, separator: string): readonly string[] | null =>
     list ? list.split(separator).map((path) => resolve(folder, path)) : null;
   const explicitEnvFiles = flags.envFiles ?? splitPaths(env.COMPOSE_ENV_FILES, ',');
+  // These "local" variables are read first, because they may set COMPOSE_FILE, and with it the project's folder.
   const localEnvFiles = explicitEnvFiles ?? (flags.composeFile ? [] : findDefaultEnvFiles(folder));
   const local = { ...(await readEnvFiles(localEnvFiles, env)), ...env };
   const listed = flags.composeFile
@@ -115,8 +117,8 @@ export async function readComposeChoice(
   // The `.env` of the current folder precedes the project's (docs.docker.com/compose/how-tos/environment-variables).
   const projectFolder = path === undefined ? folder : dirname(path);
   const envFiles = explicitEnvFiles ?? [...new Set([...findDefaultEnvFiles(projectFolder), ...localEnvFiles])];
-  const variables =
-    envFiles.length === localEnvFiles.length ? local : { ...(await readEnvFiles(envFiles, env)), ...env };
+  const hasOnlyLocalEnvFiles = envFiles.length === localEnvFiles.length;
+  const variables = hasOnlyLocalEnvFiles ? local : { ...(await readEnvFiles(envFiles, env)), ...env };
   return {
     files:
       path === undefined

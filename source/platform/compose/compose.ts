@@ -1,3 +1,7 @@
+/**
+ * Loads a Compose project from its files, finds and runs Compose, and interprets the results of Compose and of the engine's
+ * CLI. "Shipped" refers to the included stack, whose files come with paws-top.
+ */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -51,6 +55,7 @@ export async function loadComposeProject(options: {
   readonly stack?: string;
   /** The engine's address, if it may differ from the one selected at startup. */
   readonly engine?: string | undefined;
+  /** The folder of the included stack's files, if it is not this installation's. */
   readonly shipped?: string;
   readonly run?: RunSubprocess;
   /** Lets Compose fetch a remote `include` or `extends`. Only a change that the user asked for may set it. */
@@ -73,6 +78,7 @@ export async function loadComposeProject(options: {
 
   const [text = '', ...overrideTexts] = texts;
   const shippedName = explicitName ?? normalizeName(variables.PAWS_PROJECT || 'paws');
+  // Only the included stack, and a shipped file that adds to it, have addresses that paws-top may choose.
   const stack = isShipped ? shippedName : options.stack;
   const addresses = stack === undefined ? undefined : readAdjustableAddresses({ ...options, stack }, text, defaults);
   Object.assign(variables, addresses?.saved);
@@ -118,6 +124,7 @@ async function askCompose(
   if (syntaxError === null && !options.hasHiddenFiles) return null;
 
   const env = { ...fillRequiredVariables(texts, variables), ...(options.mayFetch ? {} : offlineEnv) };
+  // If Compose rejects the files too, prefer our own syntax error, which names the line.
   return resolveWithCompose(run, location, env).catch((error: unknown) => Promise.reject(syntaxError ?? error));
 }
 
@@ -152,6 +159,7 @@ export async function readProjectName(files: ComposeFilePaths, env: NodeJS.Proce
   );
 }
 
+/** Returns a file's top-level `name`, or ''. If the file is invalid YAML, the line with that key is parsed alone. */
 function findNameKey(text: string): string {
   if (!/\bname["']?\s*:/.test(text)) return '';
   const tree = parseYamlMapping(text, { asTyped: true }) ?? parseYamlMapping(text.match(/^name:.*/gm)?.at(-1) ?? '');
@@ -271,13 +279,13 @@ const missingObjectError =
 export function inspectExisting(cli: RunSubprocess, args: readonly string[]): Promise<string> {
   return retryOnce(async () => {
     const result = await cli(args, { timeoutMs: queryTimeoutMs });
-    if (!lacksOnlyObjects(result)) requireZeroExitCode(result, args.slice(0, 2).join(' '));
+    if (!reportsOnlyMissingObjects(result)) requireZeroExitCode(result, args.slice(0, 2).join(' '));
     return result.stdout;
   });
 }
 
 /** Whether the command reports a missing object, and no other error. */
-function lacksOnlyObjects({ exitCode, stderr }: SubprocessResult): boolean {
+function reportsOnlyMissingObjects({ exitCode, stderr }: SubprocessResult): boolean {
   if (exitCode === shellExitCodes.timedOut || !missingObjectError.test(stderr)) return false;
   const errors = stderr.split('\n').filter((line) => /error|\bEOF\b|(?:cannot|to) connect/i.test(line));
   return errors.every((line) => missingObjectError.test(line));

@@ -4,6 +4,7 @@ import type { ContainerDetails, ContainerEvent } from '../container.ts';
 import type { ComposeFile, ComposeService } from './compose-file.ts';
 import type { ExitCause } from './project/last-start.ts';
 
+/** Whether another service waits for this one with `condition: service_completed_successfully`. */
 export const isAwaitedJob = ({ services }: Pick<ComposeFile, 'services'>, name: string): boolean =>
   services.some(({ dependsOn }) =>
     dependsOn.some(({ service, condition }) => service === name && condition === 'completed'),
@@ -29,6 +30,7 @@ type Subject = {
   readonly startsServer?: ServerTest | undefined;
 };
 
+/** Lists the services that have containers, and that require the subject through `depends_on`. */
 const listDependents = ({ file, declared, all }: Subject): readonly ComposeService[] =>
   file.services
     .filter(({ name }) => all.some(({ container }) => container.service === name))
@@ -54,6 +56,7 @@ function isNeededRunning(subject: Subject): boolean {
   );
 }
 
+/** Returns the strongest sign in the files and the container of whether the service is a job or a server. */
 export function findServiceSign(subject: Subject): ServiceSign | undefined {
   const { file, declared, details, startsServer } = subject;
   if (isAwaitedJob(file, declared.name)) return 'awaited';
@@ -62,7 +65,9 @@ export function findServiceSign(subject: Subject): ServiceSign | undefined {
   if (isKeptRunning || declared.ports.length > 0 || isNeededRunning(subject)) return 'server';
 
   const [program] = declared.argv;
-  if (details?.ports.length && (program === undefined || program.startsWith('-'))) return 'image-server';
+  // A command that begins with an option only adds to the image's own program.
+  const runsImageProgram = program === undefined || program.startsWith('-');
+  if (details?.ports.length && runsImageProgram) return 'image-server';
   return declared.hasHealthCheck ? 'health-check' : undefined;
 }
 

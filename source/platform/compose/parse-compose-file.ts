@@ -1,3 +1,4 @@
+/** Our own parser for the parts of Compose files that paws-top needs. Unlike `docker compose config`, it starts no process. */
 import { arrayOrEmpty } from '../../base/fields.ts';
 import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
 import type { ComposeFile, ComposeService, DeclaredNetwork, PublishedPort, ServiceDependency } from './compose-file.ts';
@@ -42,6 +43,7 @@ export function mergeComposeTexts(texts: readonly string[]): unknown {
   let merged: unknown = null;
   for (const text of texts) {
     const mapping = parseYamlMapping(text, { maxAliasCount });
+    // Comments and the document marker `---` are not content.
     const hasContent = /^[ \t]*[^#\s-]/m.test(text);
     if (mapping === null && hasContent) return null;
     merged = mergeConfig(merged, mapping);
@@ -88,7 +90,7 @@ const conditions: Readonly<Record<string, ServiceDependency['condition']>> = {
 };
 
 export function parseDependencies(dependsOn: unknown): readonly ServiceDependency[] {
-  return Object.entries(toDependencyMap(dependsOn)).map(([service, body]) => {
+  return Object.entries(toMapByName(dependsOn)).map(([service, body]) => {
     const { condition, required, restart } = isRecord(body) ? body : {};
     return {
       service,
@@ -99,7 +101,8 @@ export function parseDependencies(dependsOn: unknown): readonly ServiceDependenc
   });
 }
 
-const toDependencyMap = (value: unknown): Record<string, unknown> =>
+/** `depends_on` and `networks` take either a list of names, or a map from names to settings. Returns the map. */
+const toMapByName = (value: unknown): Record<string, unknown> =>
   isRecord(value) ? value : Object.fromEntries(arrayOrEmpty(value).map((name) => [name, {}]));
 
 function findRequiredVariables(environment: readonly [key: string, value: string][]): ComposeService['required'] {
@@ -154,9 +157,10 @@ function parseNetworks(
 ): readonly DeclaredNetwork[] {
   if (body.network_mode !== undefined) return [];
 
-  return Object.entries(toDependencyMap(body.networks ?? ['default'])).map(([key, entry]) => {
+  return Object.entries(toMapByName(body.networks ?? ['default'])).map(([key, entry]) => {
     const settings = isRecord(entry) ? entry : {};
     const { name, external } = isRecord(definitions[key]) ? definitions[key] : {};
+    // An external network is named by its key, or by `external.name` in the older syntax.
     const externalName = isRecord(external) ? (external.name ?? key) : external && key;
     return {
       key,
@@ -204,7 +208,7 @@ function parseSize(text: string): number | null {
 function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
   if (override === null || override === undefined) return base;
   if (key === 'environment') return { ...toEnvironmentMap(base), ...toEnvironmentMap(override) };
-  if (key === 'depends_on') return mergeConfig(toDependencyMap(base), toDependencyMap(override));
+  if (key === 'depends_on') return mergeConfig(toMapByName(base), toMapByName(override));
   if (key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
   if (isRecord(base) && isRecord(override)) {
     const changed = Object.entries(override).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
@@ -215,7 +219,7 @@ function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
   return shouldAppend ? [...base, ...override] : override;
 }
 
-/** A name without a value takes its value from the shell (compose-spec, 05-services.md). */
+/** Normalizes `environment` to a map. A bare NAME takes its value from the shell (05-services.md), so it becomes `$NAME`. */
 export function toEnvironmentMap(value: unknown): Record<string, string> {
   const map = toStringMap(value);
   const bareNames = isRecord(value)

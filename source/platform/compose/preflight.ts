@@ -87,8 +87,9 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
     const freePort = await suggestFreePort(hostPort, hostIp);
     // Imported lazily, because this module loads the YAML parser, which is not needed without Compose.
     const { adviseOtherPort } = await import('./clash-advice.ts');
+    const isPawsTopFile = project.isShipped || project.addresses !== undefined;
     const fix =
-      (project.isShipped || project.addresses !== undefined) && variable !== null
+      isPawsTopFile && variable !== null
         ? `set ${variable}=${freePort} in the environment${project.isShipped ? ' or in ./.env' : ''}`
         : sanitizeLine(await adviseOtherPort(project, wanted, freePort));
     if (holder?.startsWith('docker-proxy ')) {
@@ -134,9 +135,10 @@ function tryToListen(host: string, port: number): Promise<boolean> {
  * outgoing connections begin on Linux (/proc/sys/net/ipv4/ip_local_port_range).
  */
 export function listSimilarPorts(port: number): readonly number[] {
+  // The ports from 10xxx to 31xxx that end in the same three digits.
   const ports = Array.from({ length: 22 }, (_, index) => (10 + index) * 1_000 + (port % 1_000));
-  const first = port < 10_000 ? port + 10_000 : port + 1_000;
-  return [...ports.filter((other) => other >= first), ...ports.filter((other) => other < first)];
+  const preferred = port < 10_000 ? port + 10_000 : port + 1_000;
+  return [...ports.filter((other) => other >= preferred), ...ports.filter((other) => other < preferred)];
 }
 
 async function suggestFreePort(port: number, host: string): Promise<number> {

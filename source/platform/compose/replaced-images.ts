@@ -10,14 +10,15 @@ type InspectedContainer = {
 };
 
 /**
- * Returns the suspects whose image really was replaced, by asking the engine which image each was created from.
+ * Of the containers that seem to run an outdated image (`suspects`), returns those whose image really was replaced.
+ * `currentIds` has the id that each image name stands for now. The engine is asked which image each was created from.
  * Compose's image label is not enough: since Compose 5.4 it is one platform's manifest digest (pkg/compose/images.go),
  * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
  */
 export async function filterReplaced(
   cli: RunSubprocess,
   suspects: readonly ContainerDetails[],
-  ids: ReadonlyMap<string, string>,
+  currentIds: ReadonlyMap<string, string>,
 ): Promise<readonly ContainerDetails[]> {
   if (suspects.length === 0) return [];
 
@@ -26,7 +27,7 @@ export async function filterReplaced(
   const isCurrent = await Promise.all(
     suspects.map(async ({ container: { id, image } }) => {
       const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
-      if (isSameId(Image, ids.get(image) ?? '')) return true;
+      if (isSameId(Image, currentIds.get(image) ?? '')) return true;
       // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
       if (manifest?.platform === undefined) return false;
       return (await readManifestDigest(cli, image, manifest.platform)) === manifest.digest;

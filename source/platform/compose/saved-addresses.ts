@@ -24,6 +24,7 @@ export type AddressOwner = {
 export type AdjustableAddresses = { readonly defaults: Addresses; readonly saved: Addresses };
 
 const version = 1;
+/** Matches an address with its default, such as `${PAWS_REDIS_PORT:-6379}`. */
 const addressVariablePattern = /\$\{(PAWS_\w+_PORT|PAWS_SUBNET_PREFIX):-([\d.]+)\}/g;
 
 const pathOf = ({ env, stack, engine }: AddressOwner): string =>

@@ -1,3 +1,4 @@
+/** Keeps the included stack's generated passwords in an env file in the state directory, for as long as its data exists. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';

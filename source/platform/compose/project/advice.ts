@@ -14,8 +14,9 @@ import { findCandidateFiles } from './folders.ts';
 import { type Selection, type SelectionQuery, selectProject } from './select.ts';
 
 export function formatPath(path: string): string {
-  const short = relative(process.cwd(), path) || '.';
-  return quoteForShell(sanitizeLine(short.startsWith('../..') ? path : short));
+  const relativePath = relative(process.cwd(), path) || '.';
+  const isFarAway = relativePath.startsWith('../..');
+  return quoteForShell(sanitizeLine(isFarAway ? path : relativePath));
 }
 
 function describeFiles(files: ComposeFilePaths, name: string | null): string {
@@ -62,9 +63,9 @@ export async function formatUpCommand(
   query: Pick<SelectionQuery, 'containers' | 'env'>,
 ): Promise<string> {
   const { composeFile } = readComposeFlags(query.env);
-  const own = await selectProject({ ...query, project: null });
-  const isOwn = own?.name === name && own.rivals.length === 0 && own.otherFolder === null;
-  const words = isOwn ? [] : [formatProjectFlag(name)];
+  const here = await selectProject({ ...query, project: null });
+  const isSelectedByFolder = here?.name === name && here.rivals.length === 0 && here.otherFolder === null;
+  const words = isSelectedByFolder ? [] : [formatProjectFlag(name)];
   if (composeFile !== undefined) words.push(`--compose-file ${formatPath(composeFile)}`);
   return ['paws-top up', words.join(' ') || '.', ...formatEnvFileFlags(query.env)].join(' ');
 }

@@ -1,4 +1,8 @@
-/** Compares each service's containers with its Compose files, to plan a change and to mark changed services on the screen. */
+/**
+ * Compares each service's containers with its Compose files, to plan a change and to mark changed services on the screen.
+ * `resolveServices` first lets Compose fill in the files' variables. `readDifferences` then compares the hash of each
+ * resolved service with the one in its containers' labels, and names what differs.
+ */
 
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
@@ -25,6 +29,7 @@ import { compareMounts } from './mounts.ts';
  */
 export type ValueChoice = 'keep' | 'update' | 'reset';
 
+/** A service with its definition as `docker compose config` prints it (`resolved`), and its image if that is present. */
 export type ResolvedLaunchService = LaunchedService & {
   /** Services with equal inputs share one object. */
   readonly input: ComposeInput;
@@ -42,13 +47,15 @@ export async function resolveServices(
   valueChoice: ValueChoice,
 ): Promise<readonly ResolvedLaunchService[]> {
   const started = launch.services.filter(({ containers }) => containers.length > 0);
-  const needed = [...new Set([...profiles, ...started.flatMap(({ declared }) => declared.profiles.slice(0, 1))])];
+  // One profile is enough to enable a service.
+  const profilesOfStarted = started.flatMap(({ declared }) => declared.profiles.slice(0, 1));
+  const neededProfiles = [...new Set([...profiles, ...profilesOfStarted])];
   const inspectImage = createImageInspector(engine);
 
   const groups = groupByInput(launch, valueChoice, engine.env).map(async ({ input, services }) => {
     // An inactive service may lack its env file, which fails only if its profile is enabled.
     const config = await readResolvedConfig(engine, input, ['*']).catch(() =>
-      readResolvedConfig(engine, input, needed),
+      readResolvedConfig(engine, input, neededProfiles),
     );
     const enabled = services.filter(({ declared }) => declared.name in config.services);
     return Promise.all(
@@ -74,6 +81,7 @@ function addInjectedVariables({ declared, containers }: LaunchedService, config:
   const provided = Object.entries(env).filter(([name]) =>
     providers.some((provider) => name.startsWith(`${provider.toUpperCase()}_`)),
   );
+  // A resolved configuration writes `$` as `$$`, which a replacement string in turn writes as `$$$$`.
   const injected = Object.fromEntries(provided.map(([name, value]) => [name, value.replaceAll('$', '$$$$')]));
   for (const [model, names] of Object.entries(service.models ?? {})) {
     const prefix = model.toUpperCase().replaceAll('-', '_');
@@ -86,6 +94,7 @@ function addInjectedVariables({ declared, containers }: LaunchedService, config:
     : { ...service, environment: { ...injected, ...service.environment } };
 }
 
+/** Returns a function that inspects each image only once. */
 function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) => Promise<ImageDetails | null> {
   const images = new Map<string, Promise<ImageDetails | null> | undefined>();
   return async (nameOrId) => {
@@ -102,6 +111,7 @@ function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) =
 function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env: NodeJS.ProcessEnv) {
   const isKept = (name: string): boolean =>
     valueChoice === 'keep' || (valueChoice === 'update' && (name === 'PWD' || env[name] === undefined));
+  // If several services lend the same variable, the newest value comes last, and wins.
   const oldestFirst = services.toSorted(
     (a, b) => (a.containers[0]?.createdAt ?? 0) - (b.containers[0]?.createdAt ?? 0),
   );
@@ -118,10 +128,11 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     // An env file's variable may also reach a service through another variable, or through the name of an `env_file`.
     const mayUse = (name: string): boolean =>
       !missing.includes(name) && (used.includes(name) || project.variables[name] !== undefined);
-    const shared = neighbours.flatMap((other) =>
+    const lendable = neighbours.flatMap((other) =>
       Object.entries(other.shellValues).filter(([name]) => !(other.unclearVariables.includes(name) && mayUse(name))),
     );
-    const entries = [...shared.filter(([name]) => !visibleVariables.includes(name)), ...Object.entries(shellValues)];
+    const borrowed = lendable.filter(([name]) => !visibleVariables.includes(name));
+    const entries = [...borrowed, ...Object.entries(shellValues)];
     const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));
 
     const key = JSON.stringify([identifyFiles(project), Object.entries(values).sort()]);
@@ -146,21 +157,21 @@ export async function readDifferences(
   const inspectImage = createImageInspector(engine);
 
   const entries = started.map(async ({ declared, containers, resolved, config, image }) => {
-    const changed = containers.find(({ origin }) => origin.revision !== hashes.get(declared.name));
-    const details = (changed ?? containers[0]) as ContainerDetails;
+    const withOtherHash = containers.find(({ origin }) => origin.revision !== hashes.get(declared.name));
+    const hashMatches = withOtherHash === undefined;
+    const details = (withOtherHash ?? containers[0]) as ContainerDetails;
     const { imageId } = details;
     const oldImage = imageId === undefined || imageId === image?.id ? image : await inspectImage(imageId);
 
     // Compare mounts even if the hash matches: renaming a top-level volume does not change the service's hash.
     const remounts = compareMounts(resolved, config, details, (image ?? oldImage)?.volumes ?? []);
-    const differences: Difference[] =
-      changed === undefined ? [] : [...compareSettings(resolved, details, oldImage?.env ?? null)];
-    const relevant = changed === undefined ? remounts.filter(({ path }) => hasNamedVolumeAt(resolved, path)) : remounts;
+    const differences: Difference[] = hashMatches ? [] : [...compareSettings(resolved, details, oldImage?.env ?? null)];
+    const relevant = hashMatches ? remounts.filter(({ path }) => hasNamedVolumeAt(resolved, path)) : remounts;
     for (const remount of relevant) differences.push({ kind: 'mount', ...remount });
-    if (changed !== undefined && differences.length === 0) differences.push({ kind: 'settings' });
+    if (!hashMatches && differences.length === 0) differences.push({ kind: 'settings' });
 
-    const isImageNamed = differences.some(({ kind }) => kind === 'image');
-    if (!isImageNamed && containers.some((replica) => outdated.includes(replica)))
+    const hasOtherImageName = differences.some(({ kind }) => kind === 'image');
+    if (!hasOtherImageName && containers.some((replica) => outdated.includes(replica)))
       differences.push({ kind: 'newer-image' });
     return [declared.name, differences] as const;
   });
@@ -205,6 +216,7 @@ async function findUnchanged(
   return unchanged.map(({ declared }) => declared.name);
 }
 
+/** Returns the hash that each service's containers would have in their labels if they matched the files. */
 async function readExpectedHashes(
   engine: ProjectEngine,
   services: readonly ResolvedLaunchService[],
@@ -240,6 +252,7 @@ function adjustAsCreated(
   for (const key of ['network_mode', 'ipc', 'pid'] as const)
     adjusted[key] = resolved[key]?.replace(/^service:(.*)/, (_, name: string) => `container:${findId(name)}`);
 
+  // The label has entries such as `db:service_healthy:false`.
   const label = containers[0]?.labels['com.docker.compose.depends_on'] ?? '';
   const recorded = label.split(',').map((entry) => entry.replace(/:.*/, ''));
   const dependencies = Object.entries(resolved.depends_on ?? {});
@@ -247,6 +260,7 @@ function adjustAsCreated(
   return adjusted;
 }
 
+/** Returns the containers whose image name now stands for another image, as after a pull or a build. */
 async function findOutdatedImages(
   { cli }: ProjectEngine,
   services: readonly ResolvedLaunchService[],
@@ -288,11 +302,9 @@ export async function findChangedServices(
     if (!needed.has(service)) return false;
     const isScaleEdited = containers.length > 0 && appliedScale !== declared.scale;
     const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
-    return (
-      isScaleEdited ||
-      service.unclearVariables.length > 0 ||
-      kinds.some((kind) => (kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image'))
-    );
+    const comesFromFiles = (kind: Difference['kind']): boolean =>
+      kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image';
+    return isScaleEdited || service.unclearVariables.length > 0 || kinds.some(comesFromFiles);
   };
   const retagged = [...differences.keys()].filter((name) =>
     differences.get(name)?.some(({ kind }) => kind === 'image'),

@@ -24,6 +24,7 @@ import type { ServerTest } from '../jobs.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
 import { parseComposeWarnings } from './dry-run.ts';
 
+/** A platform with the programs and settings that are needed to read or change a Compose project on it. */
 export type ProjectEngine = {
   readonly platform: Platform;
   readonly env: NodeJS.ProcessEnv;
@@ -80,6 +81,7 @@ export function formatComposeCommand(
   return [...words, ...args].map(sanitizeLine).map(quoteForShell).join(' ');
 }
 
+/** Returns a function that runs Compose with the files and the shell's values of this input. */
 export function createInputRunner(
   engine: ProjectEngine,
   { project, values }: ComposeInput,
@@ -218,18 +220,19 @@ export type Templates = {
   readonly defaults: ComposeVariables;
 };
 
+/** Reads the services with their `${VARIABLE}` references intact, so that the values in a container can be traced back. */
 export async function readTemplates(engine: ProjectEngine, project: ComposeProject): Promise<Templates> {
   // A missing file is not reported here, because the next Compose command reports it.
   if (!existsSync(project.path)) return { services: {}, defaults: {} };
 
-  const ordinary = {
+  const alwaysSet = {
     HOME: engine.env.HOME,
     PWD: project.folder,
     COMPOSE_PROJECT_NAME: project.name,
     PAWS_PROJECT: project.name,
     ...project.addresses?.saved,
   };
-  const { texts, defaults } = await readComposeFiles(project, ordinary);
+  const { texts, defaults } = await readComposeFiles(project, alwaysSet);
   let merged = mergeComposeTexts(texts);
   if (merged === null || project.hasHiddenFiles) {
     const compose = createInputRunner(engine, { project, values: {} }, ['*']);
@@ -239,5 +242,5 @@ export async function readTemplates(engine: ProjectEngine, project: ComposeProje
   }
 
   const services = isRecord(merged) && isRecord(merged.services) ? (merged.services as Templates['services']) : {};
-  return { services, defaults: { ...defaults, ...ordinary } };
+  return { services, defaults: { ...defaults, ...alwaysSet } };
 }

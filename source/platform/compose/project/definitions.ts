@@ -1,3 +1,4 @@
+/** Chooses and loads the Compose files that define a container. One project's containers can come from different files. */
 import { type ComposeProject, loadComposeProject } from '../compose.ts';
 import {
   applyExplicitFiles,
@@ -18,6 +19,7 @@ import { addDefaultOverrides } from './select.ts';
  */
 export type FileChoice = 'labels' | 'folder' | 'given';
 
+/** One set of Compose files, both parsed (`project`) and before interpolation. */
 export type Definition = Templates & { readonly project: ComposeProject };
 
 /** Returns a function that loads each set of files once. `since` is when those files were last applied. */
@@ -36,7 +38,8 @@ export function createDefinitionLoader(engine: ProjectEngine, found: ComposeProj
       defaultsByFolder.set(files.folder, choice.files);
     }
     const defaults = defaultsByFolder.get(files.folder) ?? null;
-    return applyExplicitFiles(addDefaultOverrides(files, defaults, fileChoice === 'folder' ? 0 : since), explicit);
+    const withOverrides = addDefaultOverrides(files, defaults, fileChoice === 'folder' ? 0 : since);
+    return applyExplicitFiles(withOverrides, explicit);
   }
 
   return async (recorded: ComposeFilePaths, since: number): Promise<Definition> => {
@@ -58,5 +61,6 @@ export function createDefinitionLoader(engine: ProjectEngine, found: ComposeProj
   };
 }
 
+/** Returns a key that is the same for the same set of files. */
 export const identifyFiles = (files: ComposeFilePaths): string =>
   JSON.stringify([files.folder, listComposePaths(files), listNamedEnvFiles(files)]);

@@ -32,6 +32,7 @@ export function compareSettings(
   const removed = imageEnv === null ? [] : undeclared.filter((name) => env[name] !== imageEnv[name]);
   for (const name of [...changed, ...removed].sort()) differences.push({ kind: 'variable', name });
 
+  // `argv` begins with the entrypoint, so the command is compared with its end.
   const command = (service.command ?? []).map(unescapeDollars);
   if (command.some((word, index) => word !== argv.at(index - command.length))) differences.push({ kind: 'command' });
 

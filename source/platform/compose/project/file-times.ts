@@ -63,5 +63,8 @@ function listPaths(values: readonly unknown[]): readonly string[] {
 }
 
 /** Also works for a folder. A missing path counts as modified. */
-export const isModifiedSince = (path: string, since: number): boolean =>
-  (readChangeTime(path) || (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY)) > since;
+export function isModifiedSince(path: string, since: number): boolean {
+  const readFolderTime = () => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY;
+  const changedAt = readChangeTime(path) || readFolderTime();
+  return changedAt > since;
+}

@@ -14,6 +14,7 @@ export function listAncestors(folder: string, top?: string): readonly string[] {
 
 export function listEntries(folder: string): readonly string[] {
   try {
+    // With the slash, a path that is not a folder does not exist.
     return existsSync(`${folder}/`) ? readdirSync(folder).sort() : [];
   } catch (error) {
     logIgnoredError('list a folder', error);

@@ -108,8 +108,9 @@ export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStar
 /** Returns the files last applied to a container. Its labels may be outdated: Compose does not relabel an unchanged one. */
 export function findContainerFiles(details: ContainerSummary, lastStart: LastStart | null): ComposeFilePaths | null {
   const service = lastStart?.services.find(({ name }) => name === details.container.service);
-  const isKnown = (details.createdAt ?? 0) <= (service?.createdAt ?? -1);
-  return (isKnown ? service?.files : undefined) ?? readComposeFileLabels(details);
+  const existedWhenSaved = (details.createdAt ?? 0) <= (service?.createdAt ?? -1);
+  const savedFiles = existedWhenSaved ? service?.files : undefined;
+  return savedFiles ?? readComposeFileLabels(details);
 }
 
 /** @throws StackError `precondition` if the state directory cannot be written */

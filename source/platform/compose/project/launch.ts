@@ -1,4 +1,8 @@
-/** Reconstructs how a Compose project was started, from its containers, their labels and the stored last start. */
+/**
+ * Reconstructs a project's "launch": the files, profiles, shell variables and numbers of containers with which it was
+ * started. Compose records little of this, and a change that ignored it would undo the user's choices. The sources are the
+ * containers, their labels, and the last start that paws-top has stored.
+ */
 
 import { existsSync } from 'node:fs';
 import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../container.ts';
@@ -26,6 +30,7 @@ export type LaunchedService = ServiceVariables & {
   readonly containers: readonly ContainerDetails[];
   /** Containers that could not be inspected, and that the user has agreed to skip. They are not in `containers`. */
   readonly omitted?: readonly UninspectedContainer[];
+  /** What the stored last start says about the service. */
   readonly remembered: RememberedService | undefined;
   /** The files that were last applied to its newest container. */
   readonly recordedFiles: ComposeFilePaths | null;
@@ -49,7 +54,10 @@ export type ProjectLaunch = {
   readonly fileTimes: FileTimes;
 };
 
-/** Starts Compose only for files that use `include` or `extends`. @throws StackError */
+/**
+ * `found` is the selected project, and `all` may have the containers of other projects too. Starts Compose only for files
+ * that use `include` or `extends`. @throws StackError
+ */
 export async function readLaunch(
   engine: ProjectEngine,
   found: ComposeProject,
@@ -61,9 +69,11 @@ export async function readLaunch(
   const byService = Map.groupBy(containers, ({ container }) => container.service ?? '');
   const { hasUserFiles } = traitsOf(found);
   const stored = hasUserFiles ? readLastStart(engine.env, found.name) : null;
+  // A start from another main file says nothing about these services, but still tells which files a container has.
   const lastStart = stored?.files.path === found.path ? stored : null;
   const loadDefinition = createDefinitionLoader(engine, found, hasUserFiles ? fileChoice : 'given');
-  const startedAt = Math.max(0, ...(containers.length > 0 ? containers : (lastStart?.services ?? [])).map(createdAtOf));
+  const lastCreated = containers.length > 0 ? containers : (lastStart?.services ?? []);
+  const startedAt = Math.max(0, ...lastCreated.map(createdAtOf));
   const [main, events] = await Promise.all([
     loadDefinition(found, startedAt),
     hasUserFiles ? readExitEvents(engine, containers) : [],
@@ -127,21 +137,22 @@ function findProfiles(
     return { profiles: profile === null ? [] : [profile], droppedProfiles: [] };
   }
 
-  const listUsers = (profile: string) => started.filter(({ declared }) => declared.profiles.includes(profile));
+  const listStartedIn = (profile: string) => started.filter(({ declared }) => declared.profiles.includes(profile));
+  /** Whether COMPOSE_PROFILES enabled the profile when its containers were started, and not a flag or the screen. */
   function wasConfigured(profile: string): boolean {
-    const isRemembered = lastStart?.configuredProfiles?.includes(profile) === true;
+    const isStoredAsConfigured = lastStart?.configuredProfiles?.includes(profile) === true;
     // If the stored start shows that COMPOSE_PROFILES did not enable this profile, trust that over the file times below.
     const isKnown = lastStart?.configuredProfiles !== undefined || lastStart?.profiles.includes(profile) === true;
-    const isByHand = !isRemembered && isKnown;
-    const unseen = listUsers(profile).filter(
+    const wasEnabledByHand = !isStoredAsConfigured && isKnown;
+    const unseen = listStartedIn(profile).filter(
       ({ containers, remembered }) => remembered?.createdAt !== containers[0]?.createdAt,
     );
-    if (isByHand || unseen.length === 0) return isRemembered;
+    if (wasEnabledByHand || unseen.length === 0) return isStoredAsConfigured;
 
     // These containers were started outside paws-top. If an env file has changed since, COMPOSE_PROFILES may have named
     // their profile at the time.
     const startedAt = Math.max(...unseen.flatMap(({ containers }) => containers.map(createdAtOf)));
-    const hasSetting = isRemembered || project.variables.COMPOSE_PROFILES !== undefined;
+    const hasSetting = isStoredAsConfigured || project.variables.COMPOSE_PROFILES !== undefined;
     return hasSetting && project.envFiles.some((path) => isModifiedSince(path, startedAt));
   }
 
@@ -153,7 +164,7 @@ function findProfiles(
     configuredProfiles,
   });
   const droppedProfiles = configuredProfiles.filter(
-    (profile) => !profiles.includes(profile) && listUsers(profile).length > 0,
+    (profile) => !profiles.includes(profile) && listStartedIn(profile).length > 0,
   );
   return { profiles, droppedProfiles };
 }
@@ -161,6 +172,7 @@ function findProfiles(
 /** The longest time between a stop's signal and its exit that is searched. */
 const stopWindowMs = 120_000;
 
+/** Reads the engine's events around the exits, which tell whether each container was stopped or ended by itself. */
 async function readExitEvents(
   { platform }: ProjectEngine,
   containers: readonly ContainerDetails[],
@@ -192,7 +204,8 @@ function describeService(definition: Definition, known: KnownService, evidence: 
     identifyFiles({ ...project, envFiles: recorded?.envFiles ?? null }) !== identifyFiles(project);
   const hasNewerFiles = hasOtherFiles || evidence.changedAt > (containers.at(-1)?.createdAt ?? 0);
   const exit = newest === undefined ? null : findExit(newest, evidence.events, remembered);
-  const liveliest = containers.find(({ container }) => container.state !== 'exited') ?? newest;
+  // The service has ended only if all its replicas have.
+  const representative = containers.find(({ container }) => container.state !== 'exited') ?? newest;
   return {
     ...known,
     ...describeVariables(definition, declared.name, {
@@ -203,15 +216,20 @@ function describeService(definition: Definition, known: KnownService, evidence: 
     }),
     project,
     exit,
-    isJob: isJob({ ...evidence, file: project.file, declared, details: liveliest }, exit?.cause),
+    isJob: isJob({ ...evidence, file: project.file, declared, details: representative }, exit?.cause),
     hasNewerFiles,
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };
 }
 
+/**
+ * Returns the `appliedScale`. If the number of containers differs from the file's, then either the file was edited after
+ * they were started, or the user has scaled the service by hand.
+ */
 function findAppliedScale({ declared, containers, remembered }: KnownService, changedAt: number): number {
   const count = listReplicaNumbers(containers).length;
   if (count === declared.scale) return count;
+  // No container was added or removed since the last start was stored, or none exists, so the stored number holds.
   if (count === 0 || remembered?.scale === count) return remembered?.declaredScale ?? declared.scale;
   const isEdited = declared.scale !== (remembered?.declaredScale ?? 1) && changedAt > (containers[0]?.createdAt ?? 0);
   return isEdited ? count : declared.scale;

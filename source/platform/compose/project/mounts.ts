@@ -47,6 +47,7 @@ export function listNextMounts(
   const next = new Map(listDeclaredMounts(service, config));
   const secrets = (service.secrets ?? []).map(({ source, target }) => posix.resolve('/run/secrets', target ?? source));
   const configs = (service.configs ?? []).map(({ source, target }) => toAbsolute(target ?? source));
+  // Secrets, configs and `volumes_from` are not among the declared mounts, so assume that they stay as they are.
   for (const [path, mount] of current) {
     const isMountedOtherwise = service.volumes_from !== undefined || secrets.includes(path) || configs.includes(path);
     if (isMountedOtherwise && !next.has(path)) next.set(path, mount);
@@ -58,7 +59,8 @@ export function listNextMounts(
   if (options.renewsVolumes) return next;
 
   // Compose reuses the anonymous volumes that the image or the file still declares (pkg/compose/create.go).
-  for (const [path, mount] of anonymous) if (isSameMount(next.get(path), createMount('volume'))) next.set(path, mount);
+  const newAnonymousVolume = createMount('volume');
+  for (const [path, mount] of anonymous) if (isSameMount(next.get(path), newAnonymousVolume)) next.set(path, mount);
   return next;
 }
 

@@ -30,20 +30,25 @@ export function findActiveProfiles(
   const servers = new Set(existing.filter(({ isJob }) => !isJob).map(({ name }) => name));
 
   const configured = listConfiguredProfiles(project).filter((profile) => !lastStart?.profilesOff.includes(profile));
+
   // A profile without containers stays active if the last start, such as `up SERVICE`, left all its services out.
-  const seen = lastStart?.services?.filter(({ scale }) => scale > 0) ?? [];
-  const isSameStart = seen.some((service) => existing.some(({ createdAt }) => createdAt === service.createdAt));
-  const isPending = (profile: string): boolean =>
-    isSameStart && !seen.some(({ name }) => listServices(profile).includes(name));
+  const startedLastTime = lastStart?.services?.filter(({ scale }) => scale > 0) ?? [];
+  const isSameStart = startedLastTime.some((service) =>
+    existing.some(({ createdAt }) => createdAt === service.createdAt),
+  );
+  const wasLeftOut = (profile: string): boolean =>
+    isSameStart && !startedLastTime.some(({ name }) => listServices(profile).includes(name));
   const isStillUsed = (profile: string): boolean =>
-    existing.length === 0 || isPending(profile) || listServices(profile).some((name) => servers.has(name));
+    existing.length === 0 || wasLeftOut(profile) || listServices(profile).some((name) => servers.has(name));
   const active = new Set([...configured, ...(lastStart?.profiles.filter(isStillUsed) ?? [])]);
 
+  // The largest profile comes first, so that it explains the services that it shares with smaller ones.
   const complete = all.filter((profile) => listServices(profile).every((name) => existingNames.has(name)));
   for (const profile of complete.toSorted((a, b) => listServices(b).length - listServices(a).length)) {
     const explained = [...active].flatMap(listServices);
     if (listServices(profile).some((name) => servers.has(name) && !explained.includes(name))) active.add(profile);
   }
+
   const dropped = lastStart?.configuredProfiles?.filter((profile) => !configured.includes(profile)) ?? [];
   return all.filter((profile) => active.has(profile) && !dropped.includes(profile));
 }

@@ -1,3 +1,4 @@
+/** Turns a project's launch (launch.ts) into its stored last start, so that a later `up` can repeat it, even after `down`. */
 import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import type { ResolvedLaunchService } from './compare.ts';
@@ -33,6 +34,7 @@ export async function rememberLaunch(
   const known = services.filter(
     ({ containers, remembered }) => wereAllDeclared || containers.length > 0 || remembered !== undefined,
   );
+  // A profile that has only finished jobs is not saved as active.
   const hasServer = (profile: string): boolean =>
     services.some(
       ({ declared, isJob, exit }) =>
@@ -49,10 +51,12 @@ export async function rememberLaunch(
   });
 }
 
+/** Returns what to store about one service; undefined to store nothing. */
 function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined): RememberedService | undefined {
   const { containers } = service;
-  const earlier = choice?.undone?.find(({ declared }) => declared.name === service.declared.name);
-  const { remembered } = earlier?.containers.length === 0 && containers.length === 0 ? earlier : service;
+  const beforeRollback = choice?.undone?.find(({ declared }) => declared.name === service.declared.name);
+  const isAbsentAgain = beforeRollback?.containers.length === 0 && containers.length === 0;
+  const { remembered } = isAbsentAgain ? beforeRollback : service;
   // Keep the old record if a container could not be inspected; otherwise the service would seem to have been removed.
   if (service.omitted?.length) return remembered;
 
@@ -79,6 +83,7 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
   };
 }
 
+/** The unset variables are known only if this change has created the container. They then hold for as long as it exists. */
 function findUnsetVariables(
   { declared, containers: [newest], remembered }: LaunchedService,
   choice?: LaunchChoice,
@@ -102,6 +107,7 @@ const toPaths = ({ path, overrides, folder, envFiles }: ComposeFilePaths): Compo
   envFiles,
 });
 
+/** Returns the files last applied to the service's container, but only if its labels name other files. */
 function findUnlabelledFiles(
   { declared, containers: [newest], recordedFiles }: LaunchedService,
   choice?: LaunchChoice,
@@ -124,5 +130,6 @@ export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: Proj
   const isStillOn = (profile: string): boolean =>
     launch.profiles.includes(profile) || !lastStart?.configuredProfiles?.includes(profile);
   const choice = lastStart && { ...lastStart, profiles: lastStart.profiles.filter(isStillOn) };
+  // A new container means a new start, whose profiles are inferred afresh.
   await rememberLaunch(env, launch, hasNewContainer ? undefined : (choice ?? undefined));
 }

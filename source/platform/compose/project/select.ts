@@ -42,6 +42,7 @@ export type Selection = {
   readonly files: ComposeFilePaths | null;
   /** The parts of `files` that the user has set. */
   readonly explicit: Partial<ComposeFilePaths>;
+  /** The project's existing containers, or else its remembered start; undefined if it has neither. */
   readonly start: Start | undefined;
   /** What Compose would use in the folder; null if it finds nothing, or if the project is not this folder's. */
   readonly composeFiles: ComposeFilePaths | null;
@@ -55,11 +56,14 @@ type Evidence = {
   readonly query: SelectionQuery;
   readonly folder: string;
   readonly flags: ComposeFlags;
+  /** What `docker compose` would use in the folder. */
   readonly choice: ComposeChoice;
+  /** The places from which the folder's project may have been started, the nearest first. */
   readonly scopes: readonly Scope[];
+  /** The starts that existing containers show, one for each project and folder. */
   readonly starts: readonly Start[];
   /** Reads the name that Compose would use, which parses its files. */
-  readonly readName: () => Promise<string | null>;
+  readonly readComposeName: () => Promise<string | null>;
 };
 
 /**
@@ -92,21 +96,22 @@ async function gatherEvidence(query: SelectionQuery): Promise<Evidence> {
     choice,
     scopes: listScopes(folder, files?.folder, env),
     starts: listContainerStarts(containers, env),
-    readName: async () => explicitName ?? (files && readProjectName(files, env)),
+    readComposeName: async () => explicitName ?? (files && readProjectName(files, env)),
   };
 }
 
-const isIn = (scope: Scope, { folder }: Start): boolean => folder !== undefined && scope(folder);
+const wasStartedIn = (scope: Scope, { folder }: Start): boolean => folder !== undefined && scope(folder);
 
 /** Returns several names if the evidence does not decide between them. */
 async function selectNames(evidence: Evidence): Promise<readonly string[]> {
-  const { choice, flags, readName } = evidence;
+  const { choice, flags, readComposeName } = evidence;
   const isExplicit = flags.composeFile !== undefined || flags.resetFiles || choice.explicitName !== null;
   const starts = isExplicit ? [] : findNearestStarts(evidence);
   const [first] = starts;
   if (first !== undefined && starts.length === 1) return [await applyEnvFilesToName(first, evidence)];
 
-  const name = await readName();
+  const name = await readComposeName();
+  // With no start, or with several, Compose's own name wins. Of several remembered starts, the first is the newest.
   if (first === undefined || starts.some((start) => start.name === name)) return name === null ? [] : [name];
   if (first.state === 'remembered') return [first.name];
   return [...new Set(prefer(starts, isRunning).map((start) => start.name))];
@@ -115,23 +120,24 @@ async function selectNames(evidence: Evidence): Promise<readonly string[]> {
 /** Finds the projects started nearest to the folder. Remembered ones count too, because their volumes outlive `down`. */
 function findNearestStarts({ query, folder, choice, scopes, starts }: Evidence): readonly Start[] {
   const wanted = choice.hasExplicitFiles ? choice.files : null;
-  const fits = ({ files }: Start): boolean =>
+  const hasWantedFiles = ({ files }: Start): boolean =>
     wanted === null || (files !== null && areSamePaths(listComposePaths(files), listComposePaths(wanted)));
-  const isAbove = (start: Start): boolean => isIn((path) => isWithin(folder, path), start);
+  const wasStartedHereOrAbove = (start: Start): boolean => wasStartedIn((path) => isWithin(folder, path), start);
 
   let remembered: readonly Start[] | undefined;
   for (const scope of scopes) {
-    const existing = starts.filter((start) => isIn(scope, start) && fits(start));
-    const best = prefer(prefer(existing, isRunning), isAbove);
-    if (best.length > 0)
-      return existing.filter((start) => best.some((other) => isIn((path) => isSamePath(other.folder, path), start)));
+    const existing = starts.filter((start) => wasStartedIn(scope, start) && hasWantedFiles(start));
+    const best = prefer(prefer(existing, isRunning), wasStartedHereOrAbove);
+    // The other projects from the best ones' folders are rivals too, even if they are stopped.
+    const isFolderOfBest: Scope = (path) => best.some((other) => isSamePath(other.folder, path));
+    if (best.length > 0) return existing.filter((start) => wasStartedIn(isFolderOfBest, start));
 
     remembered ??= listRememberedStarts(query.env);
     // If a remembered project's file is gone, keep the project only if Compose finds another file in the same folder.
     const usable = remembered.filter(
-      (start) => start.files !== null || isIn((path) => isSamePath(choice.files?.folder, path), start),
+      (start) => start.files !== null || wasStartedIn((path) => isSamePath(choice.files?.folder, path), start),
     );
-    const earlier = usable.filter((start) => isIn(scope, start) && fits(start));
+    const earlier = usable.filter((start) => wasStartedIn(scope, start) && hasWantedFiles(start));
     if (earlier.length > 0) return earlier;
   }
   return [];
@@ -139,6 +145,7 @@ function findNearestStarts({ query, folder, choice, scopes, starts }: Evidence):
 
 const isRunning = ({ state }: Start): boolean => state === 'running';
 
+/** Keeps only the better starts, or all if none is better. */
 const prefer = (starts: readonly Start[], isBetter: (start: Start) => boolean): readonly Start[] =>
   starts.some(isBetter) ? starts.filter(isBetter) : starts;
 
@@ -152,9 +159,13 @@ async function applyEnvFilesToName({ name, files }: Start, { choice, query }: Ev
   return current === previous ? name : current;
 }
 
+/**
+ * Selects the files of the project with this name. Of its starts, `existing` is that of its containers, `known` is that or
+ * else the remembered one, and `local` is `known` if it was started from this folder's scopes.
+ */
 async function selectFiles(name: string, evidence: Evidence): Promise<Omit<Selection, 'name' | 'rivals'>> {
   const { query, flags, choice, scopes } = evidence;
-  const isHere = (start: Start): boolean => scopes.some((scope) => isIn(scope, start));
+  const isHere = (start: Start): boolean => scopes.some((scope) => wasStartedIn(scope, start));
   const [existing] = prefer(
     evidence.starts.filter((start) => start.name === name),
     isHere,
@@ -173,8 +184,10 @@ async function selectFiles(name: string, evidence: Evidence): Promise<Omit<Selec
   const start = existing ?? local;
   const explicit = listExplicitParts(evidence, local);
   const recorded = local?.files && existsSync(local.files.path) ? local.files : choice.files;
+  // If the user names the folder, every default override applies. Otherwise, only one written since the start does.
   const since = query.folder ? 0 : (local?.at ?? 0);
-  const files = recorded && applyExplicitFiles(addDefaultOverrides(recorded, choice.files, since), explicit);
+  const withOverrides = recorded && addDefaultOverrides(recorded, choice.files, since);
+  const files = withOverrides && applyExplicitFiles(withOverrides, explicit);
   return { files: files ?? start?.files ?? null, explicit, start, composeFiles: choice.files, otherFolder };
 }
 
@@ -182,25 +195,26 @@ async function selectFiles(name: string, evidence: Evidence): Promise<Omit<Selec
 async function belongsToFolder(
   name: string,
   { known, local, otherFolder }: Record<'known' | 'local', Start | undefined> & Pick<Selection, 'otherFolder'>,
-  { query, flags, choice, readName }: Evidence,
+  { query, flags, choice, readComposeName }: Evidence,
 ): Promise<boolean> {
-  if (flags.composeFile !== undefined) return name === (flags.project ?? (await readName()));
+  if (flags.composeFile !== undefined) return name === (flags.project ?? (await readComposeName()));
   if (otherFolder !== null) return false;
   if (query.folder) return true;
   if (local !== undefined)
-    return !choice.hasExplicitFiles || hasSameMainFile(local, choice) || name === (await readName());
+    return !choice.hasExplicitFiles || hasSameMainFile(local, choice) || name === (await readComposeName());
   // The folder of these containers is unknown or missing here. Their files may be on the engine's machine.
   if (known !== undefined && known.state !== 'remembered') return false;
 
   const { env, project } = query;
   const isIncludedStack =
     known === undefined && (name === (env.PAWS_PROJECT || 'paws') || existsSync(secretsFilePath(env, name)));
-  return project === null || (!isIncludedStack && name === (await readName()));
+  return project === null || (!isIncludedStack && name === (await readComposeName()));
 }
 
 const hasSameMainFile = (start: Start | undefined, { files }: ComposeChoice): boolean =>
   files !== null && isSamePath(start?.files?.path, files.path);
 
+/** Returns the paths that the user has set with flags or variables. They replace those of the earlier start. */
 function listExplicitParts({ flags, choice }: Evidence, local: Start | undefined): Partial<ComposeFilePaths> {
   const { files, hasExplicitFiles, explicitEnvFiles } = choice;
   if (files === null || !(hasExplicitFiles || flags.resetFiles))
@@ -222,7 +236,8 @@ export function addDefaultOverrides(
 
   const recorded = files.overrides.filter(existsSync);
   const findRecorded = (path: string): string | undefined => recorded.find((other) => isSamePath(other, path));
-  if (defaults.overrides.filter(findRecorded).length < recorded.length) return files;
+  const hasOtherOverrides = defaults.overrides.filter(findRecorded).length < recorded.length;
+  if (hasOtherOverrides) return files;
   const overrides = defaults.overrides.filter((path) => findRecorded(path) || isModifiedSince(path, since));
   return { ...files, overrides: overrides.map((path) => findRecorded(path) ?? path) };
 }

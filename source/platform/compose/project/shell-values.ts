@@ -20,9 +20,11 @@ import { splitAtColons, splitPort, toEnvironmentMap, toStringMap } from '../pars
 
 /** A service as its files define it, before interpolation. */
 export type ServiceTemplate = Readonly<Record<string, unknown>>;
+/** A value as the files write it, such as `${PORT:-80}`, and as the container has it, such as `8080`. */
 type Setting = { readonly template: string; readonly actual: string };
 type Candidate = { readonly template: unknown; readonly actual: string | undefined };
 
+/** A variable that must have had another value than the files give it, and that value. */
 export type DeviatingVariable = {
   readonly name: string;
   readonly value: string;
@@ -40,6 +42,7 @@ export type ObservedVariables = {
 /** Variables that are never recovered, because setting them would change how Compose itself runs. */
 const reservedName = /^(PATH|HOME|(DOCKER|COMPOSE|BUILDX|LD|DYLD)_\w+)$/;
 
+/** Works out which values the service's variables had when this container was created. */
 export function observeVariables(
   service: ServiceTemplate,
   details: ContainerDetails,
@@ -90,28 +93,31 @@ function solve(
   known: ReadonlySet<string>,
 ): readonly DeviatingVariable[] | null {
   const parts = parseTemplate(setting.template);
-  const unknowns = parts
+  const unsolved = parts
     .filter((part) => typeof part !== 'string')
     .filter(({ name }) => !known.has(name) && !reservedName.test(name));
-  const positions = unknowns.map((part) => parts.indexOf(part));
+  const positions = unsolved.map((part) => parts.indexOf(part));
   const solution: DeviatingVariable[] = [];
 
-  let rest = setting.actual.slice(fillTemplate(parts.slice(0, positions[0]), values).length);
-  for (const [index, unknown] of unknowns.entries()) {
-    const following = fillTemplate(parts.slice(parts.indexOf(unknown) + 1, positions[index + 1]), values);
-    const end = index === unknowns.length - 1 ? rest.length - following.length : rest.indexOf(following);
+  const knownPrefix = fillTemplate(parts.slice(0, positions[0]), values);
+  let rest = setting.actual.slice(knownPrefix.length);
+  for (const [index, variable] of unsolved.entries()) {
+    // The known text between this variable and the next unsolved one.
+    const following = fillTemplate(parts.slice(parts.indexOf(variable) + 1, positions[index + 1]), values);
+    const end = index === unsolved.length - 1 ? rest.length - following.length : rest.indexOf(following);
     if (end < 0) return null;
 
     const value = rest.slice(0, end);
     rest = rest.slice(end + following.length);
-    if (value !== fillTemplate([unknown], values))
-      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand) });
+    if (value !== fillTemplate([variable], values))
+      solution.push({ name: variable.name, value, fallbacks: listVariableNames(variable.operand) });
   }
 
   const solved = Object.fromEntries(solution.map(({ name, value }) => [name, value]));
   return isExplained(setting, { ...values, ...solved }) ? solution : null;
 }
 
+/** Pairs each setting that refers to a variable with its value in the container. */
 function listSettings(
   service: ServiceTemplate,
   details: ContainerDetails,
@@ -143,12 +149,14 @@ function pairCommand(words: readonly string[], argv: readonly string[]): readonl
   return isAligned ? pairs : [];
 }
 
+/** Splits a command at the spaces outside quotes, and removes the quotes. */
 function splitWords(command: unknown): readonly string[] {
   if (typeof command !== 'string') return arrayOrEmpty(command).map(String);
   const words = command.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
   return words.map((word) => word.replace(/^(["'])(.*)\1$/s, '$2'));
 }
 
+/** Pairs the host's side of a port mapping with the published port, if the container has exactly one, and it is fixed. */
 function pairPort(
   port: unknown,
   { ports, hasRandomPort }: ContainerDetails,
@@ -179,6 +187,7 @@ function pairBindMount(
 
   const expected = interpolateVariables(source, defaults).replace(/^~/, defaults.HOME ?? '~');
   const absolute = isAbsolute(expected) ? expected : `${origin.folder}/${expected}`;
+  // The engine reports an absolute path. If that is the expected folder, report the files' own spelling, so that it matches.
   if (isSamePath(actual, absolute)) return [{ template: source, actual: interpolateVariables(source, defaults) }];
   return isOpaquePath(actual) ? [] : [{ template: source, actual }];
 }

@@ -10,7 +10,7 @@ import { type DeviatingVariable, observeVariables } from './shell-values.ts';
 import { traitsOf } from './traits.ts';
 
 type Origin = 'shell' | 'file';
-/** The user's answers, by variable. */
+/** The user's answers to the question where an unclear value came from, by variable. */
 export type ValueOrigins = Readonly<Record<string, Origin>>;
 
 export type ServiceVariables = {
@@ -36,6 +36,7 @@ type Evidence = {
   readonly remembered: RememberedService | undefined;
   readonly origins: ValueOrigins;
   readonly env: NodeJS.ProcessEnv;
+  /** The container was created with other env files than those that apply now. */
   readonly hasOtherEnvFiles: boolean;
 };
 
@@ -46,7 +47,7 @@ export function describeVariables(definition: Definition, service: string, evide
   const { visible = [], deviating = [] } = newest === undefined ? {} : observeVariables(template, newest, defaults);
   const originOf = (variable: DeviatingVariable) =>
     findOrigin(variable, definition, evidence) ?? origins[variable.name];
-  const kept = deviating.filter((variable) => originOf(variable) !== 'file');
+  const maybeFromShell = deviating.filter((variable) => originOf(variable) !== 'file');
 
   // `env_file` is skipped, because a different env file already shows as a difference in the container's variables.
   const settings = { ...template, env_file: undefined, build: undefined };
@@ -54,9 +55,11 @@ export function describeVariables(definition: Definition, service: string, evide
   const buildVariables = listVariableNames(JSON.stringify(template.build ?? ''));
   const unset = [...usedVariables, ...buildVariables].filter((name) => project.variables[name] === undefined);
   return {
-    shellValues: Object.fromEntries(kept.map(({ name, value }) => [name, value])),
-    unclearVariables: kept.filter((variable) => originOf(variable) === undefined).map(({ name }) => name),
-    fileDigests: Object.fromEntries(kept.map((variable) => [variable.name, digestFileValues(variable, definition)])),
+    shellValues: Object.fromEntries(maybeFromShell.map(({ name, value }) => [name, value])),
+    unclearVariables: maybeFromShell.filter((variable) => originOf(variable) === undefined).map(({ name }) => name),
+    fileDigests: Object.fromEntries(
+      maybeFromShell.map((variable) => [variable.name, digestFileValues(variable, definition)]),
+    ),
     usedVariables,
     buildVariables,
     missingVariables: listRequiredVariables([JSON.stringify(template)]).filter((name) => !project.variables[name]),
@@ -82,7 +85,8 @@ function findOrigin(variable: DeviatingVariable, definition: Definition, evidenc
   const createdAt = newest?.createdAt ?? 0;
   const isInEnvFile = [name, ...fallbacks].some((other) => other !== 'PWD' && defaults[other] !== undefined);
   if (isInEnvFile && hasOtherEnvFiles && hasUserFiles) return 'file';
-  if (remembered?.createdAt === createdAt) {
+  const isRememberedContainer = remembered?.createdAt === createdAt;
+  if (isRememberedContainer) {
     const origin = recallOrigin(remembered, name, isInEnvFile ? digestFileValues(variable, definition) : null);
     return origin ?? (env[name] === value ? 'shell' : null);
   }
@@ -96,6 +100,8 @@ function recallOrigin(remembered: RememberedService, name: string, digest: strin
   if (!remembered.shellVariables.includes(name)) return 'file';
   const previous = remembered.fileDigests?.[name];
   const isUnchanged = digest === null || digest === previous;
+  // The value was known to come from the shell. If the env file has changed since, the user may mean that to replace it.
   if (!remembered.unclearVariables?.includes(name)) return isUnchanged ? 'shell' : null;
+  // The origin was unclear. Only a later change of the variable in an env file decides, in favour of the file.
   return isUnchanged || previous === undefined ? null : 'file';
 }
