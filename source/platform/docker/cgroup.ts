@@ -1,3 +1,5 @@
+/** Reads a local container's CPU, memory and network counters from the kernel's files, which puts no load on the engine. */
+
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../base/debug.ts';
@@ -96,6 +98,7 @@ function createReader(
   const net = open(join(root, `proc/${pid}/net/dev`));
   const readNetwork = () => parseNetworkBytes(net.read());
 
+  // As in `readOomKillCount`, a path without the container's ID means that the PID is another process's.
   const isCgroupV1 = paths.get('memory')?.includes(id);
   if (isCgroupV1) {
     const cpu = openCgroupFile('cpuacct', 'cpuacct.usage');

@@ -14,8 +14,11 @@ export function createDockerClient(
   tunnel: SshConnection | null,
 ): Docker {
   const unset = { host: undefined, port: undefined, socketPath: undefined };
-  const createClient = (options: object, agent: Agent): Docker =>
-    rejectEmptyNames(new Docker({ ...unset, ...options, agent: hideFromInspect(containRequests(agent)) } as object));
+  function createClient(options: object, agent: Agent): Docker {
+    const safeAgent = disableRedirectsAndCatchErrors(agent);
+    const docker = new Docker({ ...unset, ...options, agent: hideFromInspect(safeAgent) } as object);
+    return rejectEmptyNames(docker);
+  }
 
   const socketPath = /^(?:unix|npipe|ssh):\/\/(.*)$/.exec(address)?.[1];
   if (socketPath !== undefined) {
@@ -64,7 +67,7 @@ function createSocketAgent(findPath: () => Promise<string>, maxFreeSockets: numb
  * Keeps docker-modem from following redirects, by deleting `Location`. It would follow one to any host, with a request
  * that has no error listener (lib/http.js). `addRequest` is how Node.js hands a request to its agent.
  */
-function containRequests(agent: Agent): Agent {
+function disableRedirectsAndCatchErrors(agent: Agent): Agent {
   const { addRequest } = agent as Agent & { addRequest(request: ClientRequest, ...rest: unknown[]): void };
   return Object.assign(agent, {
     addRequest(request: ClientRequest, ...rest: unknown[]): void {
@@ -85,7 +88,8 @@ function rejectEmptyNames(docker: Docker): Docker {
   const { modem } = docker;
   const dial = modem.dial.bind(modem);
   modem.dial = (request, done) => {
-    if (!/^[^?]*\/(\/|\?|$)/.test(request.path)) return dial(request, done);
+    const hasEmptySegment = /^[^?]*\/(\/|\?|$)/.test(request.path);
+    if (!hasEmptySegment) return dial(request, done);
     done?.(Object.assign(new Error(`empty name in ${request.path}`), { statusCode: 404 }), null);
   };
   return docker;

@@ -1,3 +1,4 @@
+/** Connects to one or several Docker or Podman engines, and wraps them in what they need: several hosts, Swarm, faults. */
 import { existsSync } from 'node:fs';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
@@ -31,7 +32,7 @@ const versionTimeoutMs = 20_000;
 export async function connectEngines({ host, env }: Options): Promise<ContainerPlatform> {
   // The callback below runs again whenever a host reconnects, so this map stays current after the function returns.
   const swarmNodes = new Map<string, DockerEngine>();
-  const engine = await connectAll({ host, env }, async (givenAddress) => {
+  const engine = await connectOneOrSeveralHosts({ host, env }, async (givenAddress) => {
     const candidates = engineAddressCandidates(givenAddress, createEngineSearchContext(env));
     const hostEngine = await connectToFirstEngine(candidates, env);
     if (hostEngine.node !== undefined) swarmNodes.set(hostEngine.address, hostEngine);
@@ -64,7 +65,7 @@ export function withEngineFaults<Engine extends Platform>(engine: Engine, env: O
   return withFaults;
 }
 
-async function connectAll(
+async function connectOneOrSeveralHosts(
   { host, env }: Options,
   open: (givenAddress: string | null) => Promise<DockerEngine>,
 ): Promise<DockerEngine> {

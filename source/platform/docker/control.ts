@@ -1,3 +1,7 @@
+/**
+ * Changes containers, and runs commands in them. It also creates and removes the "helpers", which are paws-top's temporary
+ * containers, for example one that sets firewall rules in a member's network.
+ */
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
@@ -58,13 +62,13 @@ export function createContainerControl(docker: Docker): ContainerControl {
     restart: (id, graceS) => stopOrRestart('restart', id, graceS),
     pause,
     unpause: async (id) => void (await post('unpause container', containerPath(id, '/unpause'))),
-    networksOf: async (id) => toNetworkSettings(await inspect(id)),
+    networksOf: async (id) => toNetworkAttachments(await inspect(id)),
     disconnect: async (id, network) => {
       const body = { Container: id, Force: false };
       await post('disconnect from network', `/networks/${encodeURIComponent(network)}/disconnect`, { body });
     },
     connect: async (id, settings) => {
-      const body = { Container: id, EndpointConfig: toEndpoint(settings) };
+      const body = { Container: id, EndpointConfig: toEndpointConfig(settings) };
       await post('connect to network', `/networks/${encodeURIComponent(settings.network)}/connect`, { body });
     },
 
@@ -85,7 +89,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
           LogConfig: { Type: 'json-file' },
         },
       };
-      const Id = await createHelperOrNothing(docker, id, body).catch(throwAsNotStarted);
+      const Id = await createHelperWithCleanup(docker, id, body).catch(throwAsNotStarted);
       try {
         // Ask for the output and the exit code before the start, because the helper is removed as soon as it exits.
         const query = { stream: true, stdout: true, stderr: true };
@@ -149,7 +153,7 @@ export const createdAtLabel = 'paws-top.made';
 const orphanedAfterMs = 1_500;
 
 /** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
-function toNetworkSettings(raw: ContainerInspectResponse): readonly NetworkAttachment[] {
+function toNetworkAttachments(raw: ContainerInspectResponse): readonly NetworkAttachment[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
   const podmanAddress = (address: string | undefined) => (isPodmanResponse(raw) && address) || null;
@@ -164,7 +168,7 @@ function toNetworkSettings(raw: ContainerInspectResponse): readonly NetworkAttac
     }));
 }
 
-function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkAttachment): object {
+function toEndpointConfig({ ipv4, ipv6, aliases, links }: NetworkAttachment): object {
   const addresses = {
     ...(ipv4 === null ? {} : { IPv4Address: ipv4 }),
     ...(ipv6 === null ? {} : { IPv6Address: ipv6 }),
@@ -234,7 +238,7 @@ export async function createHelper(
 }
 
 /** Creates a helper with a random name, so that it can be removed if the engine creates it but the response is lost. */
-async function createHelperOrNothing(docker: Docker, id: string, config: { readonly HostConfig: object }) {
+async function createHelperWithCleanup(docker: Docker, id: string, config: { readonly HostConfig: object }) {
   const name = `paws-top-helper-${randomUUID().slice(0, 8)}`;
   try {
     return await createHelper(docker, id, config, { name });

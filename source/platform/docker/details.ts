@@ -1,3 +1,4 @@
+/** Converts what `docker inspect` returns into `ContainerDetails`, and evens out the differences of Docker and Podman. */
 import { posix } from 'node:path';
 import type { ContainerHealth, ContainerState } from '../../base/topology.ts';
 import { systemLabel } from '../../base/topology.ts';

@@ -89,7 +89,7 @@ class ContainerReader {
    * The engine may hang on a single container, or return 500 for one corrupted by an unclean shutdown ("RWLayer of
    * container … is unexpectedly nil"). That must not hide the others.
    */
-  async #inspectListed(summary: Summary): Promise<ListedContainer | null> {
+  async #inspectListed(summary: ListEntry): Promise<ListedContainer | null> {
     try {
       return await this.inspect(summary.Id);
     } catch (error) {
@@ -98,7 +98,7 @@ class ContainerReader {
     }
   }
 
-  async #listSummaries(): Promise<readonly Summary[]> {
+  async #listSummaries(): Promise<readonly ListEntry[]> {
     const call = { operation: 'list containers', path: '/containers/json', query: { all: 1 }, timeoutMs };
     const summaries = await getJson(this.#docker, call);
     if (!Array.isArray(summaries) || !summaries.every(hasId))
@@ -108,7 +108,7 @@ class ContainerReader {
 
   /** The list shows the health only in a sentence, such as `Up 2 minutes (unhealthy)` (moby container/state.go). */
   async listConditions(): Promise<ReadonlyMap<string, ContainerCondition>> {
-    const toCondition = (summary: Summary): ContainerCondition => ({
+    const toCondition = (summary: ListEntry): ContainerCondition => ({
       state: toContainerSummary(summary).container.state,
       isUnhealthy: summary.Status?.includes('(unhealthy)') === true,
     });
@@ -168,6 +168,7 @@ async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDeta
   }
 }
 
+/** Returns a container's name as of the last list, or ''. Network events carry only the container's ID. */
 type FindName = (id: string) => string;
 
 const eventFilters = JSON.stringify({ type: ['container', 'network'], event: watchedEventActions });
@@ -369,7 +370,7 @@ const tooLargeError = (path: string): StackError =>
 const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
 
 /** An entry of the list response. `Created` is in epoch seconds. */
-type Summary = {
+type ListEntry = {
   Id: string;
   Names?: string[] | null;
   Image?: string;
@@ -379,9 +380,10 @@ type Summary = {
   Labels?: Labels;
 } & Pick<ContainerInspectResponse, 'NetworkSettings'>;
 
-const hasId = (entry: Partial<Summary> | null): entry is Summary => Boolean(entry?.Id);
+const hasId = (entry: Partial<ListEntry> | null): entry is ListEntry => Boolean(entry?.Id);
 
-function toContainerSummary(summary: Summary): ContainerSummary {
+/** Converts a list entry by presenting it as an incomplete inspect response, so that labels are read in one place. */
+function toContainerSummary(summary: ListEntry): ContainerSummary {
   const { Id, Names, Image = '', State = '', Created, Labels, NetworkSettings = null } = summary;
   const Config = { Image, Labels: Labels ?? {} };
   const response = { Id, Name: Names?.[0] ?? '', State: { Status: State }, Config, NetworkSettings };
@@ -411,12 +413,12 @@ export function formatEngineVersion(response: unknown): string {
   return `${isPodman ? 'Podman' : 'Docker'} ${Version.split('+', 1)[0]}`;
 }
 
-const sampleCount = 3;
+const skewSampleCount = 3;
 
 /** Measures clock skew at the midpoint of the fastest of three requests. `readRemoteTime` fetches the remote clock in epoch ms. */
 async function measureClockSkew(readRemoteTime: () => Promise<number>): Promise<ClockSkew> {
   let best: ClockSkew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
-  for (let attempt = 0; attempt < sampleCount; attempt++) {
+  for (let attempt = 0; attempt < skewSampleCount; attempt++) {
     const sentAt = Date.now();
     const startedAt = performance.now();
     const remoteTime = await readRemoteTime();

@@ -1,3 +1,4 @@
+/** Parses the event streams of Docker and Podman into `ContainerEvent`s. */
 import { logIgnoredError } from '../../base/debug.ts';
 import type { ContainerEvent, ContainerEventType } from '../container.ts';
 import { type Labels, originFromLabels, projectFromLabels } from './details.ts';

@@ -13,6 +13,7 @@ const timeoutMs = 10_000;
 const maxLinks = 8;
 /** Labels our helpers instead of a project name, so that a drill does not remove them as its own orphaned helpers. */
 const helperOwner = 'paws-top.image-files';
+/** Only a helper older than this is removed as an orphan, because another process may still be reading from a newer one. */
 const helperLifetimeMs = 3 * timeoutMs;
 
 export function createFileInspector(docker: Docker): FileInspector {
@@ -90,9 +91,10 @@ async function readInMount(
   // Mount a tmpfs at each of the image's VOLUME paths, or the engine would create a volume there (moby daemon/create_unix.go).
   const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
   const [first] = files;
-  if (typeof first === 'object') {
+  const isInMount = typeof first === 'object'; // a string is a path in the image
+  if (isInMount) {
     const { type, source, target } = first;
-    // This throws for a missing volume, which a mount would create.
+    // A volume in memory would be empty in the helper. The test also throws for a missing volume, which a mount would create.
     if (type === 'volume' && (await isVolumeInMemory(docker, source))) return files.map(() => null);
     const options = type === 'volume' ? { VolumeOptions: { NoCopy: true } } : {};
     mounts.set(target, { Type: type, Source: source, ReadOnly: true, ...options });

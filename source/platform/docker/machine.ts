@@ -1,3 +1,7 @@
+/**
+ * Finds out which machine an engine runs on: this one, a desktop engine's virtual machine, or a remote one. That decides
+ * whether /proc shows its containers, how their ports are reached, and whether a fault needs `--yes-remote`.
+ */
 import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
@@ -58,10 +62,11 @@ export async function detectEngineMachine(
   const sharedNamespace = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
   if (sharedNamespace === 'processes') return { local: true, machine: thisMachine() };
 
-  const arePortsOnLoopback = sharedNamespace === 'network' || isDesktop(address, info);
+  const arePortsOnLoopback = sharedNamespace === 'network' || isBehindDesktopForwarding(address, info);
   const resolveEndpoint = arePortsOnLoopback ? createPublishedPortResolver('127.0.0.1') : async () => null;
   // A loopback port may be a tunnel to the desktop engine of another computer.
-  const isOwnVirtualMachine = host === null && isDesktop(address, info) && isDesktopProduct(address, info);
+  const isOwnVirtualMachine =
+    host === null && isBehindDesktopForwarding(address, info) && isDesktopProduct(address, info);
   return {
     local: false,
     machine: {
@@ -161,16 +166,18 @@ const isPodmanMachine = (address: string, { Name, Rootless }: EngineInfoResponse
     Rootless !== undefined &&
     Name === 'localhost.localdomain');
 
+/** Whether the engine reports itself as Docker Desktop, Rancher Desktop, OrbStack, Lima, Colima or a Podman machine. */
 const isDesktopProduct = (address: string, info: EngineInfoResponse): boolean =>
   /Desktop|OrbStack/.test(info.OperatingSystem ?? '') ||
   /^(co)?lima/.test(info.Name ?? '') ||
   isPodmanMachine(address, info);
 
 /** Detects an engine in a desktop VM. Its published ports are on the loopback address, except from within a container. */
-function isDesktop(address: string, info: EngineInfoResponse): boolean {
+function isBehindDesktopForwarding(address: string, info: EngineInfoResponse): boolean {
   if (process.platform === 'linux' && existsSync('/.dockerenv')) return false;
   if (podmanMachineSocketPattern.test(address)) return true;
 
+  // Outside Linux, the engine at the default address can only be in a virtual machine.
   const isDefaultAddress = defaultSocketPattern.test(address) || address.startsWith('npipe:');
   if (isDefaultAddress && process.platform !== 'linux') return true;
 

@@ -1,3 +1,4 @@
+/** Sends requests to the engine's API through docker-modem, dockerode's HTTP layer. Each has a timeout, and throws StackError. */
 import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { debug } from '../../base/debug.ts';

@@ -24,6 +24,7 @@ export function createUsageSampler(
   const watched = new Map<string, Watched>();
   let isClosed = false;
 
+  /** Returns what is kept for the container, and starts afresh if it is new or has restarted. */
   function watch({ id, pid }: ContainerRef): Watched {
     const previous = watched.get(id);
     if (previous !== undefined && previous.pid === pid) return previous;

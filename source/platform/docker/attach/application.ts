@@ -16,8 +16,9 @@ const timeoutMs = 5_000;
 /** Matches commands that restart a program when files change, such as `nodemon app.js` or `uvicorn app --reload`. */
 const fileWatcher = /(^|[\s/])(nodemon|(ts-)?node-dev|air|watch(exec|files|medo)?|--watch|--reload)([\s.=-]|$)/;
 
+/** `undo` records what ran in the client before the relay was attached. `RunningClient` is what runs there now. */
 type Client = Readonly<{ docker: Docker; engine: ContainerPlatform; undo: DetachUndo }>;
-type Running = Readonly<{
+type RunningClient = Readonly<{
   startedAt: number | null;
   commands: readonly string[];
   readPorts(): Promise<readonly number[]>;
@@ -32,12 +33,13 @@ export function listOwnCommands(rows: readonly (readonly string[])[], hostPid: n
   const processes = rows.map((row) => row.join(' ').trim().split(/\s+/));
   const root = processes.find(([pid]) => pid === String(hostPid)) ?? processes.find(([pid]) => pid === '1');
   const tree = root === undefined ? [] : [root];
+  // The loop also visits the children that it adds.
   for (const [pid] of tree) tree.push(...processes.filter(([, parent]) => parent === pid));
   return tree.map((fields) => fields.slice(2).join(' ')).filter((command) => !command.endsWith('<defunct>'));
 }
 
 /** Returns null if the container does not run. @throws StackError */
-async function readRunning({ docker, engine, undo }: Client): Promise<Running | null> {
+async function readRunning({ docker, engine, undo }: Client): Promise<RunningClient | null> {
   const details = await engine.inspect(undo.container);
   if (details?.container.state !== 'running') return null;
   const { container, pid } = details;
@@ -62,7 +64,10 @@ export async function describeApplication(
 }
 
 /** Whether a process is missing, confirmed by a closed port or a file watcher. Otherwise a job may simply have finished. */
-export async function isApplicationMissing({ application, startedAt }: DetachUndo, running: Running): Promise<boolean> {
+export async function isApplicationMissing(
+  { application, startedAt }: DetachUndo,
+  running: RunningClient,
+): Promise<boolean> {
   if (application === undefined || running.commands.length >= application.processCount) return false;
   // A container that the user has restarted may still be starting.
   if (running.startedAt !== startedAt && !application.coversRestarts) return false;

@@ -85,6 +85,7 @@ function requireLocalContainer(
   }
 }
 
+/** Returns the container whose network this one uses, as with `--network container:NAME`. */
 const readNetworkOwner = ({ container }: ContainerDetails): string | undefined =>
   /^container:(.+)/.exec(container.network ?? '')?.[1];
 

@@ -58,6 +58,7 @@ export async function detach(
   return `detached from ${name}, and started it again, because it had exited with code ${client.container.exitCode}`;
 }
 
+/** Removes the relay's firewall rules. A failure does not count if the client has stopped or restarted meanwhile. */
 async function clearRules(engine: ContainerPlatform, { container, name }: DetachUndo, project: string): Promise<void> {
   const readStart = async () => (await engine.inspect(container))?.container.startedAt ?? null;
   // The rules end with the network namespace, when the container stops.

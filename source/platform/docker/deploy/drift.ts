@@ -59,6 +59,7 @@ async function readImageIds(cli: RunSubprocess, names: readonly string[]): Promi
   const stdout = await inspectExisting(cli, ['image', 'inspect', ...tagged]);
   const images: { Id?: string; RepoTags?: string[] | null }[] = JSON.parse(stdout || '[]');
   const idsByTag = new Map<string, string>();
+  // Podman prefixes local images with `localhost/`.
   for (const { Id = '', RepoTags } of images) {
     for (const tag of RepoTags ?? []) idsByTag.set(tag.replace(/^localhost\//, ''), Id);
   }

@@ -1,3 +1,4 @@
+/** Parses the included stack's Dockerfile, to tell whether an image is up to date and to build one stage alone. */
 import { createHash } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+/** Checks and builds the included stack's images. Each has a label with the hash of the files that it was built from. */
 import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';

@@ -7,6 +7,7 @@ import { buildStackImages, type PrepareContext, planRootfsBuildDuringInstall, ru
 
 export function createEngineInstaller(options: EngineInstallerOptions): EngineInstaller {
   const { progress, project } = options;
+  // If the engine has to be installed, the base image's root filesystem is built at the same time.
   const earlyBuild = (project && planRootfsBuildDuringInstall({ ...options, project })) ?? undefined;
   return {
     async ensureEngine() {
@@ -16,7 +17,7 @@ export function createEngineInstaller(options: EngineInstallerOptions): EngineIn
         onDetail: progress.detail,
         early: earlyBuild,
       });
-      return createComposeEngine({ ...options, setup }, earlyBuild?.tree() ?? null);
+      return createComposeEngine({ ...options, setup }, earlyBuild?.startedBuild() ?? null);
     },
     cleanUp: async () => earlyBuild?.end(),
   };

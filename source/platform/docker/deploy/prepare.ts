@@ -123,7 +123,7 @@ export function planRootfsBuildDuringInstall(
       );
     },
     /** Returns the root filesystem's build; null if it has not begun, as when the engine was already installed. */
-    tree: () => build,
+    startedBuild: () => build,
     end: async () => build?.end(),
   };
 }

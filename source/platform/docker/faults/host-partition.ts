@@ -31,6 +31,7 @@ export async function prepareHostPartition(
     throw new StackError('precondition.unknown-host-port', message);
   }
 
+  // The ports through which paws-top reaches the engines stay open, or it could not undo the partition.
   const enginePorts = allHosts.map(({ machine }) => machine.controlPort).filter((port) => port != null);
   const script = hostPartitionScript(addresses, enginePorts);
   return {

@@ -79,6 +79,7 @@ async function runFaultScript(
 /** Removes the rules of network faults. Returns what was done; null if there were none. */
 export async function clearNetworkFaults(control: ContainerControl, containerId: string, project: string) {
   const { exitCode, output } = await runSidecarScript(control, containerId, clearNetworkRulesScript, project);
+  // The script prints `cleared` if it has removed something, and `kept` if a blocked connection could not be reset.
   if (exitCode === 0 && /^kept$/m.test(output))
     return "network rules removed, but the engine's kernel did not reset the blocked connections, whose writes may still arrive";
   if (exitCode === 0) return /^cleared$/m.test(output) ? 'network rules removed' : null;

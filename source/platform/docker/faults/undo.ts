@@ -73,7 +73,7 @@ async function undoContainerFault(
       if (state !== 'paused') return null;
       return describeOnSuccess(control.unpause(container), `${name} unpaused`);
     case 'connect':
-      return connectAll(control, undo);
+      return reconnectNetworks(control, undo);
     case 'clear-network': {
       // The network namespace and its rules were destroyed when the container stopped.
       if (state !== 'running' && state !== 'paused') return null;
@@ -91,7 +91,7 @@ function ignoreNotRunning(error: unknown): null {
   throw error;
 }
 
-async function connectAll(
+async function reconnectNetworks(
   control: ContainerControl,
   { container, name, networks }: Extract<EngineUndo, { op: 'connect' }>,
 ) {

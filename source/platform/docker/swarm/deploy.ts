@@ -126,7 +126,8 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
     nodeForLabel[index] = best;
   }
 
-  const unconnected = nodes.filter((node) => countLabels(node) > 0 && rank(node) > nodes.length).map(nodeName);
+  const isUnconnected = (node: SwarmNode): boolean => rank(node) > nodes.length;
+  const unconnected = nodes.filter((node) => countLabels(node) > 0 && isUnconnected(node)).map(nodeName);
   if (unconnected.length > 0) {
     const hint = 'to copy the images automatically, pass one --host for each node';
     progress.note(`make sure that the stack's ${images.length} images exist on ${formatList(unconnected)}; ${hint}`);

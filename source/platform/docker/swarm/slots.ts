@@ -1,3 +1,4 @@
+/** Builds the slots of a swarm. The rest of paws-top sees each slot as one container that keeps its name. */
 import type { ContainerNotice } from '../../../base/topology.ts';
 import type { ContainerDetails } from '../../container.ts';
 import type { SwarmNode, SwarmState, SwarmTask } from './manager.ts';
@@ -87,6 +88,7 @@ function buildSlot(name: string, newestFirst: readonly SlotTask[], managerProble
       ? details.networks
       : addAliases(details.networks, listTaskNetworks(resolved), container.state);
 
+  // Of the tasks that have not started, only those that would replace the shown one matter.
   const waiting = newestFirst.filter(
     (task) => task.details.container.state === 'created' && createdAtOf(task) >= createdAtOf(shown),
   );

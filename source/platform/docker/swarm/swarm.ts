@@ -102,6 +102,7 @@ function excludeRemoteTasks(sampler: UsageSampler, isRemote: (id: string) => boo
   return {
     ...sampler,
     async sample(containers) {
+      // Every container first gets the error, which a real sample then replaces.
       const fallbacks = containers.map(({ id }) => [id, remoteNodeError] as const);
       const samples = await sampler.sample(containers.filter(({ id }) => !isRemote(id)));
       return new Map([...fallbacks, ...samples]);
@@ -109,6 +110,7 @@ function excludeRemoteTasks(sampler: UsageSampler, isRemote: (id: string) => boo
   };
 }
 
+/** Returns why an action cannot be applied to a slot, or could not be undone; null if it can, or if this is no slot. */
 function explainRefusal(slot: SwarmSlot | undefined, action: string): string | null {
   if (slot === undefined) return null;
 
