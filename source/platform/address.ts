@@ -1,4 +1,7 @@
-/** Parses the addresses of platforms, and finds those at which a container engine may be listening. */
+/**
+ * Parses the addresses of platforms, and finds those at which a container engine may be listening. The file ends with
+ * small helpers for files, sockets and network interfaces that the platforms share.
+ */
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -67,6 +70,7 @@ export function parseEngineHostname(address: string): string | null {
 /** Parses `ssh://[user@]host[:port][/socket]` into ssh arguments. @throws StackError `usage` */
 export function parseSshAddress(address: string): { login: readonly string[]; host: string; socket: string | null } {
   const form = /^ssh:\/\/(?:(\w[\w.@+-]*)@)?(?:(\w[\w.-]*)|\[([\da-fA-F:.]+)\])(?::(\d{1,5}))?(\/[^:\n]*)?$/;
+  // A user name may contain `@`, which a URL writes as `%40`.
   const [whole, user, name, ipv6 = '', port, path = '/'] = form.exec(address.replaceAll('%40', '@')) ?? [];
   // The error omits the address because it may contain a password.
   if (whole === undefined || Number(port) > 65_535) {
@@ -175,6 +179,7 @@ function normalizeEngineAddress(text: string, isTlsRequested: boolean): string {
   return `tcp://${url.hostname}:${port || dockerPorts.plain}`;
 }
 
+/** Returns the string under these nested keys of a JSON text; null if there is none, or if the text is invalid. */
 function jsonStringAt(json: string | null, path: readonly string[]): string | null {
   try {
     const value: unknown = path.reduce((parent, key) => parent?.[key], JSON.parse(json ?? 'null'));

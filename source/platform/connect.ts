@@ -26,6 +26,7 @@ export async function connectPlatform({ host, env }: Options): Promise<Platform>
   const { connectEngines } = await import('./docker/connect.ts');
   return connectEngines({ host, env }).catch(async (error: unknown) => {
     if (host !== null || !(error instanceof StackError) || error.code !== 'no-engine') throw error;
+    // No engine was named and none was found, so suggest giving a server's address instead.
     const { suggestAddresses } = await import('./static/env-addresses.ts');
     const suggestions = await suggestAddresses(env);
     throw new StackError(error.code, `${error.message}; ${suggestions}`, { cause: error.cause });

@@ -20,6 +20,7 @@ export function isPublishedAt(details: ContainerDetails, reference: string, engi
   // A stopped container still lists its port, which another program may have taken.
   if (address === null || details.container.startedAt === null) return false;
 
+  /** Lists the host names under which the user can reach a port that is bound to this address. */
   function listHosts(boundTo: string): readonly string[] {
     if (wildcardHosts.includes(boundTo))
       return engineHost === null ? [...loopbackHosts, ...wildcardHosts] : [engineHost];

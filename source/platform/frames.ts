@@ -1,3 +1,5 @@
+/** Splits an engine's log stream into its messages. In a flood of log lines this is a hot path, so it avoids copying. */
+
 /**
  * Receives one engine message: a timestamp followed by a line or part of a line. The bytes are valid only during the
  * call. `skipped` is the number of bytes truncated from the end.
@@ -23,6 +25,10 @@ const maxKeptLength = 128 * 1024;
 /** No engine sends a frame this long, so a header with a greater length is invalid. */
 const maxValidLength = 16 * 1024 * 1024;
 
+const stdoutStreamId = 1;
+const highestStreamId = 3;
+
+/** What `continueFrame` returns if it has no offset to return. */
 const chunkUsedUp = -1;
 const badHeader = -2;
 
@@ -37,7 +43,7 @@ export function createFrameReader(onMessage: LogMessageCallback): FrameReader {
   /** Bytes of the incomplete frame in `carry`, including its header. */
   let carryLength = 0;
   /** Bytes of the incomplete frame that remain to be discarded. */
-  let toSkip = 0;
+  let bytesLeftToSkip = 0;
   /** The total number of bytes by which the incomplete frame exceeds `maxKeptLength`. */
   let skipped = 0;
 
@@ -63,7 +69,7 @@ export function createFrameReader(onMessage: LogMessageCallback): FrameReader {
       if (length < 0) return badHeader;
 
       skipped = Math.max(0, length - maxKeptLength);
-      toSkip = skipped;
+      bytesLeftToSkip = skipped;
     }
 
     const end = headerLength + readPayloadLength(carry, 0) - skipped;
@@ -71,12 +77,12 @@ export function createFrameReader(onMessage: LogMessageCallback): FrameReader {
     appendToCarry(chunk, at, at + taken);
     at += taken;
 
-    const dropped = Math.min(toSkip, chunk.length - at);
-    toSkip -= dropped;
+    const dropped = Math.min(bytesLeftToSkip, chunk.length - at);
+    bytesLeftToSkip -= dropped;
     at += dropped;
-    if (carryLength < end || toSkip > 0) return chunkUsedUp;
+    if (carryLength < end || bytesLeftToSkip > 0) return chunkUsedUp;
 
-    onMessage(carry[0] === 1 ? 'out' : 'err', carry, headerLength, end, skipped);
+    onMessage(carry[0] === stdoutStreamId ? 'out' : 'err', carry, headerLength, end, skipped);
     carryLength = 0;
     skipped = 0;
     return at;
@@ -91,7 +97,7 @@ export function createFrameReader(onMessage: LogMessageCallback): FrameReader {
       if (length < 0) return at;
       const end = at + headerLength + length;
       if (end > size) break;
-      onMessage(chunk[at] === 1 ? 'out' : 'err', chunk, at + headerLength, end, 0);
+      onMessage(chunk[at] === stdoutStreamId ? 'out' : 'err', chunk, at + headerLength, end, 0);
       at = end;
     }
 
@@ -122,7 +128,7 @@ export function createFrameReader(onMessage: LogMessageCallback): FrameReader {
 function readPayloadLength(bytes: Uint8Array, at: number): number {
   const stream = bytes[at] as number;
   const padding = (bytes[at + 1] as number) + (bytes[at + 2] as number) + (bytes[at + 3] as number);
-  if (stream > 3 || padding > 0) return -1;
+  if (stream > highestStreamId || padding > 0) return -1;
 
   // The length is a big-endian 32-bit integer. Shifting its high byte could make it negative.
   const high = bytes[at + 4] as number;

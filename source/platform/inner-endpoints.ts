@@ -49,5 +49,6 @@ export async function openInnerEndpoint(
   }
 
   const dial = async () => (await connectDirectly()) ?? platform.exec(id, argv);
+  // A socket has no port. The 0 is only the key under which this tunnel is reused.
   return toEndpoint(await ensureExecTunnel(platform, id, 0, dial));
 }

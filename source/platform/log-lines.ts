@@ -52,7 +52,7 @@ export async function streamLogLines(
       if (!consumer.mayContinue(chunk.length)) return;
     }
   } catch (cause) {
-    if (cause instanceof TypeError) throw cause;
+    if (cause instanceof TypeError) throw cause; // a bug of ours, and not a broken stream
     throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
   }
   // The last line may lack a line break.
@@ -81,6 +81,7 @@ function createLineSplitter(isFramed: boolean, onLine: (line: string) => void): 
 function parseTimedLine(line: string): TimedLine | null {
   const space = line.indexOf(' ');
   const stamp = line.slice(0, Math.max(0, space));
-  const at = Date.parse(stamp) + Number(`0.${/\.\d{3}(\d+)/.exec(stamp)?.[1] ?? 0}`);
+  const digitsBelowMs = /\.\d{3}(\d+)/.exec(stamp)?.[1] ?? 0;
+  const at = Date.parse(stamp) + Number(`0.${digitsBelowMs}`);
   return Number.isNaN(at) ? null : { at, text: line.slice(space + 1).trimEnd() };
 }

@@ -1,3 +1,7 @@
+/**
+ * The contract that every platform implements: `Platform`, and the optional `Capabilities`. The helpers at the end tell a
+ * platform that failed to answer from one that answered "there is no such thing".
+ */
 import type { Duplex, Readable } from 'node:stream';
 import { fallbackOnStackError, type Problem, StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
@@ -54,6 +58,7 @@ type MemberEndpoints = {
   readonly postgres: { readonly endpoint: Endpoint | null } | null;
 };
 
+/** Returns the health of the tunnels through which a member, and the PostgreSQL that it manages, are reached. */
 export function listTunnelsOf({ endpoint, postgres }: MemberEndpoints): readonly TunnelHealth[] {
   const endpoints = [endpoint, postgres?.endpoint].filter((candidate) => candidate != null);
   const tunnels = endpoints.filter(({ via }) => isTunnel(via)).map(({ port }) => tunnelHealthByPort.get(port));
@@ -334,6 +339,7 @@ export function isNotFoundError(error: unknown): boolean {
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;
 }
 
+/** Rethrows an error of `runSidecar`, with a mark that says that the helper's command has certainly not run. */
 export function throwAsNotStarted(error: unknown): never {
   throw error instanceof StackError ? Object.assign(error, { wasHelperNotStarted: true }) : error;
 }
@@ -345,7 +351,7 @@ export const wasHelperNotStarted = (error: unknown): error is StackError =>
  * Matches status 500 errors that a retry would not fix: a path through a file (tested on Docker 20.10), a missing or
  * incompatible `ps` on the host (moby, daemon/top_unix.go), and Podman without an event log (libpod/events/nullout.go).
  */
-const definiteAnswer = /not a directory|(?:^|[\s"])ps: |\bps output\b|cannot read events with/;
+const permanentErrorPattern = /not a directory|(?:^|[\s"])ps: |\bps output\b|cannot read events with/;
 /** The engine's answer for the log of a container with a logging driver such as `none` (moby daemon/logs.go). */
 const httpNotImplemented = 501;
 
@@ -358,7 +364,7 @@ export function isFailedRequest(error: unknown): error is StackError {
   if (['timeout', 'closed', 'garbage', 'no-engine'].includes(error.kind)) return true;
   if (error.kind === 'not-running') return false;
   const { statusCode = 0, message = '' } = (error.cause ?? error) as { statusCode?: number; message?: string };
-  return statusCode >= 500 && statusCode !== httpNotImplemented && !definiteAnswer.test(message);
+  return statusCode >= 500 && statusCode !== httpNotImplemented && !permanentErrorPattern.test(message);
 }
 
 /**

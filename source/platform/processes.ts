@@ -60,6 +60,7 @@ export type ProcessActivity = {
 const activityPattern = /^.*\) (\w)(?: \S+){10} (\d+) (\d+) /s;
 /** USER_HZ is 100 on every architecture that Node.js supports (include/asm-generic/param.h). */
 const tickMs = 10;
+const tracingStopState = 't';
 
 /** Reads a local process and its descendants. One that has exited or is hidden counts as idle. */
 export async function readProcessActivity(pid: number | string): Promise<ProcessActivity> {
@@ -69,7 +70,7 @@ export async function readProcessActivity(pid: number | string): Promise<Process
   const children = (await listChildren(pid)) ?? [];
   const descendants = await Promise.all(children.map(readProcessActivity));
   return {
-    isTraced: state === 't' || descendants.some(({ isTraced }) => isTraced),
+    isTraced: state === tracingStopState || descendants.some(({ isTraced }) => isTraced),
     cpuMs: descendants.reduce((sum, { cpuMs }) => sum + cpuMs, ownMs),
   };
 }
@@ -91,7 +92,8 @@ export async function readProcessEnvironment(
   const command = ['sh', '-c', `{ ${script}; } 2>/dev/null`, argv.join(' ')];
   const { exitCode, output } = await requireCapability(platform, 'control').command(id, command, { user: owner });
   if (exitCode !== 0) return null;
-  const pairs = output.split('\0').map((text) => [text.split('=', 1)[0] ?? '', text.slice(text.indexOf('=') + 1)]);
+  const assignments = output.split('\0');
+  const pairs = assignments.map((text) => [text.split('=', 1)[0] ?? '', text.slice(text.indexOf('=') + 1)]);
   return Object.fromEntries(pairs.filter(([name]) => name !== ''));
 }
 
@@ -181,7 +183,10 @@ function parseHexAddress(hex: string): string | null {
 export const parsePeerAddresses = (text: string): readonly string[] =>
   parseTcpConnections(text).map(({ peer }) => peer);
 
-/** Captures the local port of an open connection, and then `ato`, `quick << 1 | pingpong` and `cwnd` (proc_net_tcp.rst). */
+/**
+ * Captures the local port of an open connection, and then three fields (proc_net_tcp.rst): `ato` (the delay of an ACK),
+ * `quick << 1 | pingpong` (its lowest bit says that the two ends take turns), and `cwnd` (the congestion window).
+ */
 const acknowledgementFields = /^ *\d+: \w+:(\w{4}) \S+ 0[18](?: +\S+){9} +(\d+) +(\d+) +(\d+)/gm;
 const initialCongestionWindow = 10;
 
@@ -192,6 +197,7 @@ const initialCongestionWindow = 10;
 export function countUnansweredConnections(text: string): number {
   const listening = parseListeningPorts(text, { includesLoopback: true });
   return [...text.matchAll(acknowledgementFields)].filter(([, port = '', ato, quickAndPingpong, window]) => {
+    // The congestion window grows only when the server sends data.
     const hasReplied = Number(quickAndPingpong) % 2 === 1 || Number(window) > initialCongestionWindow;
     return listening.includes(Number.parseInt(port, 16)) && Number(ato) > 0 && !hasReplied;
   }).length;

@@ -16,10 +16,12 @@ export type Stall = {
   readonly isSpinning?: boolean;
 };
 
+/** The connections that wait at one port, in one sample of the socket table. */
 type Queue = Pick<Stall, 'port' | 'count' | 'kind'> & {
   /** The clients that the table shows. A connection that was reset keeps its place in the queue, but has no row. */
   readonly peers: ReadonlySet<string>;
 };
+/** A queue has stood still from `since` on. `hasMoved` says whether it moved between the last two samples. */
 type WatchedQueue = Queue & { readonly since: number; readonly hasMoved: boolean };
 
 /** How long a queue must stand still to be a stall. `unread` needs less time, because its clients have already timed out. */
@@ -51,6 +53,7 @@ function hasQueueMoved(previous: Queue, current: Queue): boolean {
   if (current.count < previous.count) return true;
 
   const hasAnyLeft = [...previous.peers].some((peer) => !current.peers.has(peer));
+  // A client that has gone may have been reset, and then still counts. Only a count that falls short proves an accept.
   const arrivals = [...current.peers].filter((peer) => !previous.peers.has(peer));
   return hasAnyLeft && current.count < previous.count + arrivals.length;
 }
@@ -61,9 +64,11 @@ function findDebugger(rows: readonly SocketRow[], stalledPort: number): Stall['d
   const others = rows.filter((row) => row.state === 'established' && row.isAccepted && row.port !== stalledPort);
   const serverPorts = others.map(({ port, peerPort }) => (listening.has(port) ? port : peerPort));
   if (serverPorts.some((port) => debuggerPorts.includes(port))) return 'attached';
-  return others.some(({ port, peerAddress }) => listening.has(port) && !isLoopback(peerAddress)) ? 'possible' : 'none';
+  const hasOutsideClient = others.some(({ port, peerAddress }) => listening.has(port) && !isLoopback(peerAddress));
+  return hasOutsideClient ? 'possible' : 'none';
 }
 
+/** Follows one container's queues from sample to sample. Its public fields describe the last sample that `add` got. */
 export class QueueHistory {
   stalls: readonly Stall[] = [];
   /** A queue has not been seen to move, but has not yet lasted long enough to be a stall. */

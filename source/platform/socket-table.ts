@@ -26,7 +26,10 @@ const states: Readonly<Record<string, SocketRow['state']>> = {
   '01': 'established',
   '08': 'closed-by-peer',
 };
-/** The queue and the inode are optional, because the last row of a partial read may be cut off. */
+/**
+ * Matches `1: 0100007F:D2A4 0100007F:1538 01 00000000:00000000 00:00000000 00000000 999 0 41523`.
+ * The queue and the inode are optional, because the last row of a partial read may be cut off.
+ */
 const socketPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) (\w\w) (?:\w+:(\w{8}) \S+ \S+ +\d+ +\d+ (\d+))?/gm;
 /** Captures the interface, the destination and the mask of a row of /proc/net/route (net/ipv4/fib_trie.c). */
 const routePattern = /^(\S+)\t([0-9A-F]{8})(?:\t\S+){5}\t([0-9A-F]{8})\t/gm;
@@ -35,7 +38,7 @@ const resolverAddress = '127.0.0.11';
 
 export const isLoopback = (address: string): boolean => address === '::1' || address.startsWith('127.');
 
-/** Each 32-bit group is in the host's byte order, which is taken to be little-endian. */
+/** Each 32-bit group is in the host's byte order, which is taken to be little-endian. `::ffff:1.2.3.4` gives `1.2.3.4`. */
 function parseAddress(hex: string): string {
   const bytes = Buffer.from(hex.replace(/^0{16}FFFF0000/, ''), 'hex').swap32();
   if (bytes.length === 4) return bytes.join('.');
@@ -88,7 +91,10 @@ type Network = {
   readonly hasOnlyRefused: boolean;
 };
 
-/** A listener at `::` also takes IPv4, unless it has set IPV6_V6ONLY (ipv6(7)). /proc does not show that option. */
+/**
+ * Returns what a listener's address confines it to; null if published ports reach it. A listener at `::` also takes IPv4,
+ * unless it has set IPV6_V6ONLY (ipv6(7)). /proc does not show that option, so refused connections are its only sign.
+ */
 function findScope(address: string, { routeTable, hasOnlyRefused }: Network): ConfinedPort['scope'] | null {
   if (isLoopback(address)) return 'loopback';
   if (address === '::') return hasOnlyRefused ? 'ipv6' : null;

@@ -33,7 +33,9 @@ const maxWaitMs = stallMs.unaccepted + pauseMs.undecided;
 /** The CPU share that suggests a busy loop. A loop reaches it even on a loaded machine; a file watcher usually does not. */
 const spinningShare = 0.2;
 
+/** `read` takes a full sample. Between two reads, `mayHaveChanged` tells from cheap counters whether another is needed. */
 export class SocketWatch {
+  /** At the last read, the container "served": it listened on a port at which its clients can reach it. */
   isServed = false;
   /** When the container last resumed serving, by this machine's clock; 0 if it never has. */
   recoveredAt = 0;
@@ -42,13 +44,17 @@ export class SocketWatch {
   /** The time of the first read, by the engine's clock; undefined once the container has been seen to serve. */
   unservedSince: number | undefined;
   #queues = new QueueHistory();
-  #last: WatchedListeners | null = null;
+  /** The result of the last successful `read`; null before the first. */
+  #lastListeners: WatchedListeners | null = null;
+  /** When the socket tables were last parsed, by this machine's clock. */
   #readAt = 0;
   /** The connections that the container has received since it started. Null if unknown. */
   #arrivalCount: number | null = null;
+  /** What `hasOnlyRefused` returned then. A change can alter whether a port counts as confined to IPv6. */
   #hasOnlyRefused = false;
   /** The CPU time of its processes when connections began to wait. */
   #firstSample: Readonly<{ at: number; cpuMs: number }> | null = null;
+  /** The number of its TCP sockets at the last read; while it keeps serving, the lowest number seen. Null if remote. */
   #socketCount: number | null = null;
 
   /** Its sockets can be counted without starting a process in the container. */
@@ -61,6 +67,7 @@ export class SocketWatch {
     return this.unservedSince !== undefined && this.#arrivalCount === 0;
   }
 
+  /** Connections are waiting, and it is too early to tell whether the server is busy or hung. */
   get isUndecided(): boolean {
     return this.#queues.isUndecided;
   }
@@ -82,20 +89,20 @@ export class SocketWatch {
     const count = platform.local && pid !== null ? countTcpSockets(pid) : null;
     const readOnce = async (): Promise<WatchedListeners> =>
       pid === null || count === null
-        ? this.#parse(await readRemoteTables(platform, container.id, ['snmp', 'route']))
+        ? this.#recordSample(await readRemoteTables(platform, container.id, ['snmp', 'route']))
         : this.#readLocal(pid, isEnough);
 
     try {
       let listeners = await readOnce();
       const deadline = Date.now() + maxWaitMs;
-      while (this.#last === null && this.isUndecided && Date.now() < deadline) {
+      while (this.#lastListeners === null && this.isUndecided && Date.now() < deadline) {
         await sleep(pauseMs.undecided);
         listeners = await readOnce();
       }
       const staysServed = this.isServed && isServed(container, listeners);
       this.#noteServed(isServed(container, listeners), now);
       this.#socketCount = count !== null && staysServed ? Math.min(count, this.#socketCount ?? count) : count;
-      this.#last = listeners;
+      this.#lastListeners = listeners;
       return listeners;
     } catch (error) {
       // What the queues have done meanwhile is unknown.
@@ -107,7 +114,7 @@ export class SocketWatch {
 
   /** Cheaply tests whether `read` may give a new result. Without traffic it reads only counters. Always false if remote. */
   async mayHaveChanged(pid: number | null): Promise<boolean> {
-    if (pid === null || this.#socketCount === null || this.#last === null) return false;
+    if (pid === null || this.#socketCount === null || this.#lastListeners === null) return false;
 
     // Connections come and go, so a port that is served has closed only if there are fewer sockets than ever before.
     const count = countTcpSockets(pid) ?? 0;
@@ -119,11 +126,11 @@ export class SocketWatch {
     if (!this.#mayHaveQueue(counters)) return false;
 
     const listeners = await this.#readLocal(pid, () => false).catch(fallbackOnStackError(null));
-    return this.isUndecided || JSON.stringify(listeners?.stalls) !== JSON.stringify(this.#last.stalls);
+    return this.isUndecided || JSON.stringify(listeners?.stalls) !== JSON.stringify(this.#lastListeners.stalls);
   }
 
   #noteServed(isServedNow: boolean, now: number): void {
-    if (isServedNow && !this.isServed && this.#last !== null) this.recoveredAt = Date.now();
+    if (isServedNow && !this.isServed && this.#lastListeners !== null) this.recoveredAt = Date.now();
     if (isServedNow) this.closedAt = null;
     else if (this.isServed) this.closedAt = now;
     this.isServed = isServedNow;
@@ -131,6 +138,7 @@ export class SocketWatch {
     this.unservedSince = wasEverServed ? undefined : (this.unservedSince ?? now);
   }
 
+  /** Whether connections were waiting at the last sample, or new ones have arrived since. */
   #mayHaveQueue(counters: string): boolean {
     return this.#queues.hasWaiting || parseTcpCounters(counters).arrivalCount !== (this.#arrivalCount ?? 0);
   }
@@ -143,8 +151,9 @@ export class SocketWatch {
       const listeners = parseAddresses(summary + tables, parseSocketRows(tables));
       return isEnough(listeners) && listeners.confined.every(({ scope }) => scope === 'loopback');
     };
+    // A queue shows only in the rows of the connections, which follow the listeners.
     const tables = await readLocalTables(pid, this.#mayHaveQueue(counters) ? 'all' : canStop);
-    const listeners = this.#parse(summary + tables);
+    const listeners = this.#recordSample(summary + tables);
     return { ...listeners, stalls: await this.#addActivity(pid) };
   }
 
@@ -162,7 +171,8 @@ export class SocketWatch {
     return stalls.map((stall) => ({ ...stall, isSpinning, debugger: isTraced ? 'attached' : stall.debugger }));
   }
 
-  #parse(text: string): WatchedListeners {
+  /** Parses the joined texts of /proc/net's tables, counters and routes, and adds them to the history of the queues. */
+  #recordSample(text: string): WatchedListeners {
     this.#readAt = Date.now();
     this.#hasOnlyRefused = hasOnlyRefused(text);
     this.#arrivalCount = parseTcpCounters(text).arrivalCount;
@@ -172,6 +182,7 @@ export class SocketWatch {
   }
 }
 
+/** Whether the container has refused a connection, and has never completed one. */
 function hasOnlyRefused(counters: string): boolean {
   const { arrivalCount, resetCount } = parseTcpCounters(counters);
   return arrivalCount === 0 && resetCount !== 0;

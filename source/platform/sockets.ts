@@ -40,6 +40,7 @@ function parseCounter(text: string, pattern: RegExp): number | null {
 const readCounter = (pid: number, file: string, pattern: RegExp): number | null =>
   parseCounter(readLocalFile(pid, file), pattern);
 
+/** `family` is the suffix of the file names in /proc/net: '' for IPv4, and '6' for IPv6. */
 const countInUse = (pid: number, family: string): number | null =>
   readCounter(pid, `sockstat${family}`, /^TCP6?: inuse (\d+)/m);
 
@@ -76,6 +77,7 @@ export async function readListeners(
 export async function readRemoteTables(platform: Platform, id: string, more: readonly string[] = []): Promise<string> {
   const paths = ['tcp', 'tcp6', ...more].map((file) => `/proc/net/${file}`);
   const { output } = await requireCapability(platform, 'control').command(id, ['cat', ...paths]);
+  // `cat` also fails if only one file is missing, so look for the heading of a table instead of at the exit code.
   if (!output.includes('local_address'))
     throw new StackError('precondition', 'its sockets are on another machine, and `cat` cannot run in its container');
   return output;

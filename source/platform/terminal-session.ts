@@ -7,7 +7,7 @@
  * Perl. Otherwise, children are ended before their parents.
  *
  * PostgreSQL also takes an exit status above 1 for a crash. There, the parent of a job that outlives the console becomes
- * its keeper: it lets the exec's first process exit, passes to PID 1 in the job's place, and exits with 0 after the job.
+ * the job's "keeper": it lets the exec's first process exit, passes to PID 1 in the job's place, and exits with 0 after the job.
  */
 import { StackError } from '../base/errors.ts';
 import type { ConsoleUndo } from './faults/undo-steps.ts';
@@ -16,7 +16,8 @@ import { type Platform, requireCapability } from './platform.ts';
 /**
  * Perl code that calls prctl(PR_SET_CHILD_SUBREAPER), which a shell cannot do; the setting survives execve (prctl(2)).
  * It forks first, because the engine's exec session lasts as long as its first process. That process exits when the
- * child does, or earlier with the status that the child prints.
+ * child does, or earlier with the status that the child prints. `%calls` has prctl's system call number for each
+ * architecture, and 36 is PR_SET_CHILD_SUBREAPER.
  */
 const adoptScript = `pipe(STATUS, REPORT) && defined($child = fork) or exit 1;
 if ($child) {
@@ -33,7 +34,15 @@ $call && syscall($call, 36, 1, 0, 0, 0) == 0 or exit 1; exec @ARGV if @ARGV`;
 export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 'perl', '-MConfig', '-e', adoptScript];
 
 /**
- * Defines `end_below PID ADOPTS`, which fails if a descendant remains. The fields are those of proc_pid_stat(5).
+ * Shell functions that end a console's processes. They are passed on in the variable PAWS_TOP_END.
+ *
+ * - `read_stat PID` sets variables from proc_pid_stat(5). `nohup` is 1 if the process ignores SIGHUP.
+ * - `list_pairs` sets `pairs` to the `PID:PARENT` of each process that may be ended, and `parents` to every parent.
+ * - `signal_below PID GROUP NAME` signals the descendants of that process. SIGCONT stands for "do not end it yet".
+ * - `end_below PID ADOPTS` repeats that for 15 rounds of 0.2 s, and fails if a descendant remains. It sends SIGHUP, and
+ *   from round 10 on SIGKILL. While `together` is false, a parent is not ended before its children.
+ *
+ * `end_below` follows these rules:
  *
  * - Like a closing terminal, it spares what was started with nohup, and daemons. Node.js stops ignoring SIGHUP, so such
  *   a job is also recognised by its streams, which nohup takes off the terminal.
@@ -91,6 +100,9 @@ end_below() {
 } 2>/dev/null`;
 
 /**
+ * Shell functions for the jobs that outlive a console below PostgreSQL (see the header). `leave_shell` is the exit trap
+ * of an interactive shell: it ends the shell's jobs, and then keeps or awaits those that remain.
+ *
  * - `become_keeper RELEASE` replaces the shell, which drops its job control and its token. RELEASE ends the exec.
  * - Within a trap, a bare `return` would give the status from before the trap (POSIX, return).
  * - `wait` knows only the shell's own jobs, but a shell reaps every child while it waits for a subshell.
@@ -147,7 +159,10 @@ exit $code`;
   return [...(adoptsOrphans ? adoptOrphansCommand : []), ...shell, '-c', script, 'paws-top', functions, ...argv];
 }
 
-/** `read` drops the null bytes between a command line's arguments. */
+/**
+ * Finds the supervisor with the token $1, and ends its descendants unless they may finish ($3). Prints `ended`, `running`
+ * or `absent`. `read` drops the null bytes between a command line's arguments.
+ */
 const endScript = `${endFunctions}
 for path in /proc/[0-9]*; do
   { read -r line <$path/cmdline; } 2>/dev/null && [ "\${line##*# paws-top }" = "$1" ] || continue
@@ -156,7 +171,7 @@ for path in /proc/[0-9]*; do
 done
 echo absent`;
 
-/** Returns null if it had ended already. @throws StackError `rejected.undo-ineffective` while it runs */
+/** Ends a console and says so; null if it had ended already. @throws StackError `rejected.undo-ineffective` while it runs */
 export async function endTerminalSession(platform: Platform, undo: ConsoleUndo): Promise<string | null> {
   const { container, name, shell, token, adoptsOrphans, mayFinish } = undo;
   const state = (await platform.inspect(container))?.container.state;

@@ -20,6 +20,7 @@ type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> }
 /** How long an unused exec stream is kept: long enough for the next poll to use it. */
 const spareMs = 1_200;
 
+/** Each platform's open tunnels, by `CONTAINER:PORT`. */
 const tunnels = new WeakMap<Platform, Map<string, Promise<Tunnel>>>();
 /** The functions that close each container's tunnels. An unclosed tunnel would keep its whole platform object in memory. */
 const closersByContainer = new Map<string, Set<() => void>>();
@@ -35,7 +36,7 @@ const forwarderCheckTimeoutMs = 3_000;
 export async function canForwardPorts(platform: Platform, { container, pid }: ContainerDetails): Promise<boolean> {
   const checks = forwarderChecks.get(platform) ?? new Map<string, Promise<boolean>>();
   forwarderChecks.set(platform, checks);
-  const run = `${container.id} ${pid}`;
+  const runKey = `${container.id} ${pid}`;
 
   async function lookForPrograms(): Promise<boolean> {
     const script = 'command -v bash || command -v socat || command -v nc || command -v busybox || exit 127';
@@ -46,10 +47,11 @@ export async function canForwardPorts(platform: Platform, { container, pid }: Co
     return result?.exitCode !== 127 && !result?.output.includes('executable file not found');
   }
 
-  const known = checks.get(container.image) ?? checks.get(run);
+  const known = checks.get(container.image) ?? checks.get(runKey);
+  // Nothing can run in a paused container, so its programs stay unknown, as they do after the timeout below.
   if (known === undefined && container.state !== 'running') return true;
   const check = known ?? lookForPrograms();
-  if (known === undefined) checks.set(run, check);
+  if (known === undefined) checks.set(runKey, check);
   return withTimeout(check, forwarderCheckTimeoutMs, () => true);
 }
 
@@ -101,12 +103,15 @@ function close({ server, sockets }: TunnelListener): void {
 async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
   const { openPrivateListener } = await import('./listeners/private-listener.ts');
   const sockets = new Set<Socket>();
-  // Give each new exec stream to the oldest waiting socket, not to the one that requested it. Otherwise, on an engine
-  // slower than the clients' timeout, no client would ever connect, and their retries would keep the engine slow.
+  // The clients that have no exec stream yet, the oldest first, each with the data that it has sent so far.
   const waiting = new Map<Socket, Readable>();
   const spareStreams = new Set<Duplex>();
   let pendingDials = 0;
 
+  /**
+   * Gives an exec stream to the oldest waiting socket, not to the one that requested it. Otherwise, on an engine slower
+   * than the clients' timeout, no client would ever connect, and their retries would keep the engine slow.
+   */
   function offer(stream: Duplex): void {
     const [oldest] = waiting;
     if (oldest !== undefined) {
@@ -128,7 +133,7 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
     }, spareMs).unref();
   }
 
-  function fail(error: unknown): void {
+  function handleFailedDial(error: unknown): void {
     debug?.writeError('route', `the tunnel on local port ${port} cannot reach its container`, error);
     if (isFailedRequest(error)) health.failToOpen(error);
     // The oldest sockets keep waiting, one for each dial that may still succeed.
@@ -149,7 +154,7 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
       offer(await dial());
       return true;
     } catch (error) {
-      fail(error);
+      handleFailedDial(error);
       return !isFailedRequest(error);
     }
   }
@@ -166,12 +171,12 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
 
     const [ready] = spareStreams;
     if (ready !== undefined && spareStreams.delete(ready)) offer(ready);
-    if (pendingDials >= waiting.size) return;
+    if (pendingDials >= waiting.size) return; // a stream is already on its way for every waiting client
 
     pendingDials++;
     dial()
       .finally(() => pendingDials--)
-      .then(offer, fail);
+      .then(offer, handleFailedDial);
   });
   const health = new TunnelHealthTracker({ port, name: 'the tunnel through exec', check });
   server.on('close', () => {

@@ -38,7 +38,8 @@ class Chain {
   readonly #program: string;
   readonly #table: Table;
   readonly #hook: Hook;
-  #variant: string | null = null;
+  /** The backend of iptables that has accepted the chain, `nft` or `legacy`; null until the chain exists. */
+  #backend: string | null = null;
 
   constructor(program: 'iptables' | 'ip6tables', table: Table, hook: Hook) {
     this.#hook = hook;
@@ -51,20 +52,22 @@ class Chain {
     if (rules.length === 0) return;
     const name = relayChains[this.#hook];
     const lines = rules.map((rule) => `-I ${name} 1 ${rule}`);
-    if (this.#variant !== null) return this.#restore(this.#variant, lines);
+    if (this.#backend !== null) return this.#restore(this.#backend, lines);
 
     const withChain = [`:${name} - [0:0]`, ...lines, `-I ${this.#hook} 1 -j ${name}`];
+    // The kernel may support only one of the two backends.
     await this.#restore('nft', withChain).catch(() => this.#restore('legacy', withChain));
   }
 
+  /** Makes packets skip all the rules that the chain has so far. */
   async bypass(): Promise<void> {
-    if (this.#variant !== null) await this.insert(['-j RETURN']);
+    if (this.#backend !== null) await this.insert(['-j RETURN']);
   }
 
-  async #restore(variant: string, lines: readonly string[]): Promise<void> {
+  async #restore(backend: string, lines: readonly string[]): Promise<void> {
     const input = `*${this.#table}\n${lines.join('\n')}\nCOMMIT\n`;
-    await run(`${this.#program}-${variant}-restore`, ['-w', '5', '--noflush'], input);
-    this.#variant = variant;
+    await run(`${this.#program}-${backend}-restore`, ['-w', '5', '--noflush'], input);
+    this.#backend = backend;
   }
 }
 

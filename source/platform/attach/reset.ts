@@ -38,6 +38,7 @@ const matchOwnSyn = ({ localAddress, localPort }: OpenSocket): string =>
   `-o lo -d ${localAddress} -p tcp --dport ${localPort} --syn -m owner --gid-owner ${relayGroupId}`;
 /** Gives the SYN of step 2 its own conntrack zone. In the default zone, it would be dropped as a duplicate connection. */
 const formatZone = (socket: OpenSocket): string => `${matchOwnSyn(socket)} -j CT --zone ${relayGroupId}`;
+/** Makes the SYN of step 2 appear to come from the server. */
 const formatSource = (socket: OpenSocket): string => `${matchOwnSyn(socket)} -j SNAT --to-source ${serverOf(socket)}`;
 const serverOf = ({ address, port }: OpenSocket): string =>
   address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
@@ -49,7 +50,7 @@ export async function resetSockets(sockets: readonly OpenSocket[]): Promise<numb
   await insertRules(filterChains, remaining, formatRejection);
   await resetClientEnds(remaining).catch(ignoreError('reset idle connections'));
   const lingering = await resetServerEnds(remaining);
-  followLingering(lingering).catch(ignoreError('reset connections at the server'));
+  resetServerEndsOnceClosed(lingering).catch(ignoreError('reset connections at the server'));
   return lingering.length;
 }
 
@@ -59,6 +60,7 @@ async function selectOpen(sockets: readonly OpenSocket[]): Promise<readonly Open
   return sockets.filter((socket) => openKeys.has(socketKeyOf(socket)));
 }
 
+/** Step 2. */
 async function resetClientEnds(sockets: readonly OpenSocket[]): Promise<void> {
   await insertRules(zoneChains, sockets, formatZone);
   // Handle one server at a time, because connections to different servers can have the same local port.
@@ -69,7 +71,7 @@ async function resetClientEnds(sockets: readonly OpenSocket[]): Promise<void> {
   }
 }
 
-/** Returns the sockets that it had to skip, because the client's end is still open. */
+/** Step 3. Returns the sockets that it had to skip, because the client's end is still open. */
 async function resetServerEnds(sockets: readonly OpenSocket[]): Promise<readonly OpenSocket[]> {
   const open = await selectOpen(sockets);
   const closed = sockets.filter((socket) => !open.includes(socket));
@@ -81,7 +83,8 @@ async function resetServerEnds(sockets: readonly OpenSocket[]): Promise<readonly
   return open;
 }
 
-async function followLingering(sockets: readonly OpenSocket[]): Promise<void> {
+/** Keeps trying step 3 for the sockets whose client has not used them yet. */
+async function resetServerEndsOnceClosed(sockets: readonly OpenSocket[]): Promise<void> {
   let lingering = sockets;
   while (lingering.length > 0) {
     await pause(lingeringCheckMs);

@@ -76,6 +76,7 @@ async function withoutUnreachablePorts(sign: FaultSign): Promise<FaultSign> {
  */
 async function injectFault(commands: FaultCommands, interrupt?: AbortSignal): Promise<InjectedFault> {
   const { name, run, sign, timeoutMs, isGradual } = commands;
+  // Aborting this ends the command if the observation stops, and ends the observation if the command fails.
   const ended = new AbortController();
   const signal = interrupt === undefined ? ended.signal : AbortSignal.any([interrupt, ended.signal]);
   let beganAt = Date.now();

@@ -120,7 +120,7 @@ function resolveUserCommands(fault: UserCommandFault, target: CommandTarget): Fa
  */
 export function describeSharedCommand(fault: PlatformFault, member: MemberName, context: CommandContext): string[] {
   if (fault.kind === 'command') return [];
-  function resolveRun(candidate: CommandTarget): string | null {
+  function resolveRunCommand(candidate: CommandTarget): string | null {
     try {
       return JSON.stringify(resolveFaultCommands(fault, candidate, context).run);
     } catch (error) {
@@ -130,8 +130,8 @@ export function describeSharedCommand(fault: PlatformFault, member: MemberName, 
   }
 
   const target = findMember(member, context);
-  const run = resolveRun(target);
-  const others = context.members.filter((other) => other !== target && resolveRun(other) === run);
+  const run = resolveRunCommand(target);
+  const others = context.members.filter((other) => other !== target && resolveRunCommand(other) === run);
   if (others.length === 0) return [];
 
   const names = formatList(others.map(({ name, system }) => `${name} (${system})`));

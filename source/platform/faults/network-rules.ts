@@ -5,10 +5,10 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { StackError } from '../../base/errors.ts';
 
-const cutChain = 'PAWS-TOP-CUT';
+const partitionChain = 'PAWS-TOP-CUT';
 const lossChain = 'PAWS-TOP-LOSS';
 const macChain = 'PAWS-TOP-MAC';
-const holeChain = 'PAWS-TOP-HOLE';
+const blackholeChain = 'PAWS-TOP-HOLE';
 const hostChain = 'PAWS-TOP-HOST';
 /** The handles that identify our qdiscs, the packet queues that tc attaches to an interface. */
 const delayQueue = '7a07';
@@ -56,9 +56,9 @@ export function partitionScript(peers: readonly PeerAddress[]): string {
     addresses.find((address) => !isIPv4(address) && !isIPv6(address)) ?? macs.find((mac) => !macPattern.test(mac));
   if (invalid !== undefined) throw new StackError('internal', `invalid address "${invalid}"`);
 
-  const addressScript = restoreBothFamilies(cutChain, addresses);
+  const addressScript = restoreBothFamilies(partitionChain, addresses);
   const macDrops = macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`);
-  const macRules = inChain(macChain, macDrops);
+  const macRules = formatChainRules(macChain, macDrops);
 
   // On a kernel without xt_mac, only the IP address rules apply.
   const macScript = macs.length === 0 ? '' : `restore ${macChain} "$ipv4" '${macRules}' INPUT >/dev/null; `;
@@ -88,7 +88,7 @@ function restoreBothFamilies(
 ): string {
   function restoreFamily(family: 'ipv4' | 'ipv6', ips: readonly string[]): string {
     if (ips.length === 0) return 'true';
-    const rules = inChain(chain, [...exemptRules, ...dropRules(ips)]);
+    const rules = formatChainRules(chain, [...exemptRules, ...dropRules(ips)]);
     const call = `restore ${chain} "$${family}" '${rules}'`;
     return hooks === undefined ? call : `${call} '${hooks}'`;
   }
@@ -116,23 +116,23 @@ while read -r _ _ _ peer _; do
   case " ${spared} " in *" $source "*) continue ;; esac
   [ -n "$source" ] || continue
   address=\${address#\\[}; address=\${address%%[]%]*}; address=\${address#::ffff:}
-  drops="-A ${holeChain} -p tcp -s $address --sport $source --dport $port -j DROP
--A ${holeChain} -p tcp -d $address --dport $source --sport $port -j DROP
+  drops="-A ${blackholeChain} -p tcp -s $address --sport $source --dport $port -j DROP
+-A ${blackholeChain} -p tcp -d $address --dport $source --sport $port -j DROP
 "
   case $address in *:*) six=$six$drops ;; *) four=$four$drops ;; esac
 done <<END
 $sockets
 END
 [ -n "$four$six" ] || ${mayBeNone} || { echo "no application is connected to port $port"; exit 1; }
-[ -z "$four" ] || restore ${holeChain} "$ipv4" "$four" || exit 1
-[ -z "$six" ] || restore ${holeChain} "$ipv6" "$six" || exit 1
+[ -z "$four" ] || restore ${blackholeChain} "$ipv4" "$four" || exit 1
+[ -z "$six" ] || restore ${blackholeChain} "$ipv6" "$six" || exit 1
 applied`;
 }
 
 /** Drops packets at random, independently in each direction. Loopback traffic is exempt. */
 export function packetLossScript(percent: number): string {
   const probability = requireInRange(percent, 0, 100) / 100;
-  const rules = inChain(lossChain, [
+  const rules = formatChainRules(lossChain, [
     '-i lo -j RETURN',
     '-o lo -j RETURN',
     `-m statistic --mode random --probability ${probability} -j DROP`,
@@ -158,12 +158,12 @@ export function packetDelayScript(ms: number, jitterMs: number): string {
 }
 
 /** Adds a qdisc to every interface except lo, as a child of our other qdisc if that one is already installed. */
-function queueScript(queue: string, handle: string, other: string): string {
+function queueScript(queue: string, handle: string, otherHandle: string): string {
   return `${scriptPrelude}
 for link in $(outer); do
   tc qdisc del dev $link root handle ${handle}: 2>/dev/null
   place=root
-  tc qdisc show dev $link root | grep -q " ${other}: " && place="parent ${other}:1"
+  tc qdisc show dev $link root | grep -q " ${otherHandle}: " && place="parent ${otherHandle}:1"
   tc qdisc add dev $link $place handle ${handle}: ${queue} || exit 1
 done
 applied`;
@@ -177,14 +177,14 @@ applied`;
 const resetBlockedScript = `
 reset_blocked() {
   # Only the resets may pass, so that a client that waits for an answer learns of them.
-  for chain in ${holeChain} ${cutChain}; do
+  for chain in ${blackholeChain} ${partitionChain}; do
     $variant -w 5 -I $chain -p tcp --tcp-flags RST RST -j RETURN 2>/dev/null
   done
   # A rule is "-A CHAIN -s ADDRESS/BITS", and for a black hole "-p tcp -m tcp --sport SOURCE --dport PORT".
   echo "$rules" | while read -r _ chain direction address _ _ _ _ _ source _ port _; do
     case "$chain $direction" in
-      '${holeChain} -s') filter="dst [\${address%/*}]:$source and sport = :$port" ;;
-      '${cutChain} -s') filter="dst [\${address%/*}]" ;;
+      '${blackholeChain} -s') filter="dst [\${address%/*}]:$source and sport = :$port" ;;
+      '${partitionChain} -s') filter="dst [\${address%/*}]" ;;
       *) continue ;;
     esac
     ss -HKtn state connected "$filter" >/dev/null 2>&1
@@ -228,11 +228,12 @@ if [ -z "$readable$failed" ]; then
   rules=$(iptables-legacy -w 5 -S 2>&1) && ! ours || fail "iptables cannot list the rules: $rules"
 fi`;
 
+/** Exits 0 only if the chain of a host partition is confirmed to be gone. */
 export const clearHostFirewallScript = `${removeChainsScript([hostChain])}
 [ -z "$failed" ]`;
 
 /** Removes all our chains and qdiscs from a member's namespace; exits 0 only if they are confirmed to be gone. */
-export const clearNetworkRulesScript = `${removeChainsScript([cutChain, lossChain, macChain, holeChain])}
+export const clearNetworkRulesScript = `${removeChainsScript([partitionChain, lossChain, macChain, blackholeChain])}
 has_queue() {
   queues=$(tc qdisc show dev $link 2>&1) || { fail "tc cannot list the queues of $link: $queues"; return 1; }
   echo "$queues" | grep -qE "^qdisc [^ ]+ (${delayQueue}|${rateQueue}): "
@@ -259,7 +260,8 @@ export function parseInjectionTime(output: string): number | null {
   return match === null ? null : Number(match[1]) * 1000;
 }
 
-function inChain(chain: string, rules: readonly string[]): string {
+/** Returns the lines for iptables-restore that append these rules to a chain. */
+function formatChainRules(chain: string, rules: readonly string[]): string {
   return rules.map((rule) => `-A ${chain} ${rule}\n`).join('');
 }
 

@@ -44,6 +44,8 @@ export type SupervisedApplication = {
   readonly coversRestarts: boolean;
 };
 
+// The steps for Kubernetes. A `helper` is a pod that paws-top has created.
+
 /** Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does. */
 export type SignalUndo = Readonly<
   Record<'pod' | 'container' | 'name' | 'runtimeId' | 'signal' | 'helper' | 'image' | 'imagePullPolicy', string>

@@ -15,6 +15,7 @@ export type EngineHost = {
   platform(): Promise<ContainerPlatform>;
   /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
   tryRequest<T>(request: (engine: ContainerPlatform) => Promise<T>): Promise<T | null>;
+  /** Returns a signal that aborts when the current connection is found to be down. */
   connectionLostSignal(): AbortSignal;
   close(): void;
 };

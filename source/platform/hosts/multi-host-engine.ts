@@ -60,10 +60,11 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
     const host = hostOf(id);
     if (host === undefined) return inspectOnAnyHost(hosts, id);
     // This throws at once if the host is known to be down.
-    await reachableOwner(id);
+    await findReachableOwner(id);
     return inspectOn(host, id, timeoutMs);
   }
 
+  /** Returns the engine that has the container, and waits for it to reconnect if it is down. */
   async function findOwner(id: string): Promise<ContainerPlatform> {
     let host = hostOf(id);
     if (host === undefined) {
@@ -76,7 +77,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
   }
 
   /** Like `findOwner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
-  async function reachableOwner(id: string): Promise<ContainerPlatform> {
+  async function findReachableOwner(id: string): Promise<ContainerPlatform> {
     const host = hostOf(id);
     // This sends nothing. `tryRequest` returns null for a host that is down, and reconnects in the background.
     const isDown = (await host?.tryRequest(async () => true)) === null;
@@ -120,15 +121,15 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
     events: (signal, opened) => mergeHostEvents(hosts, signal, opened),
     pastEvents: (since, until) => fetchPastHostEvents(hosts, since, until),
     endpoint: (details, port) => resolveContainerEndpoint(platform, details, port),
-    exec: async (id, ...rest) => (await reachableOwner(id)).exec(id, ...rest),
-    processes: async (container) => (await reachableOwner(container.id)).processes(container),
-    listeningPorts: async (container) => (await reachableOwner(container.id)).listeningPorts(container),
-    peers: async (container) => (await reachableOwner(container.id)).peers(container),
-    readFile: async (id, path) => (await reachableOwner(id)).readFile(id, path),
-    listFolder: async (id, path) => (await reachableOwner(id)).listFolder(id, path),
+    exec: async (id, ...rest) => (await findReachableOwner(id)).exec(id, ...rest),
+    processes: async (container) => (await findReachableOwner(container.id)).processes(container),
+    listeningPorts: async (container) => (await findReachableOwner(container.id)).listeningPorts(container),
+    peers: async (container) => (await findReachableOwner(container.id)).peers(container),
+    readFile: async (id, path) => (await findReachableOwner(id)).readFile(id, path),
+    listFolder: async (id, path) => (await findReachableOwner(id)).listFolder(id, path),
     logs: async (id, ...rest) => (await findOwner(id)).logs(id, ...rest),
     async storage(details) {
-      const engine = await reachableOwner(details.container.id);
+      const engine = await findReachableOwner(details.container.id);
       return (await engine.storage?.(details)) ?? null;
     },
     usage: () => createMultiHostSampler(hosts),
@@ -161,6 +162,7 @@ async function inspectOnAnyHost(hosts: readonly EngineHost[], id: string): Promi
   }
 }
 
+/** Adds the host to the container's name, and remembers that the container is on that host. */
 function cacheContainer<Listed extends ListedContainer>(host: EngineHost, listed: Listed): Listed {
   const { container } = listed;
   const { name } = host.status();

@@ -19,17 +19,18 @@ export type PortCheckerDependencies = Pick<ContainerPlatform, 'local' | 'rootles
 };
 
 type Request = { readonly details: ContainerDetails; readonly port: number; readonly endpoint: Endpoint };
-type Entry = {
+type CachedCheck = {
   /** When the container started or, if it is stopped, ended. */
-  readonly since: number | null;
+  readonly stateSince: number | null;
   readonly check: Promise<PortCheck>;
+  /** In monotonic ms. It is infinite while the check runs, and if its result holds until the container stops. */
   expiresAt: number;
   /** The last completed check found the port misrouted. */
   isMisrouted: boolean;
 };
 
-const soonMs = 2_000;
-const laterMs = 30_000;
+const shortRecheckMs = 2_000;
+const longRecheckMs = 30_000;
 /** How long a forwarder may take to open the port of a new container. */
 const forwardingDelayMs = 15_000;
 const maxEntries = 1_000;
@@ -44,22 +45,24 @@ function isUnverifiable({ message, cause }: StackError): boolean {
 
 export class PortChecker {
   readonly #dependencies: PortCheckerDependencies;
-  readonly #entries = new Map<string, Entry>();
+  /** The latest check of each port, by the container's ID and the published port. */
+  readonly #entries = new Map<string, CachedCheck>();
 
   constructor(dependencies: PortCheckerDependencies) {
     this.#dependencies = dependencies;
   }
 
+  /** Returns the cached result if it is still valid for this run of the container, and otherwise starts a new check. */
   async check(request: Request): Promise<PortCheck> {
     const { id, startedAt, finishedAt } = request.details.container;
-    const since = startedAt ?? finishedAt ?? null;
+    const stateSince = startedAt ?? finishedAt ?? null;
     const key = `${id} ${request.endpoint.port}`;
     const previous = this.#entries.get(key);
-    if (previous?.since === since && performance.now() < previous.expiresAt) return this.#read(previous);
+    if (previous?.stateSince === stateSince && performance.now() < previous.expiresAt) return this.#read(previous);
 
     const isMisrouted = !this.#dependencies.local && previous?.isMisrouted === true;
     const check = this.#examine(request, isMisrouted);
-    const entry: Entry = { since, check, expiresAt: Number.POSITIVE_INFINITY, isMisrouted };
+    const entry: CachedCheck = { stateSince, check, expiresAt: Number.POSITIVE_INFINITY, isMisrouted };
     check.then(
       ({ state, recheckAfterMs = Number.POSITIVE_INFINITY }) => {
         entry.expiresAt = performance.now() + recheckAfterMs;
@@ -75,9 +78,9 @@ export class PortChecker {
   }
 
   /** While a misrouted port is rechecked, returns the old result. Waiting would add to the measured duration of a restart. */
-  async #read({ isMisrouted, check, expiresAt }: Entry): Promise<PortCheck> {
+  async #read({ isMisrouted, check, expiresAt }: CachedCheck): Promise<PortCheck> {
     const isPending = expiresAt === Number.POSITIVE_INFINITY;
-    return isMisrouted && isPending ? { state: 'misrouted', recheckAfterMs: soonMs } : check;
+    return isMisrouted && isPending ? { state: 'misrouted', recheckAfterMs: shortRecheckMs } : check;
   }
 
   async #examine(request: Request, wasMisrouted: boolean): Promise<PortCheck> {
@@ -87,7 +90,7 @@ export class PortChecker {
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       debug?.writeError('route', `cannot check where port ${request.endpoint.port} leads`, error);
-      return isUnverifiable(error) ? usable : { state: 'unverified', recheckAfterMs: soonMs };
+      return isUnverifiable(error) ? usable : { state: 'unverified', recheckAfterMs: shortRecheckMs };
     }
   }
 
@@ -98,16 +101,19 @@ export class PortChecker {
       const details = await observeWhileConnected(request.endpoint, delayMs, () =>
         inspect(request.details.container.id),
       );
-      if (details === 'refused' || details === 'closed') return { state: 'usable', recheckAfterMs: soonMs };
+      // Nothing else holds the port.
+      if (details === 'refused' || details === 'closed') return { state: 'usable', recheckAfterMs: shortRecheckMs };
+      // Something accepts connections while the container is stopped. Look again, since a forwarder may only be late.
       if (details?.pid == null) continue;
 
       // The container has started in the meantime.
       const check = local ? usable : await this.#examineRunning({ ...request, details }, false);
-      return { ...check, recheckAfterMs: soonMs };
+      return { ...check, recheckAfterMs: shortRecheckMs };
     }
-    return { state: 'misrouted', recheckAfterMs: laterMs };
+    return { state: 'misrouted', recheckAfterMs: longRecheckMs };
   }
 
+  /** A running container's port is usable if a test connection to it shows up in the container's socket tables. */
   async #examineRunning({ details, port, endpoint }: Request, wasMisrouted: boolean): Promise<PortCheck> {
     const { env } = this.#dependencies;
     const { id, startedAt, name } = details.container;
@@ -124,7 +130,7 @@ export class PortChecker {
     }
 
     const isNew = Date.now() - (startedAt ?? 0) < forwardingDelayMs;
-    const recheckAfterMs = isNew ? soonMs : laterMs;
+    const recheckAfterMs = isNew ? shortRecheckMs : longRecheckMs;
     if (result === 'elsewhere') return { state: 'misrouted', recheckAfterMs };
     if (result === 'closed') return { state: 'usable', recheckAfterMs };
 
@@ -139,14 +145,17 @@ export class PortChecker {
     throw new StackError('rejected.command-failed', `cannot read the socket tables of ${name}: ${tables}`);
   }
 
-  /** Rejects peers that are containers, health checks or tunnels. A rootless engine may forward from inside the container. */
+  /**
+   * Returns a test of whether a connection from an address could be our forwarded one. It rejects other containers, and the
+   * container's own health checks and tunnels. A rootless engine, however, may forward from inside the container.
+   */
   async #loadPeerFilter({ networks }: ContainerDetails): Promise<(address: string) => boolean> {
-    const own = networks.map(({ address }) => address).filter((address) => address !== null);
+    const ownAddresses = networks.map(({ address }) => address).filter((address) => address !== null);
     const containers = await this.#dependencies.listContainerAddresses();
     const isRootless = this.#dependencies.rootless === true;
     return (address) => {
-      if (address.startsWith('127.')) return isRootless && own.length === 0;
-      return own.includes(address) ? isRootless : !containers.includes(address);
+      if (address.startsWith('127.')) return isRootless && ownAddresses.length === 0;
+      return ownAddresses.includes(address) ? isRootless : !containers.includes(address);
     };
   }
 }

@@ -29,7 +29,9 @@ export async function traceConnection(endpoint: Endpoint, target: TraceTarget): 
   const listPeers = createPeerLister(target);
   for (const delayMs of traceDelaysMs) {
     const peers = await observeWhileConnected(endpoint, delayMs, listPeers);
-    if (typeof peers === 'string') return peers;
+    if (peers === 'refused' || peers === 'closed') return peers;
+
+    // Our connection has been closed by now. A peer that stays belongs to another client.
     if (peers.length > 0 && (await hasAnyEnded(peers, listPeers))) return 'arrived';
   }
   return 'elsewhere';

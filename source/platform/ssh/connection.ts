@@ -22,9 +22,12 @@ export type SshConnection = {
 /** `socket` is the local Unix socket that forwards to the remote engine. */
 type SshSession = { readonly master: SshMaster; readonly socket: string; readonly remoteHost: RemoteHostInfo };
 
+/** By engine address. */
 const connections = new Map<string, SshConnection>();
 const masters = new Map<string, SshMaster>();
+/** Numbers the forwarded sockets, so that no path is used twice. */
 let socketCount = 0;
+/** Passes the folders of the logins' control sockets to a child process, as JSON by engine address. */
 const inheritedLoginsVariable = 'PAWS_TOP_SSH_LINES';
 
 export function getSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnection {

@@ -14,6 +14,7 @@ import { readEnvEntries } from '../compose/env-file.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
+/** libpq's variables that select a server without a URL. */
 const serverVariables = ['PGSERVICE', 'PGHOST', 'PGHOSTADDR'];
 /** DATABASE_URL may also be a connection string such as `host=db user=app`. */
 const urlSchemes = {
@@ -27,20 +28,21 @@ const findUrlVariables = (env: Env): readonly string[] =>
     .filter(([name, scheme]) => scheme.test(env[name] ?? ''))
     .map(([name]) => name);
 
-const isUsedVariable = (name: string): boolean => Object.hasOwn(urlSchemes, name) || /^PG[A-Z_]+$/.test(name);
+const isStandardVariable = (name: string): boolean => Object.hasOwn(urlSchemes, name) || /^PG[A-Z_]+$/.test(name);
 
 export async function readAddressVariables(path: string, env: Env): Promise<Env> {
   const variables: Record<string, string> = {};
   // The file's own PG variables win, so they must also be the ones that its URLs refer to.
-  const others = Object.fromEntries(Object.entries(env).filter(([name]) => !isUsedVariable(name)));
+  const others = Object.fromEntries(Object.entries(env).filter(([name]) => !isStandardVariable(name)));
   for (const entry of await readEnvEntries(path, others, '')) {
     if ('value' in entry) variables[entry.name] = entry.value;
-    else if (isUsedVariable(entry.name))
+    else if (isStandardVariable(entry.name))
       throw new StackError('usage.invalid-env-file', `${path}, line ${entry.line}: ${entry.problem}`);
   }
   return variables;
 }
 
+/** Whether DATABASE_URL, REDIS_URL or libpq's variables name a server, as opposed to an application's own, such as DB_HOST. */
 const hasStandardAddress = (variables: Env): boolean =>
   findUrlVariables(variables).length > 0 || serverVariables.some((name) => variables[name]);
 
@@ -49,6 +51,7 @@ function completeUrl(name: string, variables: Env): string {
   const url = variables[name] ?? '';
   const settings = readClientSettings(variables).find(({ variable }) => variable === name);
   if (settings?.partVariables.password === undefined) return url;
+  // Insert the password between `://USER` and `@`.
   return url.replace(/(?<=:\/\/)([^:/?@]+):?@/, `$1:${encodeURIComponent(settings.password ?? '')}@`);
 }
 
@@ -72,8 +75,8 @@ export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?
   const variables = content ?? (await readAddressVariables(path, env));
   const names = findUrlVariables(variables);
   debug?.hide(variables.PGPASSWORD);
-  const others = hasStandardAddress(variables) ? [] : chooseServers(variables);
-  const taken = [...Object.keys(variables).filter(isUsedVariable), ...others.map(({ variable }) => variable)];
+  const nonstandard = hasStandardAddress(variables) ? [] : chooseServers(variables);
+  const taken = [...Object.keys(variables).filter(isStandardVariable), ...nonstandard.map(({ variable }) => variable)];
   debug?.write('discovery', `variables taken from ${path}: ${taken.join(', ') || 'none'}`);
   for (const name of Object.keys(urlSchemes)) {
     if (variables[name] && !names.includes(name))
@@ -85,17 +88,17 @@ export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?
   const hasServerVariable = serverVariables.some((name) => variables[name]);
   // An empty URL takes its server and login from the PG variables, as in libpq.
   if (hasServerVariable && !names.includes('DATABASE_URL')) addresses.unshift('postgres://');
-  addresses.push(...others.map((settings) => toAddress(settings, variables)));
+  addresses.push(...nonstandard.map((settings) => toAddress(settings, variables)));
   if (addresses.length === 0) {
     const message = `${path} has no address: set DATABASE_URL, REDIS_URL, DB_HOST, PGHOST or PGSERVICE in it`;
     throw new StackError('usage.invalid-env-file', sanitizeLine(message));
   }
 
   // A service or an address in the shell would override the file's host.
-  const hasPostgres = names.includes('DATABASE_URL') || others.some(({ protocol }) => protocol === 'postgres');
+  const hasPostgres = names.includes('DATABASE_URL') || nonstandard.some(({ protocol }) => protocol === 'postgres');
   if (hasServerVariable || hasPostgres) for (const name of serverVariables) delete env[name];
   for (const [name, value] of Object.entries(variables))
-    if (name.startsWith('PG') && isUsedVariable(name)) env[name] = value;
+    if (name.startsWith('PG') && isStandardVariable(name)) env[name] = value;
   return addresses;
 }
 

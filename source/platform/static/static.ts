@@ -1,3 +1,4 @@
+/** The "static" platform, for members that are known only by address: from a members file, or from the command line. */
 import { basename } from 'node:path';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
