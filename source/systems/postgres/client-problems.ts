@@ -1,3 +1,7 @@
+/**
+ * Words the problems of a PostgreSQL server that hold up its clients, such as lock waits, exhausted connections and
+ * unused replication slots, and chooses their fixes. Clusters with and without Patroni share this code.
+ */
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { quoteForShell } from '../../base/shell.ts';
 import type { Fix } from '../../model/finding.ts';
@@ -60,7 +64,10 @@ export function findPostgresClientProblems(
   return [...problems, ...slots.filter(({ name }) => nonMemberSlots.includes(name)).map(slotProblem)];
 }
 
-/** Names a group of stalled sessions if it holds at least half of the connections, or else the heaviest clients. */
+/**
+ * Describes a server that is (nearly) out of connections. It blames a group of stalled sessions if that holds at least
+ * half of the connections, and otherwise the heaviest client and each other one that has at least a tenth.
+ */
 function describeConnectionShortage(
   { held: conditions, connections, maxConnections }: PostgresProbeResult,
   containers: ContainerNames,
@@ -204,7 +211,10 @@ function describeBlockage({ by, head }: Blockage, containers: ContainerNames): s
 
 const quoteLiteral = (text: string): string => `'${sanitizeLine(text).replaceAll("'", "''")}'`;
 
-/** Says how to end a blockage. `pids` are the blocking client's sessions, if it has several. */
+/**
+ * Says how to end a blockage. `by` is the blocking session, and `pids` are all its client's sessions, if it has
+ * several.
+ */
 function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: readonly number[]): Fix {
   if (by === null) return 'Find the blocking sessions: select pid, pg_blocking_pids(pid), query from pg_stat_activity';
 
@@ -255,7 +265,7 @@ export function findSessionToEnd(code: string, server: PostgresProbeResult | nul
  * file requires that option, and a full backup would otherwise replace the intact databases too.
  */
 export function formatRepeatCommand(incomplete: readonly string[]): string {
-  const [database, another] = incomplete.map(sanitizeLine);
-  const option = database === undefined || another !== undefined ? '' : ` --database ${quoteForShell(database)}`;
+  const [database] = incomplete.map(sanitizeLine);
+  const option = database === undefined || incomplete.length > 1 ? '' : ` --database ${quoteForShell(database)}`;
   return `paws-top restore FILE${option}`;
 }

@@ -50,6 +50,7 @@ export type PostgresClient = ProbeConnection & {
   onWarning(listener: (text: string) => void): void;
   /** Calls the listener when the server or the network closes the connection. */
   onEnd(listener: () => void): void;
+  /** Returns the last period in which paws-top's limit on its own connections may have hidden a recovery. */
   readonly heldBack?: ConnectionSlot['heldBack'];
 };
 
@@ -58,7 +59,7 @@ type PostgresLogin = Pick<
   'credentials' | 'database' | 'pooled' | 'certificate' | 'isApplicationLogin' | 'server' | 'isLogged'
 > & { readonly purpose?: ConnectionPurpose };
 
-/** Statements that begin with this many equal characters count as one kind of request, as all test writes do. */
+/** Statements that share this many leading characters count as one kind of request, as all test writes do. */
 const requestKindLength = 120;
 
 /** For each `target`: the startup options that turn statement logging off, if the server logs and lets us change that. */
@@ -94,26 +95,33 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin, onS
 class PostgresConnection {
   hasSentPassword = false;
   readonly target: string;
+  /** Whether to keep this connection's statements out of the server's log, and to tag them as paws-top's own. */
   readonly #isQuiet: boolean;
+  /** The server announces its version during the login. */
   #majorVersion = 0;
   readonly #endpoint: Endpoint;
   readonly #login: PostgresLogin;
   readonly #onShutdown: () => void;
-  readonly #mode: SslMode;
+  readonly #sslMode: SslMode;
   /** The client certificate, or true for TLS without one. */
   readonly #certificate: TlsSetting;
-  // Manage the sockets here, because pg cannot close a connection immediately and cannot treat TLS as optional.
+  /**
+   * This connection's place in paws-top's connection budget. It owns the sockets, because pg cannot close a connection
+   * immediately and cannot treat TLS as optional.
+   */
   readonly slot: ConnectionSlot;
   readonly #warningListeners: ((text: string) => void)[] = [];
   readonly #endListeners: (() => void)[] = [];
   /** The socket on which the login succeeded. */
-  #session: Socket | null = null;
+  #socket: Socket | null = null;
   /** The session has failed, ended or been released, and takes no more queries. */
-  #ended = false;
+  #hasEnded = false;
   #pendingQueries = 0;
   /** The server is shutting down, so the connection closes as soon as no query is pending. */
   #isReleased = false;
+  /** The login; null until the first use. */
   #connected: Promise<Client> | null = null;
+  /** The answer of `isPooled`, which the session's first statement finds out; null until the first use. */
   #pooling: Promise<boolean> | null;
 
   constructor(endpoint: Endpoint, login: PostgresLogin, onShutdown?: () => void) {
@@ -122,7 +130,7 @@ class PostgresConnection {
     this.target = [endpoint.host, endpoint.port, login.credentials.username, login.database].join(' ');
     this.#isQuiet = !login.isLogged && login.purpose !== 'ledger';
     this.#onShutdown = onShutdown ?? (() => this.#release());
-    this.#mode = endpoint.ssl?.mode ?? 'prefer';
+    this.#sslMode = endpoint.ssl?.mode ?? 'prefer';
     this.#certificate = endpoint.ssl?.libpq?.certificate ?? login.certificate ?? true;
     this.#pooling = login.pooled ? Promise.resolve(true) : null;
     this.slot = new ConnectionSlot({
@@ -131,7 +139,7 @@ class PostgresConnection {
       purpose: login.purpose ?? 'probe',
       // Without this message, the server logs the end of every TLS connection as an error.
       terminate: () => {
-        if (this.#session?.writable) this.#session.write(terminateMessage);
+        if (this.#socket?.writable) this.#socket.write(terminateMessage);
       },
     });
   }
@@ -155,7 +163,7 @@ class PostgresConnection {
       rememberOwnStatement(kind, config.text);
       const send = () => client.query({ ...config, text: this.#tag(config.text), values: [...values] });
       // On a destroyed socket, node-postgres rejects the statement unsent, so do not track it as a request.
-      const outcome = this.#ended && this.#session?.destroyed ? send() : this.slot.track(kind, send);
+      const outcome = this.#hasEnded && this.#socket?.destroyed ? send() : this.slot.track(kind, send);
       debug?.track(
         'postgres',
         `${this.#endpoint.host}:${this.#endpoint.port} ${describeStatement(statement)}`,
@@ -166,7 +174,7 @@ class PostgresConnection {
       const results = [await outcome].flat();
       // Wait for TLS to confirm the write, in the next turn of the event loop. Until then it would hold back `close`'s
       // Terminate message.
-      if (this.#session?.writableLength) await nextTurn();
+      if (this.#socket?.writableLength) await nextTurn();
       const result = results.find(({ command }) => command === 'SELECT') ?? results[0];
       return result?.rows as Row[];
     } finally {
@@ -184,24 +192,24 @@ class PostgresConnection {
   }
 
   isEncrypted(): boolean {
-    return this.#session instanceof TLSSocket;
+    return this.#socket instanceof TLSSocket;
   }
 
   isDead(): boolean {
-    return this.#ended || this.slot.isClosed();
+    return this.#hasEnded || this.slot.isClosed();
   }
 
   close(): void {
     // A writer may have a commit that waits for a standby, whose server process survives the disconnect.
     const isWriter = this.slot.purpose === 'ledger' || this.slot.purpose === 'heartbeat';
-    this.slot.close({ awaitsAnswer: isWriter && this.#session !== null });
+    this.slot.close({ awaitsAnswer: isWriter && this.#socket !== null });
   }
 
   /** Closes the connection once no query is pending, so that the outcome of a running write is known. */
   #release(): void {
     this.#isReleased = true;
     if (this.#pendingQueries > 0) return;
-    this.#ended = true;
+    this.#hasEnded = true;
     this.close();
   }
 
@@ -217,6 +225,7 @@ class PostgresConnection {
     const { rows } = await client.query<ChangedSetting>(ownStatementTag + text);
     const options = formatQuietOptions(rows);
     if (options !== '') quietOptionsByTarget.set(this.target, options);
+    // The statement returns this row only if a pooler has announced another pid than the server's own.
     return rows.some(({ name }) => name === 'application_name');
   }
 
@@ -248,13 +257,14 @@ class PostgresConnection {
         throw rejection;
       }
 
-      const startsWithoutTls = this.#mode === 'disable' || this.#mode === 'allow';
+      const startsWithoutTls = this.#sslMode === 'disable' || this.#sslMode === 'allow';
       const client = await this.#openWithFallback(startsWithoutTls ? false : this.#certificate);
       backoff.reset();
       return client;
     } catch (error) {
-      const isOutage = owner === 'measurement' && ambiguousPoolerError.test(errorMessageOf(error));
-      if (error !== rejection && isLoginRejection(error) && !isOutage) backoff.recordRejection(error);
+      // A drill's writer must retry at once after an error that a failover can cause too.
+      const mayBeOutage = owner === 'measurement' && ambiguousPoolerError.test(errorMessageOf(error));
+      if (error !== rejection && isLoginRejection(error) && !mayBeOutage) backoff.recordRejection(error);
       if (isShutdownRefusal(error)) releaseSessions(this.#login.server ?? this.#endpoint, askedAt);
       // The server may come back with other passwords.
       if (systemErrorCodeOf(error) === 'ECONNREFUSED') backoff.reset();
@@ -262,12 +272,13 @@ class PostgresConnection {
     }
   }
 
+  /** Logs in. If the server refuses the quiet startup options or this choice of TLS, tries again with others. */
   #openWithFallback(tls: TlsSetting): Promise<Client> {
     const options = this.#isQuiet ? quietOptionsByTarget.get(this.target) : undefined;
     const opening = this.#open(tls, options);
     debug?.hide(this.#login.credentials.password);
     debug?.track('postgres', describeLoginAttempt(this.#endpoint, this.#login, tls), opening, () =>
-      describeSession(this.#session),
+      describeSession(this.#socket),
     );
 
     return opening.catch((error: unknown) => {
@@ -277,12 +288,13 @@ class PostgresConnection {
         return this.#openWithFallback(tls);
       }
 
-      const next = tlsFallback(this.#mode, tls, this.#certificate, error);
+      const next = tlsFallback(this.#sslMode, tls, this.#certificate, error);
       if (next === null) throw error;
       return this.#openWithFallback(next);
     });
   }
 
+  /** Makes one attempt to log in, and registers the session if it succeeds. */
   async #open(tls: TlsSetting, options: string | undefined): Promise<Client> {
     const socket = await openPostgresSocket(this.#endpoint, tls, this.slot.addSocket);
     const isEncrypted = socket instanceof TLSSocket;
@@ -310,7 +322,7 @@ class PostgresConnection {
 
     // node-postgres refuses all queries after this event, even if the socket is still open.
     client.on('error', () => {
-      this.#ended = true;
+      this.#hasEnded = true;
     });
     client.on('notice', ({ code, message }) => {
       // Filter by code, because the severity is localised. Informational notices have the success code 00000.
@@ -324,20 +336,21 @@ class PostgresConnection {
     });
     if (firstRefusal !== undefined) throw firstRefusal;
 
-    this.#session = socket;
+    this.#socket = socket;
     const server = this.#login.server ?? this.#endpoint;
     if (!socket.destroyed) {
       const unregister = registerOpenSession(server, announcedPidOf(client), this.#onShutdown);
       socket.once('close', unregister);
     }
     client.once('end', () => {
-      this.#ended = true;
+      this.#hasEnded = true;
       for (const listener of this.#endListeners) listener();
     });
     return client;
   }
 }
 
+/** Returns the pid that was announced at the login. pg has no public property for it. */
 const announcedPidOf = (client: Client): number => Number(Reflect.get(client, 'processID'));
 
 /** The SQLSTATE class "Invalid Authorization Specification". */

@@ -1,3 +1,6 @@
+/**
+ * Works out which PostgreSQL servers form a cluster, because a stack without Patroni may have several unrelated ones.
+ */
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import {
@@ -23,7 +26,7 @@ export function findUpstreamMember<M extends PostgresMember>(standby: PostgresMe
 export function findPostgresReplicationSets(snapshot: Snapshot): readonly (readonly string[])[] {
   const members = snapshot.postgres ?? [];
   const answered = members.filter(({ reading }) => reading.value !== null);
-  // Each of these three lists has groups of names that belong together. Groups that share a name form one cluster.
+  // Each list below has groups of names that belong together. Groups that share a name form one cluster.
   const copies = groupCopies(answered);
   const streams = answered.map((member) => pairNames(member, findUpstreamMember(member, members)));
   const formerStreams = answered.map((member) => pairNames(member, findFormerUpstream(member, answered)));

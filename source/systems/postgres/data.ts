@@ -1,3 +1,4 @@
+/** Finds where a PostgreSQL server keeps its data, so that the guard can tell whether a change would destroy it. */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import type { DataLocation, DataRules, DataSetup, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
@@ -45,22 +46,26 @@ export function findConfiguredDataDirectory({ argv, env }: ServerSettings): stri
 const includeLine = /^\s*include(?:_if_exists)?[\s=]+'([^']+)'/i;
 const dataDirectoryLine = /^[ \t]*data_directory[ \t=]+'([^']+)'/gim;
 
-/** Reads `data_directory` from postgresql.conf, where it overrides -D and PGDATA (manual, "File Locations"). */
+/**
+ * Finds the directory that the server would use if it started now, from `data_directory` in postgresql.conf, which
+ * overrides -D and PGDATA (manual, "File Locations"). Returns null if the command and the variables alone decide.
+ */
 async function readPostgresSetup({ argv, env }: ServerSettings, read: ReadContainerFile): Promise<DataSetup | null> {
   const commands = extractCommands(argv, env);
   const words = commands.flatMap(({ path, args }) => [path, ...args]);
   const declared = findConfiguredDataDirectory({ argv: words, env });
-  const named = /config[_-]file=(\S+)/.exec(words.join(' '))?.[1];
-  const source = named ?? (declared && posix.join(declared, 'postgresql.conf'));
+  const configFileOption = /config[_-]file=(\S+)/.exec(words.join(' '))?.[1];
+  const source = configFileOption ?? (declared && posix.join(declared, 'postgresql.conf'));
+  // `data_directory` on the command line overrides the file.
   if (!source || words.some((word) => /data[_-]directory=/.test(word))) return null;
 
-  const main = await read(source);
-  const text = await expandIncludes(main ?? '', includeLine, (name) => read(posix.resolve('/', source, '..', name)));
+  const mainText = await read(source);
+  const text = await expandIncludes(mainText ?? '', includeLine, (name) => read(posix.resolve('/', source, '..', name)));
   const configured = [...text.matchAll(dataDirectoryLine)].at(-1)?.[1];
-  if (named === undefined && configured === undefined) return null;
-  if (main === null) return { directory: null, source, isCertain: false };
+  if (configFileOption === undefined && configured === undefined) return null;
+  if (mainText === null) return { directory: null, source, isCertain: false };
 
-  const mayBeIncluded = configured === undefined && /^[ \t]*include/im.test(main);
+  const mayBeIncluded = configured === undefined && /^[ \t]*include/im.test(mainText);
   return {
     directory: configured ?? declared,
     source,

@@ -49,7 +49,9 @@ export async function chooseDefaultLogin(
     } catch (error) {
       if (!(error instanceof StackError) || ['timeout', 'usage'].includes(error.kind)) throw error;
       if (systemErrorCodeOf(error.cause) === invalidPassword) rejectedUsers.add(login.user);
-      if (login.dbname === undefined || error.code !== 'unauthorized.no-password') errors.push(error);
+      // A missing password for the guessed database must not replace the error of the attempt before it.
+      const lacksPasswordForGuess = login.dbname !== undefined && error.code === 'unauthorized.no-password';
+      if (!lacksPasswordForGuess) errors.push(error);
     }
   }
   throw errors.findLast((error) => systemErrorCodeOf(error.cause) !== unknownDatabase) ?? errors.at(-1);

@@ -123,17 +123,17 @@ function listLogins({ env }: Pick<MemberConfig, 'env'>): readonly Credentials[] 
     password:
       env.POSTGRESQL_POSTGRES_PASSWORD || env.POSTGRES_POSTGRES_PASSWORD || env.POSTGRESQL_ADMIN_PASSWORD || null,
   };
-  const other = {
+  const customUser = {
     username:
       env.POSTGRESQL_USERNAME || env.POSTGRES_USERNAME || env.POSTGRES_USER || env.POSTGRESQL_USER || defaultUser,
     password: env.POSTGRESQL_PASSWORD || official.password,
   };
 
   // The official image sets PG_MAJOR. It ignores the other variables, which may come from an application's env_file.
-  const ordered = env.PG_MAJOR === undefined ? [admin, other, official] : [official, admin, other];
+  const ordered = env.PG_MAJOR === undefined ? [admin, customUser, official] : [official, admin, customUser];
   // A login needs a password, unless the server trusts every client. If none is usable, the user name is still kept.
   const usable = ordered.filter((login) => login.password !== null || (login === official && defaultUser !== null));
-  return usable.length > 0 ? usable : [env.PG_MAJOR === undefined ? other : official];
+  return usable.length > 0 ? usable : [env.PG_MAJOR === undefined ? customUser : official];
 }
 
 const findSuperuser = (config: Pick<MemberConfig, 'env'>): Credentials => listLogins(config)[0] ?? noCredentials;
@@ -150,7 +150,7 @@ async function readPrimaryHost(
   if (quoted === undefined) return null;
 
   const { parseConnectionString } = await import('./connection-string.ts');
-  const unescaped = quoted.replace(/'(')|\\(.)/g, '$1$2');
+  const unescaped = quoted.replace(/'(')|\\(.)/g, '$1$2'); // doubled quotes and backslash escapes
   return { primary: parseConnectionString(unescaped).host };
 }
 

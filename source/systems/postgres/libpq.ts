@@ -1,4 +1,7 @@
-/** Resolves connection settings as libpq does (PostgreSQL manual, "Environment Variables" and the two sections after it). */
+/**
+ * Resolves the address that paws-top was started with as libpq would: from the address itself, a service file, the PG*
+ * variables and the password file (PostgreSQL manual, "Environment Variables" and the two sections after it).
+ */
 
 import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -55,8 +58,6 @@ export async function resolveLibpqSettings(given: LibpqSettings, env: Env): Prom
     ...Object.fromEntries(options),
   };
 }
-
-type Superuser = Credentials & { readonly security?: LibpqSettings };
 
 /** Reads a service's settings from the user's file or the system-wide one, whose default folder here is Debian's. */
 async function readService(service: string, env: Env): Promise<readonly (readonly string[])[]> {
@@ -147,6 +148,9 @@ const findDefaultSocket = (port: number): string =>
 const listPasswordFileHosts = ({ host, name = host }: LibpqServer): readonly string[] =>
   defaultSocketDirectories.some((folder) => folder === name) ? [name, 'localhost'] : [name];
 
+/** The superuser's login in Patroni's configuration, with its TLS options. */
+type Superuser = Credentials & { readonly security?: LibpqSettings };
+
 /** The default login of each address, so that a rejected one is tried only once. */
 const chosenDefaults = new Map<string, LoginDefaults>();
 
@@ -168,8 +172,8 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
   debug?.writeIfNew('discovery', describeSources(isPostgres ? toLibpqSettings(address) : {}, given, env));
 
   /**
-   * All members share their roles, so a password for the first address is valid for each. `superuser` is the login from
-   * Patroni's configuration, if there is one.
+   * Builds the login for one server. All members share their roles, so a password for any server in the address is
+   * valid for each.
    */
   function buildLogin(
     defaults: LoginDefaults,
@@ -179,33 +183,33 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
     const user = given.user ?? defaults.user ?? superuser?.username ?? 'postgres';
     const database = given.dbname ?? defaults.dbname ?? 'postgres';
 
-    // The address's own entry is preferred, because it may have a host name in addition to the IP address.
+    // Prefer this server as the address lists it, because it may have a host name there in addition to its IP address.
     const named: LibpqServer = servers.find(({ host, port }) => host === server.host && port === server.port) ?? server;
-    const inFile = [named, ...servers]
+    const filePassword = [named, ...servers]
       .flatMap((candidate) =>
         listPasswordFileHosts(candidate).map((host) => lookUpPassword(host, candidate.port, database, user)),
       )
       .find(Boolean);
-    const inAddress = isPostgres ? address.password : null;
-    const inPatroni = user === superuser?.username ? superuser.password : null;
-    const password = inAddress ?? inPatroni ?? given.password ?? inFile;
+    const addressPassword = isPostgres ? address.password : null;
+    const patroniPassword = user === superuser?.username ? superuser.password : null;
+    const password = addressPassword ?? patroniPassword ?? given.password ?? filePassword;
 
     if (debug !== null) {
       const source = describePasswordSource(password, [
-        ['the address', inAddress ?? (isPostgres ? address.query.password : null)],
+        ['the address', addressPassword ?? (isPostgres ? address.query.password : null)],
         ["Patroni's configuration", superuser?.password],
         ['PGPASSWORD', env.PGPASSWORD],
         ['the service file', given.password],
-        [`the password file ${given.passfile}`, inFile],
+        [`the password file ${given.passfile}`, filePassword],
       ]);
       debug.hide(password);
       debug.writeIfNew('login', `${server.host}:${server.port}, user "${user}", database "${database}": ${source}`);
     }
     // If the password is from Patroni's configuration, so are the security options, unless the address overrides them.
-    const isFromPatroni = inAddress === null && user === superuser?.username;
-    const typed = isPostgres ? pickSecurityOptions(toLibpqSettings(address)) : {};
-    const used = isFromPatroni ? resolveSecuritySettings({ ...given, ...superuser.security, ...typed }, env) : security;
-    return { ...omitNullish({ user, password, database, serverName: named.name }), ...used };
+    const isFromPatroni = addressPassword === null && user === superuser?.username;
+    const addressSecurity = isPostgres ? pickSecurityOptions(toLibpqSettings(address)) : {};
+    const ssl = isFromPatroni ? resolveSecuritySettings({ ...given, ...superuser.security, ...addressSecurity }, env) : security;
+    return { ...omitNullish({ user, password, database, serverName: named.name }), ...ssl };
   }
 
   // If the user or the database is not given, there may be several defaults, such as the operating system's user and
@@ -226,7 +230,9 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
   return { servers: servers.map(({ host, port }): ServerAddress => ({ host, port })), loginTo };
 }
 
-/** Says where each of libpq's settings came from. `resolved` is `typed`, completed from a service and the variables. */
+/**
+ * Says, for the debug log, where each setting came from. `typed` has those of the address, and `resolved` all of them.
+ */
 function describeSources(typed: LibpqSettings, resolved: LibpqSettings, env: Env): string {
   const variables = { ...loginVariables, ...securityVariables };
   const sources: string[] = [];
@@ -240,7 +246,7 @@ function describeSources(typed: LibpqSettings, resolved: LibpqSettings, env: Env
   return `PostgreSQL settings: ${sources.join(', ') || 'the defaults'}`;
 }
 
-/** `sources` are in the order of precedence, each with its password. */
+/** Says, for the debug log, where the password came from. `sources` are in the order of precedence. */
 function describePasswordSource(
   password: string | undefined,
   sources: readonly (readonly [name: string, password: string | null | undefined])[],

@@ -6,7 +6,8 @@
  * Restrictions), and their functions are not DDL. They are WAL-logged, so the commit waits for synchronous standbys, and they
  * can be read back after a failover. Any role may create them, and each write is one transaction, as a pooler needs.
  *
- * Where a provider's logical upgrade may be running, a write stores nothing, and only commits a transaction ID.
+ * A managed service such as RDS may upgrade a server by logical replication, which a changed large object can break. Where such
+ * an upgrade may be running, a write is "unstored": it only commits a transaction ID.
  */
 
 import { StackError } from '../../base/errors.ts';
@@ -18,8 +19,10 @@ import { providerSection } from './probes/providers.ts';
 export type TestWriteMarkerKind = 'heartbeat' | 'ledger';
 export type TestWriteMarker = { readonly oid: string; readonly text: string };
 export type MarkerWriteResult = WriteOutcome & {
+  /** The role lacks a privilege that the write needs. */
   readonly isForbidden?: true;
   readonly isUnstored?: true;
+  /** The text of the marker that was overwritten; null if there was none. */
   readonly previous?: string | null;
 };
 
@@ -55,7 +58,8 @@ export const avoidsLargeObjectsSql = `(current_setting('wal_level') = 'logical' 
  * (RecordTransactionCommit in xact.c). A logical message would make it wait, but would reach change data capture.
  */
 const unstoredColumnSql = `case when ${isWritableSql} and avoids_objects then txid_current() > 0 end as unstored`;
-const policySql = `(select ${avoidsLargeObjectsSql} as avoids_objects offset 0) policy`;
+/** A one-row table with the column `avoids_objects`, so that each write evaluates that condition only once. */
+const storagePolicySql = `(select ${avoidsLargeObjectsSql} as avoids_objects offset 0) policy`;
 const mayStoreSql = `${isWritableSql} and not avoids_objects`;
 
 /**
@@ -93,7 +97,7 @@ function createSql(kind: TestWriteMarkerKind, text: string, conditionSql = maySt
         select id from (select (${first} + floor(random() * ${size})::bigint)::oid as id from generate_series(1, 32)) candidates
         where not exists (select from pg_catalog.pg_largeobject_metadata where oid = id offset 0) limit 1
       ) unused where ${conditionSql}
-    ), ''), true) <> '' as written from ${policySql}; ${shareSql}`;
+    ), ''), true) <> '' as written from ${storagePolicySql}; ${shareSql}`;
 }
 
 /**
@@ -135,11 +139,11 @@ end $$`;
 const replaceSql = (kind: TestWriteMarkerKind): string =>
   `select ${writeColumnsSql}, ${unstoredColumnSql}, marker.text as previous,
       case when ${mayStoreSql} then pg_catalog.lo_put(marker.oid, 0::bigint, convert_to($2::text, 'UTF8'))::text = '' end as written
-    from ${policySql} left join (${selectSql(kind)} limit 1) marker on true`;
+    from ${storagePolicySql} left join (${selectSql(kind)} limit 1) marker on true`;
 
 const probeSql = `select ${writeColumnsSql}, ${unstoredColumnSql},
   case when ${mayStoreSql} then pg_catalog.lo_unlink(pg_catalog.lo_create(0::oid)) = 1 end as written
-  from ${policySql}`;
+  from ${storagePolicySql}`;
 
 /** Returns a statement with which the user can remove a run's markers from a server that paws-top cannot reach. */
 export function formatMarkerRemoval(prefix: string): string {

@@ -13,7 +13,9 @@ import { findUpstreamMember, splitPostgresClusters } from './clusters.ts';
 import { wouldCommitsWait } from './rules.ts';
 import type { PostgresReport } from './types.ts';
 
-/** Whether every standby that streamed before does so again, unless it has been stopped. A silent one may not. */
+/**
+ * Whether every standby that streamed before does so again, unless it has been stopped. One that is silent fails this.
+ */
 const isReplicationRestored: NonNullable<SystemOperations['isStable']> = (before, now) => {
   const streamedBefore = (before.report.postgres?.members ?? []).filter(({ state }) => state === 'streaming');
   const running = (now.report.postgres?.members ?? []).filter(({ reading }) => reading !== 'absent');
@@ -51,11 +53,11 @@ function createRestoreAction(settings: RestoreSettings): Action {
 function describeAmbiguity({ snapshot }: StackState): string | null {
   const members = snapshot.postgres ?? [];
   const upstreams = members.map((member) => findUpstreamMember(member, members));
-  const unknown = members.filter((member) => member.reading.value === null && !upstreams.includes(member));
+  const neverAnswered = members.filter((member) => member.reading.value === null && !upstreams.includes(member));
   const [cluster] = splitPostgresClusters(snapshot);
-  if (unknown.length === 0 || !cluster?.name) return null;
+  if (neverAnswered.length === 0 || !cluster?.name) return null;
 
-  const names = formatList(unknown.map(({ name }) => name));
+  const names = formatList(neverAnswered.map(({ name }) => name));
   return `cannot tell whether ${names} and ${cluster.name} are one cluster: start every server, or use --cluster ${cluster.name}`;
 }
 

@@ -19,14 +19,20 @@ export const inDatabase = (access: MemberAccess, database: string): MemberAccess
   peerDatabase: database,
 });
 
-/** Uses a new connection with the published login, as a client does, and closes it afterwards. @throws StackError */
+/**
+ * Uses a new connection with the address and login that a client would use, and closes it afterwards. @throws
+ * StackError
+ */
 export const withPostgresClient = <T>(
   { member, postgres }: MemberAccess,
   timeoutMs: number,
   use: (client: PostgresClient) => Promise<T>,
 ): Promise<T> => withMonitoringClient({ member, postgres }, timeoutMs, use);
 
-/** Uses a new connection with the login that sees the most, and closes it afterwards. @throws StackError */
+/**
+ * Like `withPostgresClient`, but may log in as a local superuser instead (see `openMonitoringClient`). @throws
+ * StackError
+ */
 export async function withMonitoringClient<T>(
   access: Pick<MemberAccess, 'member' | 'postgres'> & PeerAccess,
   timeoutMs: number,

@@ -1,16 +1,17 @@
-/** Reads from a PostgreSQL server through the session that polls it. */
+/** Lets the inspection and the doctor read through the session that polls a server, which saves them a login each. */
 import type { MemberAccess } from '../../model/access.ts';
 import { MemberReaders, openMemberReads } from '../clients/member-reader.ts';
 import { probeTimeoutMs } from '../contract/diagnosis/inspection.ts';
 import type { PostgresClient } from './client.ts';
 import { withMonitoringClient } from './query-once.ts';
 
-/** Its statements must change nothing that outlasts their transaction. */
+/** The statements of a reader must change nothing that outlasts their transaction, because the session is shared. */
 export type PostgresReader = Pick<PostgresClient, 'query' | 'target'> & {
-  /** Like `query`, but a recent answer to the same statement will do. */
+  /** Like `query`, but may return a recent answer to the same statement without asking the server. */
   readonly recall?: PostgresClient['query'];
 };
 
+/** The session that polls a server. */
 export type SharedSession = PostgresClient & {
   /** In monotonic ms. */
   readonly openedAt: number;
@@ -35,11 +36,11 @@ export function withPostgresReader<T>(
   { timeoutMs = probeTimeoutMs, accepts = () => true }: ReaderOptions = {},
 ): Promise<T> {
   // The client connects only if a statement is sent through it.
-  return withMonitoringClient(access, timeoutMs, (own) => {
+  return withMonitoringClient(access, timeoutMs, (ownClient) => {
     const reader = postgresReaders.find(access);
     const session = reader?.connection;
     const shared = session != null && !session.isOnDetour && accepts(session) ? session : null;
-    const reads = openMemberReads<PostgresClient>(shared && reader, () => own);
+    const reads = openMemberReads<PostgresClient>(shared && reader, () => ownClient);
 
     const createQuery =
       (mayBeRecalled: boolean): PostgresClient['query'] =>
@@ -55,7 +56,7 @@ export function withPostgresReader<T>(
 
     return use({
       get target() {
-        return (shared ?? own).target;
+        return (shared ?? ownClient).target;
       },
       query: createQuery(false),
       recall: createQuery(true),

@@ -1,3 +1,7 @@
+/**
+ * Builds each server's row of the report, and answers the questions about one server that `rules.ts` needs for the
+ * verdict: whether it streams, which of its slots are unused, and what could not be checked.
+ */
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -41,13 +45,17 @@ export const isStreamUnknown = (node: PostgresNode): boolean =>
 export const isCascaded = (standby: PostgresNode, nodes: readonly PostgresNode[]): boolean =>
   findUpstreamMember(standby, nodes)?.reading.value?.inRecovery === true;
 
-/** Checks the upstream too, because a WAL receiver outlives a dropped connection by up to wal_receiver_timeout. */
+/**
+ * Whether a standby streams. Its own claim is checked against its upstream where that is possible, because a WAL
+ * receiver outlives a dropped connection by up to wal_receiver_timeout.
+ */
 export function isStreaming(standby: PostgresNode, nodes: readonly PostgresNode[]): boolean {
   if (standby.status?.isStreaming !== true) return false;
 
   const upstream = findUpstreamMember(standby, nodes);
   if (upstream === null) return true;
   if (isKnownDown(upstream)) return false;
+  // The upstream's streams are unknown, so it cannot contradict the standby.
   if (upstream.status === null || upstream.status.refused?.standbys !== undefined) return true;
   if (findStandbyStream(standby, nodes) !== null) return true;
 
@@ -108,7 +116,8 @@ export function findInactiveSlots(
   nodes: readonly PostgresNode[],
   primary: PostgresNode | null,
 ): readonly Problem[] {
-  if (node !== primary && (primary?.status == null || node.status?.manager?.ownsSlots)) return [];
+  const mayHaveUnknownCopies = primary?.status == null || node.status?.manager?.ownsSlots;
+  if (node !== primary && mayHaveUnknownCopies) return [];
 
   const copied = node === primary ? [] : (primary?.status?.physicalSlots ?? []);
   const explained = new Set([
@@ -145,10 +154,12 @@ export const listHiddenStreams = ({ replication }: PostgresProbeResult): readonl
   replication.filter(({ state }) => state === '');
 
 /** Returns the notes about what cannot be seen of a server. */
-export function findUnchecked(node: PostgresNode, nodes: readonly PostgresNode[]): readonly Problem[] {
+export function listUncheckedNotes(node: PostgresNode, nodes: readonly PostgresNode[]): readonly Problem[] {
   if (node.status === null) return [];
   const { lacksMonitorRole, login = 'ROLE', manager, inRecovery, refused } = node.status;
   const provider = providerOf(node);
+  // A manager that cannot be read at all is noted once, on the primary. Any other doubt is noted on its standby.
+  const takesManagerNote = manager?.isUnread ? !inRecovery : inRecovery;
   const notes: Problem[] = [];
   const add = (code: string, text: string) => notes.push({ code, level: 'ok', text });
 
@@ -163,7 +174,7 @@ export function findUnchecked(node: PostgresNode, nodes: readonly PostgresNode[]
       add('standbys-hidden', `has ${clients}, but this login cannot find standbys; run: ${grant}`);
     }
     add('not-checked', `is not checked for standbys, or for other roles' commits and locks; run: ${grant}`);
-  } else if (manager?.unchecked && (manager.isUnread ? !inRecovery : inRecovery)) {
+  } else if (manager?.unchecked && takesManagerNote) {
     add('not-checked', `is not checked for failover by ${manager.name}: ${manager.unchecked}`);
   }
   if (refused !== undefined) add('not-checked', `is not checked for ${describeRefusals(refused)}`);
@@ -193,7 +204,7 @@ export function findOutsideManager(containers: readonly Container[]): string | u
 }
 
 /** Adds an obstacle if the failover manager depends on a monitor (as pg_auto_failover does) that is not running. */
-export function withMonitorState(node: PostgresNode, containers: readonly Container[]): PostgresNode {
+export function applyManagerMonitorState(node: PostgresNode, containers: readonly Container[]): PostgresNode {
   const { value } = node.reading;
   const host = value?.manager?.monitor;
   if (value?.manager === undefined || host === undefined) return node;

@@ -1,8 +1,10 @@
 /**
- * Judges a PostgreSQL cluster without Patroni. A node's `reading.value` is its last poll result, however old, and tells
- * what the server was. Its `status` is the same result, but null once that is too old to be trusted. Its `presence` is
- * `current` if it answers, and `gone` if its container is stopped or paused. A problem of the level `ok` is only a
- * note.
+ * Judges a PostgreSQL cluster without Patroni, starting at `assessPostgres`. A "manager" is a failover program such as
+ * repmgr, and a "provider" is a managed service such as RDS. A problem of the level `ok` is only a note.
+ *
+ * A node is one server. Its `reading.value` is its last poll result, however old, and tells what the server was. Its
+ * `status` is the same result, but null once that is too old to be trusted. Its `presence` is `current` if it answers,
+ * and `gone` if its container is stopped or paused.
  */
 
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
@@ -33,7 +35,7 @@ import {
   findInactiveSlots,
   findOutsideManager,
   findStandbyStream,
-  findUnchecked,
+  listUncheckedNotes,
   isCascaded,
   isStreaming,
   isStreamUnknown,
@@ -41,7 +43,7 @@ import {
   type PostgresNode,
   type Problem,
   providerOf,
-  withMonitorState,
+  applyManagerMonitorState,
 } from './rows.ts';
 import { assessCommits } from './sync-commits.ts';
 import type { PostgresProbeResult, PostgresReport, PostgresServerStatus } from './types.ts';
@@ -73,7 +75,7 @@ export function assessPostgres(
   if (!snapshot.postgres?.length) return null;
 
   const nodes = addMemberAvailability(snapshot.postgres, snapshot).map((node) =>
-    withMonitorState(node, stack.containers),
+    applyManagerMonitorState(node, stack.containers),
   );
   const servers = addMemberAvailability(stack.postgres ?? [], stack);
   const primary = findPrimary(nodes);
@@ -175,10 +177,12 @@ function detectAutomaticFailover(
   const mayHaveManager = standbys.some(({ reading }) => reading.value?.lacksMonitorRole && !reading.value.manager);
   const hasUnseenStandbys =
     standbys.length === 0 && primary?.status != null && listHiddenStreams(primary.status).length > 0;
+  const primaryManager = primary?.reading.value?.manager;
+  const hasManagerWithoutKnownStandbys = standbys.length === 0 && primaryManager?.ownsSlots === true;
   const isUnknown =
     provider !== undefined ||
-    primary?.reading.value?.manager?.isUnread === true ||
-    (standbys.length === 0 && primary?.reading.value?.manager?.ownsSlots === true) ||
+    primaryManager?.isUnread === true ||
+    hasManagerWithoutKnownStandbys ||
     hasUnseenStandbys ||
     mayHaveManager ||
     managers.some(({ unchecked }) => unchecked !== undefined);
@@ -223,8 +227,8 @@ function findNodeProblems(
     ),
     ...findServerProblems(node.status, clients),
     ...findInactiveSlots(node, nodes, primary),
-    ...findUnchecked(node, nodes),
-    ...findCopies(node, nodes, servers),
+    ...listUncheckedNotes(node, nodes),
+    ...noteCopiedPrimary(node, nodes, servers),
   ];
 }
 
@@ -272,6 +276,7 @@ function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], p
   const { timeline, manager } = primary.reading.value ?? {};
   const node = nodes.find(({ name }) => name === finding.member);
   const inRecovery = node?.reading.value?.inRecovery;
+  // A server that has never answered may have led if there has been a promotion, which starts timeline 2.
   const mayHaveLed = inRecovery === undefined ? (timeline ?? 1) >= 2 : !inRecovery;
   if (!mayHaveLed || manager?.demotesOldPrimary) return finding;
   const step = node?.containerInfo?.state === 'running' ? 'connect' : 'start';
@@ -295,7 +300,7 @@ export function wouldCommitsWait(
  * Notes a primary with the system identifier of another cluster's primary. It may be a copy of an image's data, or a standby
  * that has lost both standby.signal and its primary_conninfo; the two cannot be told apart.
  */
-function findCopies(
+function noteCopiedPrimary(
   node: PostgresNode,
   nodes: readonly PostgresNode[],
   servers: readonly PostgresNode[],
@@ -339,6 +344,7 @@ function findServerProblems(status: PostgresServerStatus, containers: Snapshot['
   return problems;
 }
 
+/** Finds a setting or a missing sync standby that keeps the primary's commits from completing. */
 function findWriteBlocker(status: PostgresServerStatus, nodes: readonly PostgresNode[]): Problem | null {
   if (status.readOnly)
     return { code: 'read-only', level: 'down', text: 'is read-only (default_transaction_read_only)' };
@@ -356,13 +362,14 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
   // A provider's standbys need not be listed as streams.
   if (confirming.length < needed && !nodes.some(providerOf)) {
     const text = `has ${confirming.length} of the ${plural(needed, 'sync standby')} that it needs, so commits wait`;
-    const unnamed = streams.filter(
+    // If no server is down and other standbys stream, blame the setting. A state of '' is hidden from this login.
+    const asyncStreams = streams.filter(
       (stream) => !confirming.includes(stream) && ['streaming', ''].includes(stream.state),
     );
-    if (unnamed.length === 0 || nodes.some(({ presence }) => presence === 'gone'))
+    if (asyncStreams.length === 0 || nodes.some(({ presence }) => presence === 'gone'))
       return { code: 'sync-standby-missing', level: 'down', text, fix };
 
-    const names = formatList(unnamed.map(({ name }) => sanitizeLine(name)));
+    const names = formatList(asyncStreams.map(({ name }) => sanitizeLine(name)));
     return {
       code: 'sync-standby-missing',
       level: 'down',
@@ -398,8 +405,8 @@ function failureTolerance(
   const spareVotes = countSpareVotes(candidates[0]?.status?.manager, standbys, servers);
   const { needed, confirming } = assessCommits(primary.status);
   const { isSyncOptional, relaxesSync } = primary.status.manager ?? {};
-  const mayGoAlone = isSyncOptional || (standbys.length === 1 && relaxesSync);
-  const spareSyncStandbys = needed === 0 || mayGoAlone ? candidates.length : confirming.length - needed;
+  const canDropSyncRequirement = isSyncOptional || (standbys.length === 1 && relaxesSync);
+  const spareSyncStandbys = needed === 0 || canDropSyncRequirement ? candidates.length : confirming.length - needed;
   // The primary does not vote, so it can be lost in addition to the spare voters.
   return Math.max(0, Math.min(candidates.length, 1 + spareVotes, spareSyncStandbys));
 }
@@ -422,8 +429,9 @@ function countSpareVotes(
   const beyondMajority = voting - majorityOf(voters);
   if (nearbyVoters === undefined) return beyondMajority;
 
+  // A promotion also needs one voter in the primary's location, so all but one of those are spare.
   const nearby = nearbyVoters.map(({ host, port }) => findMemberByAddress(servers, joinHostPort(host, port)));
-  // As above, a voter that is not monitored is assumed to run.
+  // A voter that is not monitored is assumed to run.
   const available = nearby.filter((node) => node === null || node.presence === 'current');
   return Math.min(beyondMajority, available.length - 1);
 }
@@ -448,8 +456,8 @@ function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[],
     return [problem('not-streaming', 'degraded', source ? `is not streaming from ${source}` : 'is not streaming')];
 
   const problems: Problem[] = [];
-  const hasPrimary = nodes.some(({ reading }) => reading.value?.inRecovery !== true);
-  if (!hasPrimary) {
+  const mayIncludePrimary = nodes.some(({ reading }) => reading.value?.inRecovery !== true);
+  if (!mayIncludePrimary) {
     const text = `streams from ${source ?? 'a server'}, but the primary is not monitored`;
     problems.push(problem('primary-not-monitored', 'ok', text));
   }
@@ -503,7 +511,8 @@ const rankAsPrimary = ({ reading: { value } }: PostgresNode): number =>
 function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): readonly Finding[] {
   const accepting = nodes.filter(({ presence, status }) => presence === 'current' && status?.readOnly === false);
   const primaries = filterReadAtSameTime(accepting, ({ reading }) => reading, intervalMs);
-  const uses = primaries.toSorted((a, b) => rankAsPrimary(a) - rankAsPrimary(b)).map(findUse);
+  const uses = primaries.toSorted((a, b) => rankAsPrimary(a) - rankAsPrimary(b)).map(measurePrimaryUse);
+  // The advice is to stop `spare`: a primary without clients and standbys, or else the one that ranks lowest.
   const [spare, ...others] = uses.toSorted((a, b) => Number(isInUse(a)) - Number(isInUse(b)));
   const kept = others.find(({ clients }) => clients) ?? others[0];
   if (spare === undefined || kept === undefined) return [];
@@ -516,7 +525,7 @@ function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): 
   return [{ ...createReason('postgres.split-brain', 'down', spare.name, text, fix), evidence }];
 }
 
-const findUse = ({ name, status }: PostgresNode): PrimaryUse => ({
+const measurePrimaryUse = ({ name, status }: PostgresNode): PrimaryUse => ({
   name,
   timeline: status?.timeline ?? null,
   clients: status?.applicationConnections ?? null,

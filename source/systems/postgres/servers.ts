@@ -19,6 +19,7 @@ export const postgresServersIn = (
   systems: readonly PostgresSystemName[] = postgresSystemNames,
 ): readonly ProbedMember<PostgresProbeResult>[] =>
   systems.flatMap((system) =>
+    // A Patroni member has several readings, and keeps that of its server under `postgres`.
     (snapshot[system] ?? []).map((member) => ('postgres' in member ? { ...member, reading: member.postgres } : member)),
   );
 

@@ -1,3 +1,4 @@
+/** Discovers a PostgreSQL cluster from the `postgres://` address that paws-top was started with. */
 import { lookup } from 'node:dns/promises';
 import { debug, ignoreError } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
@@ -17,9 +18,9 @@ import type { PostgresServerStatus, ServerAddress } from './types.ts';
 
 /** The timeout for querying one server, including the login. A query that times out is not repeated. */
 const timeoutMs = 3_000;
-/** A limit for servers that keep naming new ones. */
+/** Ends the search even if each server names yet another one. */
 const maxServers = 64;
-/** PostgreSQL truncates longer names. */
+/** PostgreSQL truncates a longer application_name. */
 const maxNameLength = 63;
 
 /**
@@ -39,7 +40,7 @@ const peerSections = {
 
 /** A standby as its upstream lists it. The port is a guess. */
 type ListedStandby = ServerAddress & { readonly name: string };
-type Answer = {
+type ServerAnswer = {
   readonly server: ServerAddress;
   readonly status: PostgresServerStatus;
   /** Identifies the running server, which may answer at several addresses. */
@@ -70,7 +71,7 @@ async function resolveHost(host: string): Promise<string> {
  * Returns the streams that belong to none of the standbys that answered. Each standby is matched with one stream: by
  * address and name if possible, or else by name alone, because it may connect from another address.
  */
-async function findUnmonitored(answers: readonly Answer[]): Promise<readonly ListedStandby[]> {
+async function findUnmonitoredStandbys(answers: readonly ServerAnswer[]): Promise<readonly ListedStandby[]> {
   const streams = answers.flatMap(({ guessed }) => guessed);
   const unmatched = new Set(answers.filter(({ status }) => status.inRecovery && !status.lacksWalReceiver));
   for (const comparesAddress of [true, false]) {
@@ -112,7 +113,7 @@ export async function findPostgresCluster(
   const { servers, loginTo } = await resolveStartLogins(address, env, accessOf);
   const memberAt = (server: ServerAddress): ListedMember => toListedMember(server, loginTo(server));
 
-  async function queryServer(server: ServerAddress): Promise<Answer> {
+  async function queryServer(server: ServerAddress): Promise<ServerAnswer> {
     const access = await accessOf('postgres', memberAt(server), {});
     const { status, row } = await readStatusAndPeers(access, openProbe);
     const instance = row.started ?? (await resolveServerKey(server));
@@ -139,7 +140,7 @@ export async function findPostgresCluster(
 
   // `known` is the result of an earlier search. Its members are asked instead of the user's address.
   const seeds = known?.systems.postgres?.members.map(({ host, port }) => ({ host, port: port ?? 5_432 })) ?? servers;
-  const seedAnswers = new Map<string, Promise<Answer>>();
+  const seedAnswers = new Map<string, Promise<ServerAnswer>>();
   for (const seed of seeds) {
     if (!seedAnswers.has(formatServer(seed))) seedAnswers.set(formatServer(seed), queryServer(seed));
   }
@@ -151,10 +152,11 @@ export async function findPostgresCluster(
   if (known !== null && known.name !== name) return known;
 
   const members: ListedMember[] = [];
-  const answers: Answer[] = [];
+  const answers: ServerAnswer[] = [];
   const visited = new Set([await resolveServerKey(first.server)]);
 
-  async function add(answer: Answer): Promise<void> {
+  /** Adds a server that answered, unless it is of another cluster or already known, and then visits its peers. */
+  async function addMember(answer: ServerAnswer): Promise<void> {
     const { server, status, id, configured, guessed } = answer;
     if (status.systemId !== systemId) return logDecision(server, 'left out, because it has another system identifier');
     if (answers.some((other) => other.id === id)) return logDecision(server, 'it is another address of a known member');
@@ -168,24 +170,24 @@ export async function findPostgresCluster(
     await Promise.all(guessed.map((peer) => visit(peer, false)));
   }
 
-  /** A server that does not answer is a member only if a configuration names it. */
-  async function visit(server: ServerAddress, isCertain: boolean): Promise<void> {
+  /** Queries a server once. If it does not answer, it is a member only if the user or a configuration has named it. */
+  async function visit(server: ServerAddress, isConfigured: boolean): Promise<void> {
     const key = await resolveServerKey(server);
     if (visited.has(key) || visited.size >= maxServers) return;
 
     visited.add(key);
     const answering = seedAnswers.get(formatServer(server)) ?? queryServer(server);
     const answer = await answering.catch(fallbackOnStackError(null));
-    if (answer !== null) return add(answer);
+    if (answer !== null) return addMember(answer);
 
-    logDecision(server, isCertain ? 'a member that cannot be queried' : 'left out, because it cannot be queried');
-    if (isCertain) members.push(memberAt(server));
+    logDecision(server, isConfigured ? 'a member that cannot be queried' : 'left out, because it cannot be queried');
+    if (isConfigured) members.push(memberAt(server));
   }
 
-  await add(first);
+  await addMember(first);
   await Promise.all(seeds.map((server) => visit(server, true)));
 
-  for (const { host, port } of await findUnmonitored(answers)) {
+  for (const { host, port } of await findUnmonitoredStandbys(answers)) {
     const hint = 'add it to the address, or list it in a --config file';
     warnOnce(sanitizeLine(`the standby at ${host} is not monitored: it does not answer at port ${port}; ${hint}`));
   }

@@ -1,10 +1,9 @@
+/** What a PostgreSQL server reports about itself, and its part of the report. Sizes are in bytes, and times in ms. */
 import type { Level } from '../../base/levels.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { OpenProbe } from '../clients/connection.ts';
 import type { AdvertisedAddress, RequiredProgram } from '../contract/diagnosis/prerequisites.ts';
 import type { PredictionStep } from '../contract/drills/prediction-steps.ts';
-
-/** What a PostgreSQL server reports about itself, unmodified, and its part of the report. Sizes are bytes and times are in ms. */
 
 /** A PostgreSQL client. Older recordings have no address. */
 export type PostgresClientIdentity = { readonly application: string; readonly address?: string };
@@ -43,21 +42,27 @@ export type Blockage = {
 /** The number of sessions in a chain, and the longest wait. */
 export type LockWait = Blockage & { readonly sessions: number; readonly ms: number };
 
-/** The largest chain of waits that holds up clients, the largest that holds up replication, and the largest that does neither. */
+/**
+ * The largest chain of lock waits of each kind: `locks` holds up clients, `replication` holds up the replay of WAL or a
+ * subscription, and `expected` is harmless, because only maintenance, backups or advisory locks wait.
+ */
 export type ServerWaits = {
   readonly locks?: LockWait;
   readonly replication?: LockWait & { readonly isLogical: boolean; readonly isBlockerCertain: boolean };
   readonly expected?: LockWait;
 };
 
-/** Sessions of one client that have been in the same state for several seconds. `session` is the most recent of them. */
+/**
+ * Sessions of one client that have been in the same state for several seconds. `session` is the most recent of them,
+ * and `waits` is set if they wait for a lock.
+ */
 export type StalledSessions = {
   readonly session: BlockingSession;
   readonly pids: readonly number[];
   readonly waits?: Blockage & { readonly isByDesign: boolean };
 };
 
-/** PostgreSQL 12–18, from one query per poll. */
+/** The result of one poll of a server, with or without Patroni. It supports PostgreSQL 12–18. */
 export type PostgresProbeResult = {
   readonly inRecovery: boolean;
   readonly readOnly: boolean;
@@ -138,7 +143,7 @@ export type PostgresServerStatus = PostgresProbeResult & {
   readonly shutdown?: { readonly waitsFor: readonly (PostgresClientIdentity & { readonly connections: number })[] };
   /** The login lacks pg_monitor, so the details of replication and of other roles' sessions are hidden. */
   readonly lacksMonitorRole?: true;
-  /** The role that lacks it, quoted for SQL. Older recordings do not have it. */
+  /** The role that lacks pg_monitor, quoted for SQL. Older recordings do not have it. */
   readonly login?: string;
   /** The replication slot that this server uses as a standby. */
   readonly slotName?: string;

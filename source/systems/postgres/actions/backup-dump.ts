@@ -1,3 +1,7 @@
+/**
+ * Runs pg_dumpall or pg_dump, and saves its output. The file is kept only if the dump is complete and the leader has
+ * not changed meanwhile.
+ */
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -117,7 +121,7 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
       else await pipeline(process.stdio, scanChunks, file, pipelineOptions);
     } catch (error) {
       if (signal.aborted) throw interruptedError(error);
-      if (error instanceof StackError && error.code === 'closed.dump-failed') throw error;
+      if (error instanceof StackError && error.code === 'closed.dump-failed') throw error; // from `insertSettings`
       if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
       const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
       throw await incompleteDumpError(options, reason, error);

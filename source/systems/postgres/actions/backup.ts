@@ -17,7 +17,7 @@ import { isRestorableName } from '../backup/restore-selection.ts';
 import { prepareLibpqClient } from '../local-client.ts';
 import type { PostgresSystem } from '../servers.ts';
 import { buildDumpArgv, dumpLeaderToFile, startDumpInContainer } from './backup-dump.ts';
-import { findPostgresPrimary, isPrimaryListed, waitForPrimary } from './primary.ts';
+import { findPostgresPrimary, isPrimaryWithoutContainer, waitForPrimary } from './primary.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
 
@@ -52,7 +52,7 @@ export async function selectDumpSource(
   }
 
   const primary = await waitForPrimary(system, dependencies);
-  if (isPrimaryListed(system, dependencies.stackState()))
+  if (isPrimaryWithoutContainer(system, dependencies.stackState()))
     return selectLocalDumpSource(system, dependencies, primary, database);
 
   const leader = await findPostgresPrimary(system, dependencies);
@@ -127,7 +127,7 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
     if (leader === null) return refusedPreview(`${system.title} has no ${system.leaderRole}`);
 
     let localPlan: LocalDumpPlan | null = null;
-    if (isPrimaryListed(system, stackState)) {
+    if (isPrimaryWithoutContainer(system, stackState)) {
       const access = await findMemberAccess(dependencies, system.name, leader);
       localPlan = await planLocalDump(access, dependencies.env);
     }

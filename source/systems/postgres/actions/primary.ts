@@ -53,7 +53,7 @@ export async function findPostgresPrimary(
 }
 
 /** Whether the primary is known only by its address. */
-export const isPrimaryListed = ({ name }: PostgresSystem, state: StackState | null): boolean =>
+export const isPrimaryWithoutContainer = ({ name }: PostgresSystem, state: StackState | null): boolean =>
   state?.snapshot[name]?.find((member) => member.name === state.report[name]?.leader)?.container === '';
 
 /** Returns a target for every member of a system that has a container, whatever its role. */

@@ -8,6 +8,7 @@ import type { RestoreServerInfo } from '../backup/restore-server.ts';
 
 type Restore = Readonly<{ dump: ScannedDump; selection: RestoreSelection; info: RestoreServerInfo }>;
 
+/** Returns one sentence that lists the names between `start` and `end`, or no sentence if there are no names. */
 const sentenceIfAny = (start: string, names: readonly string[], end = ''): readonly string[] =>
   names.length === 0 ? [] : [`${start}${formatFullList(names.map(sanitizeLine))}${end}.`];
 
@@ -18,7 +19,7 @@ export const listRestoredNames = ({ databases, isWholeCluster }: RestoreSelectio
   databases.map(({ name }) => sanitizeLine(name)).filter((name) => !isWholeCluster || name !== 'template1');
 
 /** Lists the objects in databases that are replaced, formatted like `sub1 in shop`. */
-export const listAffected = (objects: RestoreServerInfo['subscriptions'], selection: RestoreSelection): string[] =>
+export const listInReplacedDatabases = (objects: RestoreServerInfo['subscriptions'], selection: RestoreSelection): string[] =>
   objects
     .filter(({ database }) => selection.databases.some(({ name }) => name === database))
     .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
@@ -46,12 +47,12 @@ export function describeRestore(restore: Restore, member: string, project: strin
     ...sentenceIfAny('Roles that become superusers: ', listNewSuperusers(restore)),
     ...sentenceIfAny(
       'Subscriptions that are dropped: ',
-      listAffected(info.subscriptions, selection),
+      listInReplacedDatabases(info.subscriptions, selection),
       '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored but left disabled',
     ),
     ...sentenceIfAny(
       'Logical replication slots that are dropped: ',
-      listAffected(info.logicalSlots, selection),
+      listInReplacedDatabases(info.logicalSlots, selection),
       '. Their consumers must be synchronised again',
     ),
     ...describeUnreverted(restore),
@@ -93,6 +94,7 @@ function describeSingleDatabase({ dump, selection: { databases, format, heir }, 
   ];
 }
 
+/** Lists what keeps its current state, although the user may expect a restore to put it back. */
 function describeUnreverted({ selection, info }: Restore): readonly string[] {
   const kept = selection.databases
     .filter(({ name, keeps }) => keeps !== 'nothing' && name !== 'template1')
@@ -103,14 +105,14 @@ function describeUnreverted({ selection, info }: Restore): readonly string[] {
   const elsewhere = "the server's configuration, and all data outside PostgreSQL, such as that of Redis";
   if (!selection.isWholeCluster) return [...kept, `Not reverted: existing roles, ${elsewhere}.`];
 
-  function listAdded(kind: 'grantRole' | 'setRole', pairs: RestoreServerInfo['memberships']): typeof pairs {
+  function listMissingFromFile(kind: 'grantRole' | 'setRole', pairs: RestoreServerInfo['memberships']): typeof pairs {
     const dumped = new Set(selection.globals.map((text) => parseGlobalStatementNames(kind, text).join()));
     return pairs.filter((pair) => !dumped.has(pair.join()));
   }
 
   const roles = without(info.roles, selection.roles).filter((role) => !role.startsWith('pg_'));
-  const memberships = listAdded('grantRole', info.memberships).map(([role, member]) => `${member} in ${role}`);
-  const settings = listAdded('setRole', info.roleSettings).map(([role, name]) => `${name} of ${role}`);
+  const memberships = listMissingFromFile('grantRole', info.memberships).map(([role, member]) => `${member} in ${role}`);
+  const settings = listMissingFromFile('setRole', info.roleSettings).map(([role, name]) => `${name} of ${role}`);
   return [
     ...sentenceIfAny('Not reverted: roles that are not in the file: ', roles),
     ...sentenceIfAny('Not reverted: memberships that are not in the file: ', memberships),

@@ -1,3 +1,6 @@
+/**
+ * Carries out a confirmed restore. If it fails, this file cleans up, and tells the user which data the server now has.
+ */
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
@@ -78,8 +81,8 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
 
   try {
     // Without a run id, this removes what any earlier restore has left behind.
-    const earlierStage = await removeRestoreLeftovers(server);
-    const info = earlierStage === null ? restore.info : await readRestoreServerInfo(server, signal);
+    const hadLeftovers = (await removeRestoreLeftovers(server)) !== null;
+    const info = hadLeftovers ? await readRestoreServerInfo(server, signal) : restore.info;
     const plan: RestorePlan = { runId, selection: selectFromDump(dump, restore.database, info), inPlace, server: info };
     globals = await readGlobalsBeforeLoad(restore);
 
@@ -102,7 +105,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
       await runPsql(server, finishInPlaceRestoreSql(plan));
     }
   } catch (error) {
-    const { state, keepEntry } = await recover(restore, runId, stage, globals);
+    const { state, keepEntry } = await cleanUpAfterFailure(restore, runId, stage, globals);
     await release({ keepEntry });
     if (!(error instanceof StackError)) throw error;
     const advice = adviseAfterFailure(error, restore, stage);
@@ -111,6 +114,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   await release();
   if (mode !== 'verify') return;
 
+  // A verification promises to change nothing, but the file's SQL may have changed roles or settings.
   const difference = await compareGlobals(restore, globals);
   if (difference === null) return;
   const message = `${file} loads, but ${difference.message}`;
@@ -182,8 +186,8 @@ function adviseAfterFailure(
   return advice;
 }
 
-/** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
-async function recover(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: GlobalsReading | null) {
+/** Returns `state`, which tells the user what data the server has, and whether the journal must keep its entry. */
+async function cleanUpAfterFailure(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: GlobalsReading | null) {
   const { server, mode } = restore;
   const inPlace = mode === 'in-place';
   const states = {
@@ -215,6 +219,7 @@ async function recover(restore: RestoreOptions, runId: string, stage: RestoreSta
   }
 }
 
+/** Streams the rewritten dump into psql, while it shows the progress and watches the free disk space. */
 async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
   const { server, dump, signal, log } = restore;
   const { inPlace } = plan;

@@ -33,12 +33,12 @@ import {
 } from '../backup/restore-server.ts';
 import type { PostgresSystem } from '../servers.ts';
 import { backupUnavailableReason } from './backup.ts';
-import { findPostgresPrimary, isPrimaryListed, postgresExecTargets } from './primary.ts';
+import { findPostgresPrimary, isPrimaryWithoutContainer, postgresExecTargets } from './primary.ts';
 import { describeRestoreByHand } from './restore-by-hand.ts';
-import { describeRestore, listAffected, listRestoredNames } from './restore-effects.ts';
+import { describeRestore, listInReplacedDatabases, listRestoredNames } from './restore-effects.ts';
 import { restoreDump } from './restore-run.ts';
 
-type Inspection = {
+type RestoreCheck = {
   readonly server: PsqlTarget;
   readonly info: RestoreServerInfo;
   readonly dump: ScannedDump;
@@ -53,19 +53,19 @@ function describeFileProblem(dump: ScannedDump, database: string | undefined): s
 }
 
 /** Checks the file against the leader. An archive is read to its end only if the old data is to be dropped first. */
-async function inspectServer(
+async function checkAgainstServer(
   system: PostgresSystem,
   { dependencies, signal }: { readonly dependencies: ActionDependencies; readonly signal?: AbortSignal },
   file: ScannedDump,
   { database, isAlwaysInPlace }: RestoreSettings,
-): Promise<Inspection> {
+): Promise<RestoreCheck> {
   const server = { platform: dependencies.platform, leader: await findPostgresPrimary(system, dependencies) };
   const [info, dump] = await Promise.all([
     readRestoreServerInfo(server, signal),
     file.format === 'archive' ? scanArchive(server, file.path, { isSchemaOnly: !isAlwaysInPlace, signal }) : file,
   ]);
   const selection = selectFromDump(dump, database, info);
-  const prepared = listAffected(info.preparedTransactions, selection);
+  const prepared = listInReplacedDatabases(info.preparedTransactions, selection);
   const blocked = `cannot replace a database that has prepared transactions: ${formatList(prepared)}; commit or roll them back first`;
   const obstacle =
     describeFileProblem(dump, database) ??
@@ -82,7 +82,7 @@ async function inspectServer(
 async function inPlaceReason(
   system: PostgresSystem,
   dependencies: ActionDependencies,
-  { dump, info, selection }: Inspection,
+  { dump, info, selection }: RestoreCheck,
 ): Promise<string | null> {
   // pg_cron can be created only in the database that `cron.database_name` names.
   if (selection.databases.some(({ contents }) => contents.extensions.has('pg_cron')))
@@ -121,15 +121,15 @@ async function previewRestore(
   const problem = describeFileProblem(file, settings.database);
   if (problem !== null) return refusedPreview(problem);
 
-  const inspection = await inspectServer(system, context, file, settings);
-  if (inspection.obstacle !== null) return refusedPreview(inspection.obstacle);
+  const check = await checkAgainstServer(system, context, file, settings);
+  if (check.obstacle !== null) return refusedPreview(check.obstacle);
 
-  const reason = settings.isAlwaysInPlace ? null : await inPlaceReason(system, dependencies, inspection);
+  const reason = settings.isAlwaysInPlace ? null : await inPlaceReason(system, dependencies, check);
   if (settings.isVerifyOnly && reason !== null) return refusedPreview(`cannot verify the file. ${reason}`);
   const inPlace = settings.isAlwaysInPlace || reason !== null;
-  const { member } = inspection.server.leader;
+  const { member } = check.server.leader;
   const effects = [
-    ...describeRestore(inspection, member, dependencies.project),
+    ...describeRestore(check, member, dependencies.project),
     ...(reason === null ? [] : [`${reason}.`]),
     inPlace ? inPlaceEffect : swapEffect,
   ];
@@ -150,7 +150,7 @@ export async function findAddressRefusal(
   state: StackState | null,
   { file, signal, ...settings }: RestoreSettings & { readonly file: string; readonly signal: AbortSignal },
 ): Promise<StackError | null> {
-  if (!isPrimaryListed(system, state)) return null;
+  if (!isPrimaryWithoutContainer(system, state)) return null;
   const dump = await scanRestorableDump(file, settings.database, signal);
   const message = `${describeMissingContainer(system)}; nothing was changed\n${describeRestoreByHand(dump, settings)}`;
   return new StackError('precondition.action-unavailable', message);
@@ -173,7 +173,7 @@ export const createRestoreAction = (
   unavailable(_target, state) {
     const reason = backupUnavailableReason(system, state);
     if (reason !== null) return reason;
-    if (isPrimaryListed(system, state)) return describeMissingContainer(system);
+    if (isPrimaryWithoutContainer(system, state)) return describeMissingContainer(system);
     return state.report[system.name]?.writable === false ? 'no member accepts writes' : null;
   },
   preview: (context) => previewRestore(system, settings, context),
@@ -185,7 +185,7 @@ export const createRestoreAction = (
     const { database, isVerifyOnly } = settings;
     const file = await scanRestorableDump(input, database, signal).catch(throwAsUnchanged);
     const inPlace = choice === inPlaceChoice.id;
-    const { server, info, dump, selection, obstacle } = await inspectServer(system, context, file, {
+    const { server, info, dump, selection, obstacle } = await checkAgainstServer(system, context, file, {
       database,
       isAlwaysInPlace: inPlace,
     }).catch(throwAsUnchanged);
@@ -221,7 +221,7 @@ export const createRestoreAction = (
       });
     }
 
-    // Clears the journal entries of earlier restores.
+    // Clear the journal entries of earlier restores, whose leftovers this restore has removed.
     return dependencies.undoLeftovers().then(
       () => result,
       (error: unknown) => `${result}\nstill in the journal: ${toProblem(error).message}`,

@@ -21,10 +21,12 @@ const filledTable = new RegExp(`^(?:COPY|INSERT INTO) (${qualifiedName})`);
 export class DumpConfiner {
   readonly #statements = new StatementReader();
   readonly #foreignTables = new Set<string | undefined>();
+  /** No object has been defined yet, so a DROP can only come from --clean. */
   #isBeforeObjects = true;
+  /** A statement from --clean has begun, and its semicolon has not arrived yet. */
   #isOmitting = false;
   /** Whether the current statement names its database at the start of a line. Only there can the restore rewrite the name. */
-  #beginsLine = false;
+  #hasRewritableName = false;
 
   /** Returns the line, or a blank one if it comes from --clean. A statement is checked once its last line has arrived. */
   push(text: string): string {
@@ -35,7 +37,7 @@ export class DumpConfiner {
     }
     this.#isBeforeObjects &&= !firstObject.test(text);
 
-    if (isBetweenStatements) this.#beginsLine = parseDatabaseStatement(text) !== null;
+    if (isBetweenStatements) this.#hasRewritableName = parseDatabaseStatement(text) !== null;
     for (const statement of this.#statements.push(text)) this.#check(statement);
     this.#checkForeignTables(text);
     return text;
@@ -46,15 +48,17 @@ export class DumpConfiner {
   }
 
   #check(statement: string): void {
-    const own = this.#beginsLine ? parseDatabaseStatement(statement) : null;
-    this.#beginsLine = false;
-    if (own !== null && !reachesOtherDatabase(own.after)) return;
+    const databaseStatement = this.#hasRewritableName ? parseDatabaseStatement(statement) : null;
+    this.#hasRewritableName = false;
+    // A statement about the database itself is allowed, because the restore points it at the temporary copy.
+    if (databaseStatement !== null && !reachesOtherDatabase(databaseStatement.after)) return;
 
     const command = findServerWideCommand(statement);
     if (command !== null)
       throw invalidDumpError(`has "${command}", which acts outside its database; remove that statement`);
   }
 
+  /** Refuses rows for a foreign table, because loading them would write to another server. */
   #checkForeignTables(text: string): void {
     if (text.startsWith('\\connect ')) this.#foreignTables.clear();
     const created = foreignTable.exec(text)?.[1];

@@ -31,6 +31,7 @@ export const indexStatement = /^CREATE (UNIQUE )?INDEX |^ALTER TABLE .*[^;]$/;
 /** Matches statements that make PostgreSQL plan the expressions of a table's indexes and partition key. */
 const validation = /^ALTER .* ATTACH PARTITION |^ +ADD CONSTRAINT .* FOREIGN KEY /;
 
+/** Builds the `DatabaseContents` of one database from its lines of SQL. */
 export class ContentsCollector {
   readonly #schemasByFunction = new Map<string, Set<string>>();
   readonly #extensions = new Map<string, string>();
@@ -38,7 +39,9 @@ export class ContentsCollector {
   readonly #roles = new Set<string>();
   readonly #callers = new Set<string>();
   readonly #indexFunctions = new Set<string>();
-  #firstLine = '';
+  /** The first line of the current CREATE or ALTER statement. */
+  #statementStart = '';
+  /** A `plannedExpression` has begun on an earlier line, and has not ended yet. */
   #isInPlannedExpression = false;
   #tables = 0;
   #hasRows = false;
@@ -58,18 +61,21 @@ export class ContentsCollector {
 
     const owner = parseOwner(text);
     if (owner !== null) this.#owners.add(owner);
+    // This only visits the roles: the callback returns undefined, so none is replaced.
     replaceRoles(text, (role) => void this.#roles.add(role));
   }
 
+  /** Notes the statements that may run a function, for which `restore-search-path.ts` must widen the search path. */
   #trackCallers(text: string): void {
-    if (/^(CREATE|ALTER) /.test(text)) this.#firstLine = text;
+    if (/^(CREATE|ALTER) /.test(text)) this.#statementStart = text;
     const isPlanned = this.#isInPlannedExpression || plannedExpression.test(text);
     const calls = isPlanned ? text.match(functionCall) : null;
-    if (calls !== null || validation.test(text)) this.#callers.add(this.#firstLine);
-    if (calls !== null && indexStatement.test(this.#firstLine)) {
+    if (calls !== null || validation.test(text)) this.#callers.add(this.#statementStart);
+    if (calls !== null && indexStatement.test(this.#statementStart)) {
       for (const name of calls) this.#indexFunctions.add(name.replaceAll('"', ''));
     }
-    this.#isInPlannedExpression = isPlanned && !/(STORED.*,|;)$/.test(text);
+    const endsColumnOrStatement = /(STORED.*,|;)$/.test(text);
+    this.#isInPlannedExpression = isPlanned && !endsColumnOrStatement;
   }
 
   result(): DatabaseContents {

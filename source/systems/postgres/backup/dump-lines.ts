@@ -1,4 +1,6 @@
 /**
+ * Splits a dump into lines of SQL and blocks of rows.
+ *
  * A dump alternates between SQL and table data. The data follows a `COPY … FROM stdin;` line, and ends with a line that
  * holds only `\.`, the terminator. A chunk can end anywhere, so the splitter keeps its state between chunks.
  */
@@ -49,7 +51,8 @@ export function createDumpSplitter() {
 
     // Take everything through the terminator. If there is none yet, hold back the bytes that may be its start.
     const rowsEnd = startsWithTerminator ? 0 : terminatorIndex + 1;
-    const heldBack = pending.includes('\\', -2) ? copyTerminator.length : 0;
+    const mayEndInsideTerminator = pending.includes('\\', -2);
+    const heldBack = mayEndInsideTerminator ? copyTerminator.length : 0;
     const length = isInRows ? Math.max(0, pending.length - heldBack) : rowsEnd + terminatorLine.length;
     const bytes = pending.subarray(0, length);
     pending = pending.subarray(bytes.length);
@@ -147,11 +150,15 @@ function openQuoteAfter(text: string, openBefore: OpenQuote | null): OpenQuote |
   }
 }
 
-/** Returns the index just past the closing delimiter, or -1. pg_dump escapes quotes only by doubling (appendStringLiteral). */
+/**
+ * Returns the index just past the closing delimiter, or -1, and updates `open.depth`. pg_dump escapes quotes only by
+ * doubling (appendStringLiteral), and a doubled quote needs no special case: it closes one string and opens the next.
+ */
 function findQuoteEnd(text: string, from: number, open: OpenQuote): number {
   const { opening } = open;
   const isComment = opening === '/*';
-  if (!isComment && opening !== "E'" && opening !== "e'") {
+  const hasBackslashEscapes = opening === "E'" || opening === "e'";
+  if (!isComment && !hasBackslashEscapes) {
     const end = text.indexOf(opening, from);
     return end < 0 ? -1 : end + opening.length;
   }

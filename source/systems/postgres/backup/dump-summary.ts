@@ -1,3 +1,4 @@
+/** Scans a dump, to learn what it contains and to refuse a file that is truncated, damaged or unsafe to restore. */
 import { StackError } from '../../../base/errors.ts';
 import { DumpConfiner } from './dump-confine.ts';
 import { ContentsCollector, type DatabaseContents } from './dump-contents.ts';
@@ -105,15 +106,18 @@ export class DumpScanner {
   readonly #confiner = new DumpConfiner();
   readonly #globalStatements = new StatementReader();
   readonly #databases = new Map<string, ScannedDatabase>();
-  readonly #names = new Set<string>();
+  /** The names as the file has them. In `#databases`, the database of a pg_dump file is always named ''. */
+  readonly #namedDatabases = new Set<string>();
   readonly #globals: string[] = [];
-  #current: ScannedDatabase | null = null;
+  /** Null while the roles and tablespaces at the start of a pg_dumpall file are read. */
+  #currentDatabase: ScannedDatabase | null = null;
   #bytes = 0;
   #rows = 0;
   #globalBytes = 0;
   #emptyLines = 0;
-  /** The titles of pg_dump that still lack their footer. A file may be several dumps in a row. */
+  /** How many headers of pg_dump still lack their footer. A file may be several dumps in a row. */
   #openDumps = 0;
+  /** The first and the last bytes so far, which show the format and whether the dump is complete. */
   #head = Buffer.alloc(0);
   #tail = Buffer.alloc(0);
   #format: DumpSummary['format'] | null = null;
@@ -126,7 +130,7 @@ export class DumpScanner {
   push(chunk: Buffer): boolean {
     this.#bytes += chunk.length;
     this.#tail = Buffer.concat([this.#tail, chunk.subarray(-footerBytes)]).subarray(-footerBytes);
-    this.#noteProblem(() => this.#read(chunk));
+    this.#runAndRecordProblem(() => this.#read(chunk));
     return this.#problem === null && this.#format !== 'archive';
   }
 
@@ -134,10 +138,10 @@ export class DumpScanner {
   end(): void {
     if (!this.summary().complete) return;
     this.push(Buffer.from('\n'));
-    this.#noteProblem(() => this.#confiner.end());
+    this.#runAndRecordProblem(() => this.#confiner.end());
   }
 
-  #noteProblem(read: () => void): void {
+  #runAndRecordProblem(read: () => void): void {
     try {
       if (this.#problem === null) read();
     } catch (error) {
@@ -173,6 +177,7 @@ export class DumpScanner {
   #isComplete(format: DumpSummary['format']): boolean {
     const tail = this.#tail.toString('latin1');
     if (format === 'cluster') return footer.test(tail);
+    // After a problem, the lines are no longer read, so `#openDumps` is out of date.
     return this.#problem === null ? this.#openDumps === 0 : plainFooter.test(tail);
   }
 
@@ -181,7 +186,7 @@ export class DumpScanner {
     if (this.#format === null) {
       this.#head = Buffer.concat([this.#head, chunk]);
       this.#format = detectFormat(this.#head.toString('latin1', 0, headerBytes));
-      if (this.#format === 'plain') this.#current = this.#findOrAddDatabase('');
+      if (this.#format === 'plain') this.#currentDatabase = this.#findOrAddDatabase('');
       unread = this.#head;
     }
     if (this.#format === null || this.#format === 'archive') return;
@@ -202,7 +207,7 @@ export class DumpScanner {
     }
 
     // Check every line from the first CREATE DATABASE on. The earlier lines define roles and tablespaces.
-    const isGlobal = this.#current === null && parseDatabaseStatement(line) === null;
+    const isGlobal = this.#currentDatabase === null && parseDatabaseStatement(line) === null;
     const text = isGlobal ? line : this.#confiner.push(line);
     if (text.startsWith('--')) this.#readComment(text);
     else if (text !== '') this.#readStatement(text);
@@ -226,13 +231,13 @@ export class DumpScanner {
     if (name !== null) {
       if (this.#globalStatements.isInStatement())
         throw invalidDumpError('has a statement without a semicolon before its first database; add one');
-      this.#names.add(name);
-      this.#current = this.#findOrAddDatabase(this.#format === 'cluster' ? name : '');
-      if (statement?.kind === 'creates') this.#current.createOptions = statement.after;
-      if (statement?.kind === 'opens') this.#current.openStatements.push(statement.after);
+      this.#namedDatabases.add(name);
+      this.#currentDatabase = this.#findOrAddDatabase(this.#format === 'cluster' ? name : '');
+      if (statement?.kind === 'creates') this.#currentDatabase.createOptions = statement.after;
+      if (statement?.kind === 'opens') this.#currentDatabase.openStatements.push(statement.after);
     }
-    if (this.#current === null) this.#recordGlobal(text);
-    else this.#current.collector.add(text);
+    if (this.#currentDatabase === null) this.#recordGlobal(text);
+    else this.#currentDatabase.collector.add(text);
   }
 
   #findOrAddDatabase(name: string): ScannedDatabase {
@@ -263,7 +268,7 @@ export class DumpScanner {
       return missing === undefined ? null : `uses the database ${JSON.stringify(missing.name)} but does not create it`;
     }
 
-    if (this.#names.size > 1) return 'names several databases; make a file of each';
+    if (this.#namedDatabases.size > 1) return 'names several databases; make a file of each';
     const isDataOnly = databases.some(
       ({ contents }) => contents.hasRows && contents.tables === 0 && contents.extensions.size === 0,
     );

@@ -1,3 +1,4 @@
+/** Opens, scans and streams the file of a restore, which may be SQL or an archive, with or without gzip. */
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
@@ -58,7 +59,8 @@ export type ScannedDump = DumpSummary & FileFacts & { readonly path: string };
 /** Caches the scans of the last file, because the preview and the restore both check the same, possibly large, file. */
 const scans = new Map<'file' | 'schema' | 'archive', ScannedDump>();
 
-async function scanOnce(
+/** Scans `chunks`, unless this kind of scan is cached for the unchanged file. */
+async function scanCached(
   kind: 'file' | 'schema' | 'archive',
   path: string,
   chunks: AsyncIterable<Buffer>,
@@ -85,7 +87,7 @@ async function scanOnce(
  * @throws StackError `precondition` on a read error or interruption
  */
 export const scanDumpFile = (path: string, signal?: AbortSignal): Promise<ScannedDump> =>
-  scanOnce('file', path, readDumpChunks(path), signal);
+  scanCached('file', path, readDumpChunks(path), signal);
 
 /** With `isSchemaOnly`, the size is an estimate, and damaged rows go unnoticed. @throws StackError */
 export async function scanArchive(server: PsqlTarget, path: string, options: ConversionOptions): Promise<ScannedDump> {
@@ -93,7 +95,7 @@ export async function scanArchive(server: PsqlTarget, path: string, options: Con
   const chunks = isSchemaOnly
     ? convertArchiveSchema(server, readDumpChunks(path), signal)
     : readArchiveSql(server, path, signal);
-  const dump = await scanOnce(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
+  const dump = await scanCached(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
   const bytes = isSchemaOnly ? archiveExpansion * dump.fileBytes : dump.bytes;
   return { ...dump, format: 'archive', bytes };
 }
@@ -103,11 +105,12 @@ export async function scanArchive(server: PsqlTarget, path: string, options: Con
  * removed per newline, so a carriage return in the data survives.
  */
 async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let isConverted: boolean | undefined;
+  // The header in the first chunk decides for the whole file.
+  let hasCarriageReturns: boolean | undefined;
   let heldBack = '';
   for await (const chunk of chunks) {
-    isConverted ??= /^[^\0]*-- PostgreSQL database dump\r\n/.test(chunk.toString('latin1', 0, 100));
-    if (!isConverted) {
+    hasCarriageReturns ??= /^[^\0]*-- PostgreSQL database dump\r\n/.test(chunk.toString('latin1', 0, 100));
+    if (!hasCarriageReturns) {
       yield chunk;
       continue;
     }
@@ -133,7 +136,7 @@ async function* freeingUsedChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator
     bytes = 0;
     collectGarbage ??= exposeGarbageCollector();
     collections += 1;
-    // An archive's chunks wait for pg_restore long enough to reach the old generation.
+    // An occasional major collection frees an archive's chunks, which wait long enough to reach V8's old generation.
     collectGarbage({ type: collections % 16 === 0 ? 'major' : 'minor' });
   }
 }

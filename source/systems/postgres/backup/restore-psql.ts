@@ -42,6 +42,7 @@ const endMark = 'paws-top: end of script';
 export const chooseDatabaseScript = `[ "$PGDATABASE" = postgres ] || PGDATABASE=$(PGOPTIONS='-c search_path=' psql -XAtqw \
   -c "select min(datname::text) from pg_database where datname in ('postgres', 'template1')" 2> /dev/null) || PGDATABASE=postgres`;
 
+/** Where psql runs. `leader` is usually the primary, but may be any member if the script only reads. */
 export type PsqlTarget = { readonly platform: Platform; readonly leader: PostgresExecTarget };
 
 type PsqlOptions = {

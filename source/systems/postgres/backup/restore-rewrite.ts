@@ -16,6 +16,7 @@ import { finishLoadSql, loadedName, type RestorePlan } from './restore-sql.ts';
 
 /** Matches `-- Name: t; Type: TABLE; Schema: public; Owner: app` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
+const blankCommentOrCommand = /^\s*$|^(--|\\)/;
 /** Earlier paws-top versions kept tables in this schema. A restore skips them, because they disturb publications. */
 const pawsTopSchema = 'paws_top';
 
@@ -37,6 +38,7 @@ export class DumpRewriter {
   #unrestrict = '';
   /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
   #database: SelectedDatabase | undefined;
+  /** The current object is in `pawsTopSchema`, so its SQL and rows are omitted. */
   #isPawsTopObject = false;
   #previousLine = '';
   /** No SQL has followed the last rows of a COPY. */
@@ -62,7 +64,7 @@ export class DumpRewriter {
       for (const piece of this.#splitter.push(chunk)) {
         if (piece.kind === 'line') {
           const line = this.#rewriteLine(piece.text) ?? keepOnlyNewlines(piece.text);
-          if (!/^\s*$|^(--|\\)/.test(line)) this.#endsWithRows = false;
+          if (!blankCommentOrCommand.test(line)) this.#endsWithRows = false;
           lines += `${line}\n`;
         } else if (this.#database !== undefined && !this.#isPawsTopObject) {
           output.push(Buffer.from(lines, 'latin1'), piece.bytes);
@@ -113,8 +115,9 @@ export class DumpRewriter {
     const statement = parseDatabaseStatement(text);
     if (statement !== null) {
       const database = this.#findDatabase(statement.database);
+      // Omit the file's properties of a database that is not restored, or that keeps its current ones.
       if (database === undefined || database.keeps === 'access-and-settings') return null;
-      // The statements that create a database or open it to clients run separately.
+      // The statements that create or open a database run separately. The mark of an earlier restore must not return.
       if (statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting)) return null;
       return statement.before + encodeName(loadedName(this.#plan, database)) + statement.after;
     }
@@ -124,6 +127,9 @@ export class DumpRewriter {
     return this.#switchPath(text, this.#database.contents) + adaptStatement(text, this.#plan.server.version);
   }
 
+  /**
+   * Keeps `\restrict` if this psql has it, points `\connect` at the new database, and omits all other psql commands.
+   */
   #rewriteCommand(text: string): string | null {
     const name = parseConnectCommand(text);
     if (/^\\(un)?restrict /.test(text) && hasRestrict(this.#plan.server.version)) {
@@ -137,6 +143,7 @@ export class DumpRewriter {
   }
 }
 
+/** Gives the objects of owners that this server lacks to the heir, or to the restoring superuser if they need one. */
 function replaceMissingOwners(text: string, { heir }: RestoreSelection): string {
   if (heir === null || heir.missingOwners.length === 0) return text;
   const needsSuperuser = /^ALTER (EVENT TRIGGER|FOREIGN DATA WRAPPER|PUBLICATION|SUBSCRIPTION) /.test(text);

@@ -11,6 +11,7 @@ import { quoteSqlLiteral } from './dump-statements.ts';
 
 const emptyPathSql = "SELECT pg_catalog.set_config('search_path', '', false);";
 
+/** Sets the path to pg_catalog, the database's configured path, and then the schemas of the dump's functions. */
 function widenPathSql({ searchSchemas }: DatabaseContents): string {
   const configured = "NULLIF(pg_catalog.current_setting('search_path'), '')";
   const path = `pg_catalog.concat_ws(',', 'pg_catalog', ${configured}, ${quoteSqlLiteral(searchSchemas.join())})`;
@@ -21,8 +22,9 @@ function widenPathSql({ searchSchemas }: DatabaseContents): string {
 const lentPathMark = ',paws_top_restore';
 
 /**
- * Sets the current path on the functions that match `condition`. It updates pg_proc, because ALTER FUNCTION would fire
- * event triggers. The SQL is joined into one line, so that the file's line numbers stay valid.
+ * Sets the current path on the user's functions (OIDs from 16384) that match `condition` and have no path of their own.
+ * It updates pg_proc, because ALTER FUNCTION would fire event triggers. The SQL is joined into one line, so that the
+ * file's line numbers stay valid.
  */
 const lendPathSql = (condition: string): string =>
   `DO $paws_top$ DECLARE path text := coalesce(NULLIF(pg_catalog.current_setting('search_path'), ''), 'pg_catalog'); BEGIN
@@ -52,6 +54,7 @@ const usedByViewsSql = `oid IN (WITH RECURSIVE
   used (id) AS (SELECT oid FROM pg_class WHERE relkind = 'm' UNION SELECT target FROM used JOIN link ON source = id)
   TABLE used)`;
 
+/** Says whose functions must be lent the path before this statement runs. */
 function findBorrowers(text: string, contents: DatabaseContents): 'indexes' | 'views' | null {
   if (text.startsWith('REFRESH ')) return 'views';
   return contents.indexFunctions.length > 0 && contents.callers.has(text) && indexStatement.test(text)
@@ -67,7 +70,8 @@ export function createPathSwitch(serverVersion: number): (text: string, contents
   let lentTo: ReturnType<typeof findBorrowers> = null;
 
   function switchPath(text: string, contents: DatabaseContents): string {
-    const needed = /^(COPY|INSERT INTO|REFRESH) /.test(text) || contents.callers.has(text) ? 'wide' : 'empty';
+    const mayCallFunction = /^(COPY|INSERT INTO|REFRESH) /.test(text) || contents.callers.has(text);
+    const needed = mayCallFunction ? 'wide' : 'empty';
     if (path === 'chosen' || path === needed) return '';
     path = needed;
     return `${needed === 'wide' ? widenPathSql(contents) : emptyPathSql} `;
@@ -84,7 +88,8 @@ export function createPathSwitch(serverVersion: number): (text: string, contents
     if (contents.searchSchemas.length === 0 || text === '' || text.startsWith('--')) return '';
     const isFirstLine = !isInStatement && /^[A-Z]/.test(text);
     isInStatement = !text.endsWith(';');
-    if (/^(SET |SELECT pg_catalog\.set_config\(')search_path/i.test(text)) {
+    const setsPath = /^(SET |SELECT pg_catalog\.set_config\(')search_path/i.test(text);
+    if (setsPath) {
       path = text === emptyPathSql ? 'empty' : 'chosen';
       lentTo = null;
       return '';

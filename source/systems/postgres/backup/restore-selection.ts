@@ -83,6 +83,8 @@ export function selectFromDump(dump: DumpSummary, requested: string | undefined,
       const { createOptions } = database;
       if (createOptions !== null) return { ...database, createOptions, keeps: 'nothing' };
 
+      // pg_dumpall does not create `postgres` and `template1`, and omits their properties. Only a paws-top backup, which
+      // names its project, adds the settings of `postgres`.
       const hasSettings = database.name === 'postgres' && dump.project !== null;
       const keeps = hasSettings ? 'access' : 'access-and-settings';
       return { ...database, createOptions: formatLocalOptions(server, database.name), keeps };
@@ -104,15 +106,16 @@ function selectSingleDatabase(dump: DumpSummary, database: DumpDatabase, server:
   // Use the file's database properties only if the user asked for them with --create. An archive always has them, so it
   // shows no such intent.
   const bringsProperties = format === 'plain' && database.createOptions !== null && !builtInDatabases.includes(name);
-  const isKept = existing !== undefined && !bringsProperties && backedUpOptions === null;
+  const keepsProperties = existing !== undefined && !bringsProperties && backedUpOptions === null;
 
   const isMissing = (role: string): boolean => !server.roles.includes(role);
+  // A missing role that only has privileges is created. A missing owner is not, and the heir gets its objects.
   const roles = contents.roles.filter((role) => isMissing(role) && !contents.owners.includes(role));
   const selected: SelectedDatabase = {
     ...database,
     createOptions: backedUpOptions ?? formatLocalOptions(server, name, owner),
-    openStatements: isKept ? [` CONNECTION LIMIT = ${existing.connectionLimit};`] : database.openStatements,
-    keeps: isKept ? 'access-and-settings' : 'nothing',
+    openStatements: keepsProperties ? [` CONNECTION LIMIT = ${existing.connectionLimit};`] : database.openStatements,
+    keeps: keepsProperties ? 'access-and-settings' : 'nothing',
   };
   return {
     format,

@@ -1,7 +1,8 @@
 /**
  * The SQL that runs before and after a dump is loaded. Each database is loaded under a temporary `staged` name. One
  * transaction, the swap, then gives the old database a `replaced` name and the new one the real name. The SQL is built
- * as latin1, like the dump's lines, and returned as bytes.
+ * as latin1, like the dump's lines, and returned as bytes. `run` is the name of the restore's temporary role, and of an
+ * empty database for its own sessions (see `temporaryRestoreNames`).
  */
 
 import {
@@ -56,13 +57,14 @@ function scheduleGlobal(
   { runId, server }: RestorePlan,
   added: ReadonlySet<string>,
 ): { early?: string; late?: string } {
-  const [created] = parseGlobalStatementNames('createRole', text);
-  const [altered] = parseGlobalStatementNames('alterRole', text);
+  const [createdRole] = parseGlobalStatementNames('createRole', text);
+  const [alteredRole] = parseGlobalStatementNames('alterRole', text);
   const [tablespace] = parseGlobalStatementNames('createTablespace', text);
-  const definedRole = created ?? altered;
+  const definedRole = createdRole ?? alteredRole;
   const roles = definedRole === undefined ? parseGlobalStatementNames('grantRole', text) : [definedRole];
 
   const { run } = temporaryRestoreNames(runId);
+  // A dump that was taken during another restore may have that restore's temporary role.
   if (text.split(/[ ";]/).some(isTemporaryRestoreName)) return {};
   if (text.startsWith('SET ')) return { early: text, late: text };
   if (tablespace !== undefined) {
@@ -70,15 +72,15 @@ function scheduleGlobal(
     const mark = `GRANT CREATE ON TABLESPACE ${encodeName(tablespace)} TO ${run};`;
     return server.tablespaces.includes(tablespace) ? {} : { early: `${text}\n${mark}` };
   }
-  const [configured] = parseGlobalStatementNames('setRole', text);
-  if (configured !== undefined && added.has(configured)) return { early: text };
+  const [configuredRole] = parseGlobalStatementNames('setRole', text);
+  if (configuredRole !== undefined && added.has(configuredRole)) return { early: text };
   if (roles.some((role) => added.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
-    return { early: created === undefined ? text : `CREATE ROLE ${encodeName(created)} IN ROLE ${run};` };
+    return { early: createdRole === undefined ? text : `CREATE ROLE ${encodeName(createdRole)} IN ROLE ${run};` };
   }
   // From here on, the statement names no new role.
-  if (altered !== undefined) return server.ownRoles.includes(altered) ? {} : { late: text.replace(passwordClause, '') };
-  return created === undefined ? { late: text } : {};
+  if (alteredRole !== undefined) return server.ownRoles.includes(alteredRole) ? {} : { late: text.replace(passwordClause, '') };
+  return createdRole === undefined ? { late: text } : {};
 }
 
 /** Builds SQL that creates the new roles and, for each database in the dump, an empty one open only to superusers. */
@@ -112,7 +114,10 @@ export function restoreSetupSql(plan: RestorePlan): Buffer {
   ]);
 }
 
-/** Builds SQL that follows the dump in psql's input. */
+/**
+ * Builds SQL that finishes each loaded database: it assigns ownerless objects, analyses tables, and undoes load
+ * settings.
+ */
 export function finishLoadSql(plan: RestorePlan): Buffer {
   const { databases, heir } = plan.selection;
   return toScript(
