@@ -1,3 +1,4 @@
+/** Fetches the full text and the plan of a query that the user has selected in the list of sessions or statements. */
 import { StackError } from '../../../base/errors.ts';
 import { stringOrEmpty } from '../../../base/fields.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
@@ -21,6 +22,7 @@ from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bo
 /** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
 async function fetchStatement(access: MemberAccess, { id, statement }: QueryExample) {
   const { text = '', partial = false } = statement ?? {};
+  // An example from pg_stat_statements belongs to no session, so there is nothing more to fetch.
   if (id === '') return { text, truncationReason: partial ? 'the query is too long to read in full' : null };
 
   const [row] = await queryPostgresOnce(access, fullStatementQuery, [id, text, String(partial)]);

@@ -34,12 +34,12 @@ export const pausedReplaySearch: CauseSearch = {
 
 async function explainPause(standby: ExaminedMember, context: CauseContext): Promise<Cause> {
   const member = standby.access.member.name;
-  const [compared, line] = await Promise.all([
+  const [lowerThanPrimary, line] = await Promise.all([
     compareWithPrimary(standby, context),
     context.unchecked.attempt(`the log of ${member}`, () => readLastPause(standby)),
   ]);
 
-  const low = mergeLoggedSetting(compared ?? [], line ?? '');
+  const low = mergeLoggedSetting(lowerThanPrimary ?? [], line ?? '');
   if (low.length > 0) return describeLowSettings(member, low);
 
   const [hint, effect] = resumeHintPattern.exec(line ?? '') ?? [];
@@ -49,7 +49,7 @@ async function explainPause(standby: ExaminedMember, context: CauseContext): Pro
       : postgresRiskyFixes.resumeReplay.advise({
           member,
           wasRequested: effect === 'continue',
-          hasPrimarySettings: compared !== null,
+          hasPrimarySettings: lowerThanPrimary !== null,
         });
   return {
     code: 'postgres.replay-paused',

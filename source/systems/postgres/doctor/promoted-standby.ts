@@ -17,7 +17,8 @@ export const promotedStandbySearch: CauseSearch = {
       const roleChange = lines.findLast(({ text }) =>
         /LOG: {2}(?:selected new timeline ID|entering standby mode)/.test(text),
       );
-      if (!roleChange?.text.includes('timeline')) continue;
+      const wasPromoted = roleChange?.text.includes('timeline');
+      if (!wasPromoted) continue;
 
       const text = `the log of ${member} shows that it was promoted, but ${cluster.leader} is the primary`;
       causes.push({ code: 'postgres.member-down', member, text, evidence: [text], fix: adviseOnFormerPrimary() });

@@ -1,7 +1,7 @@
+/** The doctor's facts and checks for every system of PostgreSQL servers. */
 import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { PostgresSystemName } from '../servers.ts';
 
-/** The doctor's facts and checks for every system of PostgreSQL servers. */
 export { readPostgresFacts } from './facts.ts';
 export { createSlotCheck } from './slots.ts';
 export { createStreamCheck, plainStreamFixes, streamCauses } from './streams.ts';

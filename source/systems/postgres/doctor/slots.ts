@@ -77,9 +77,9 @@ function findSlotProblems(
 
   const query = 'select * from pg_replication_slots';
   const mayBeOfMember = ownerOf === undefined ? mayBeOfStandby(name, stackState) : owner !== null;
-  const use = { name, isActive: slot.active, mayBeOfMember };
-  const drop = howToDrop?.(use) ?? postgresRiskyFixes.dropSlot.advise(use);
-  const fix = owner === null ? drop : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
+  const slotUse = { name, isActive: slot.active, mayBeOfMember };
+  const dropFix = howToDrop?.(slotUse) ?? postgresRiskyFixes.dropSlot.advise(slotUse);
+  const fix = owner === null ? dropFix : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
   if (problems.includes('lost')) {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;

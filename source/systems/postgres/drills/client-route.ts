@@ -64,6 +64,7 @@ export async function openPostgresRoute(
   };
 }
 
+/** Returns a stand-in for `withPostgresClient` that uses this open connection instead of logging in again. */
 function reuseClient(client: PostgresClient): typeof withPostgresClient {
   return ({ member }, timeoutMs, use) =>
     withMemberTimeout(use(client), timeoutMs, member.name).catch((error: unknown) => {

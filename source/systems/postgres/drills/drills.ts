@@ -110,10 +110,11 @@ export const postgresDrills: DrillSupport = {
     nameIn: ({ postgres }) => (postgres?.members.length === 1 && postgres.manager === null ? postgres.leader : null),
     listConnections: async (access) => (await import('./open-connections.ts')).listPostgresConnections(access),
   },
-  // Lists the reasons why no drill can run. `hasAutomaticFailover` is null if that cannot be determined.
+  // Lists the reasons why no drill can run.
   blockers({ snapshot, report }) {
     const provider = report.postgres?.provider;
     if (provider !== undefined) return [`the servers are managed by ${provider}: start a failover there`];
+    // Refuse if it is unknown whether a standby would take over, unless the only doubt is a program such as Pgpool-II.
     if (report.postgres?.hasAutomaticFailover !== null || report.postgres.possibleManager !== undefined) return [];
 
     const unchecked = snapshot.postgres?.map(({ reading }) => reading.value?.manager?.unchecked).find(Boolean);
@@ -136,7 +137,7 @@ function adapt(drill: Drill, state: StackState): Drill {
   const primary = findPrimaryStatus(state);
   if (expected === undefined || cluster === undefined || primary === null) return drill;
 
-  const withExpectation = (changes: Partial<DrillExpectation>): Drill => ({
+  const changeExpectation = (changes: Partial<DrillExpectation>): Drill => ({
     ...drill,
     expects: { ...drill.expects, postgres: { ...expected, ...changes } },
   });
@@ -149,7 +150,7 @@ function adapt(drill: Drill, state: StackState): Drill {
   const isDurable = primary.synchronousCommit !== 'off';
   // A standby may take over. Without synchronous commits, lost writes are only reported (`as-configured`).
   if (cluster.hasAutomaticFailover && (!isBuiltInOutage || targets.includes('postgres.primary'))) {
-    const adapted = withExpectation({
+    const adapted = changeExpectation({
       loss: isSynchronous(primary) ? expected.loss : 'as-configured',
       targetMs: Math.max(expected.targetMs, findManagerDeadlineMs(drill, primary)),
     });
@@ -160,12 +161,12 @@ function adapt(drill: Drill, state: StackState): Drill {
   const loss = isDurable ? expected.loss : 'as-configured';
   const standby = postgresDrills.roles.standby?.membersIn(state.report) ?? [];
   if (!isBuiltInOutage || (targets.includes('postgres.standby') && !wouldCommitsWait(primary, cluster, standby)))
-    return withExpectation({ loss });
+    return changeExpectation({ loss });
 
   // The primary is lost without a failover, or commits wait for the lost standby. Writes stop until the fault is
   // healed.
   const adapted = {
-    ...withExpectation({ loss, change: 'same-leader', outage: 'until-healed' }),
+    ...changeExpectation({ loss, change: 'same-leader', outage: 'until-healed' }),
     hold: { ms: outageHoldMs },
   };
   return targets.includes('postgres.primary')

@@ -1,3 +1,4 @@
+/** Tells from a server's settings whether an acknowledged write can be lost, for the report of a drill. */
 import { asynchronousCommits } from '../../../model/drills/format.ts';
 import type { Durability } from '../../contract/drills/client-route.ts';
 import type { PostgresClient } from '../client.ts';
@@ -19,12 +20,12 @@ export async function readDurability(client: PostgresClient): Promise<Durability
       current_setting('fsync') as fsync, (${providerSection}) as provider`,
   );
   const settings = row ?? { commit: 'unknown', standbys: '', fsync: 'on', provider: null };
-  const durability = assessCommits(settings);
+  const durability = judgeCommitSettings(settings);
   if (settings.fsync === 'on') return durability;
   return { ...durability, description: `${durability.description}; fsync ${settings.fsync}` };
 }
 
-function assessCommits({ commit, standbys, provider }: Settings): Durability {
+function judgeCommitSettings({ commit, standbys, provider }: Settings): Durability {
   if (isSynchronous({ synchronousStandbyNames: standbys, synchronousCommit: commit }))
     return { description: `synchronous: ${commit}, ${standbys}`, guaranteesNoLoss: true };
 

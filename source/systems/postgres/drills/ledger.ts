@@ -22,6 +22,7 @@ import { confirmWrite, type TestWriter, type TestWriteStorage } from './storage.
 
 type Work<T> = (client: PostgresClient) => Promise<T>;
 
+/** Extends the timeout of the clean-up for each test write that it must remove. */
 const cleanMsPerWrite = 10;
 
 /** Opens the ledger on the given members. `withClient` supplies the connection for every request except the test writes. */

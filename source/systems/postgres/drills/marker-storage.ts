@@ -27,6 +27,7 @@ async function describeServer(client: PostgresClient): Promise<Server | undefine
 
 const tableHint = 'To measure it, use paws-top measure --table NAME';
 
+/** This and the next two explain missing test writes that the failover has not lost. */
 const notStored: LossUnknown = {
   cause: 'not-stored',
   text: `the test writes store nothing here, because large objects could break the provider's logical upgrade. ${tableHint}`,
@@ -46,12 +47,12 @@ function describeNotReplicated(prefix: string): LossUnknown {
 /** Stores each test write as a marker: a small large object with the text `RUN:ID` (see markers.ts). */
 export function createMarkerStorage(run: string): TestWriteStorage {
   const prefix = `${run}:`;
-  let first: Server | undefined;
+  let serverAtStart: Server | undefined;
   let hasUnstoredWrites = false;
 
   return {
     async prepare(client) {
-      first = await describeServer(client);
+      serverAtStart = await describeServer(client);
     },
     openWriter(client) {
       const markers = createTestWriteMarkerStore(client);
@@ -70,13 +71,14 @@ export function createMarkerStorage(run: string): TestWriteStorage {
       return markers.map(({ text }) => text.slice(prefix.length));
     },
     async explainMissing(client, isOldestMissing) {
-      const last = await describeServer(client);
-      if (hasUnstoredWrites || first?.avoids_objects || last?.avoids_objects) return notStored;
-      if (!isOldestMissing || first === undefined || last === undefined) return null;
-      if (first.started === last.started) return removed;
+      const serverNow = await describeServer(client);
+      if (hasUnstoredWrites || serverAtStart?.avoids_objects || serverNow?.avoids_objects) return notStored;
+      // A failover loses only the newest writes. If the oldest is missing too, look for another cause.
+      if (!isOldestMissing || serverAtStart === undefined || serverNow === undefined) return null;
+      if (serverAtStart.started === serverNow.started) return removed;
 
-      const isPhysicalCopy = first.lineage !== null && first.lineage === last.lineage;
-      const isLogical = first.is_logical || last.is_logical;
+      const isPhysicalCopy = serverAtStart.lineage !== null && serverAtStart.lineage === serverNow.lineage;
+      const isLogical = serverAtStart.is_logical || serverNow.is_logical;
       return isLogical && !isPhysicalCopy ? describeNotReplicated(prefix) : null;
     },
     async remove(client) {

@@ -1,3 +1,6 @@
+/**
+ * Lists a server's open connections, so that an imitated failover can break those of applications and spare the rest.
+ */
 import type { MemberAccess } from '../../../model/access.ts';
 import type { OpenConnections } from '../../contract/drills/single-server.ts';
 import { withPostgresClient } from '../query-once.ts';
