@@ -13,7 +13,10 @@ import type { SslPolicy } from '../../../platform/platform.ts';
 import { resolveLibpqRestrictions } from '../../find/libpq-restrictions.ts';
 import type { ApplicationSecurity } from './logins.ts';
 
-/** Returns a policy that is as strict as both the member's and the application's. @throws StackError */
+/**
+ * Returns a TLS policy that is as strict as both the member's and the application's. paws-top logs in with the
+ * application's password, and must protect it as well as the application does. @throws StackError
+ */
 export async function combineWithApplicationPolicy(
   member: SslPolicy | undefined,
   { options, hosts, readFile }: ApplicationSecurity,

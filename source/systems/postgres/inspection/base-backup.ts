@@ -94,6 +94,7 @@ async function readPrimaryConninfo(access: MemberAccess): Promise<LibpqSettings>
 
 type Attempt = { readonly outcome: 'admitted' | 'not-tried' } | { readonly outcome: 'failed'; readonly error: string };
 
+/** The connection options that hold no secret, and so may appear in the process list. */
 const publicOptions = ['host', 'port', 'user', 'sslmode', 'sslcert', 'sslkey', 'sslrootcert'];
 /** psql's exit status if it could not connect (manual, "psql"). */
 const connectionFailed = 2;
@@ -123,6 +124,7 @@ async function connectFromStandby({ standby: { platform, details }, conninfo }: 
   return { outcome: 'failed', error: clip(error.replace(/^psql: (?:error: )?/, '').trim(), 200) };
 }
 
+/** Looks on the primary for what would stop the backup: pg_hba.conf, the role, or a lack of WAL senders or slots. */
 async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt: Attempt): Promise<string | null> {
   const { standby, conninfo } = backup;
   const { row } = await querySections(client, 'base-backup', {

@@ -36,8 +36,8 @@ export const findCandidateObstacle = (
     const rules = settings?.may_read_hba ? await readHbaRules(client) : null;
     if (rules === null) return null;
 
-    const rejection = clients
-      .filter(({ address }) => findMemberByAddress([access.member], address) === null)
+    const otherClients = clients.filter(({ address }) => findMemberByAddress([access.member], address) === null);
+    const rejection = otherClients
       .map((remoteClient) => findHbaRejection(rules, remoteClient))
       .find((text) => text !== null);
     if (rejection === undefined) return null;

@@ -1,3 +1,6 @@
+/**
+ * Reads from a primary's catalogs what the inspection judges: the applications' logins, its clients, and its limits.
+ */
 import {
   arrayOrEmpty,
   numberOrNull,

@@ -1,3 +1,7 @@
+/**
+ * Logs in as an application would, to test whether it could write. Also lists the errors that such a login can meet,
+ * with their fixes.
+ */
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';

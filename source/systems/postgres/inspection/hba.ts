@@ -76,9 +76,11 @@ const asksForPassword = ({ auth_method }: HbaRule): boolean => /^(md5|scram-sha-
 /** Whether every rule that may decide about a client in another container asks for its password. */
 export function needsPassword(rules: readonly HbaRule[], client: RemoteClient): boolean {
   const isForLoopback = ({ address }: HbaRule): boolean => address === '127.0.0.1' || address === '::1';
+  // An unknown address ('') may match any network, but another container never connects from the loopback.
   const possible = rules.filter(
     (rule) => !matchFields(rule, client).includes(false) && (client.address !== '' || !isForLoopback(rule)),
   );
+  // No rule after the first certain match is ever reached.
   const firstCertain = possible.findIndex((rule) => !matchFields(rule, client).includes('maybe'));
   const deciding = firstCertain < 0 ? possible : possible.slice(0, firstCertain + 1);
   return deciding.length > 0 && deciding.every(asksForPassword);

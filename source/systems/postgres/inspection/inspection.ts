@@ -177,7 +177,10 @@ function listConnectionGauges(snapshot: Snapshot, system: PostgresSystemName): r
   return gauges;
 }
 
-/** Checks a primary's logins, limits, backlogs and standbys. `names` are the members of its cluster. */
+/**
+ * Checks a primary's logins, limits, backlogs and standbys. `names` are the members of its cluster. The logins are not
+ * probed here: each becomes an entry point, whose `probe` the caller runs.
+ */
 async function inspectLeader(
   { system, standbyNames, candidates }: InspectedSystem,
   { access, details }: ExaminedMember,
@@ -192,6 +195,7 @@ async function inspectLeader(
   const monitoringLogin: Login = { role: username ?? 'postgres', database: postgres.database, password };
   const { certificate: _, ...withoutCertificate } = postgres;
 
+  // paws-top's client certificate identifies its own role, so other roles log in without it.
   const connectAs = (login: Login, onTrusted?: () => void) => {
     const settings = login.role === monitoringLogin.role ? postgres : withoutCertificate;
     const wants = login.wants ?? 'writes';
@@ -210,34 +214,36 @@ async function inspectLeader(
   const configured = distinctLogins(applications);
   // With a `peerEndpoint`, polling logs in through the Unix socket, so paws-top's ordinary login must be probed too.
   const probed = access.peerEndpoint === undefined ? configured : distinctLogins([...configured, monitoringLogin]);
-  const withPassword = probed.filter((login) => login.password !== null);
+  const loginsWithPassword = probed.filter((login) => login.password !== null);
   const standbys = standbyNames?.(context.snapshot) ?? [];
   // A new connection, because it also proves that the server still admits our login.
   const readFacts = () =>
     withMonitoringClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured, standbys));
 
-  const withoutCatalogs = (logins: readonly Login[]): SystemFindings => ({
+  const onlyTryLogins = (logins: readonly Login[]): SystemFindings => ({
     entryPoints: logins.slice(0, maxLogins).map((login) => entryPoint(login, () => connectAs(login))),
   });
 
-  if (context.hasKnownProblem(system, member)) return withoutCatalogs([monitoringLogin]);
+  if (context.hasKnownProblem(system, member)) return onlyTryLogins([monitoringLogin]);
   const facts = await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts?.unchecked) context.unchecked.add(`${member}: ${facts.unchecked}`);
   // Our own login shows whether the read failed because the server rejects every new client.
   if (facts === null || facts.logins.length === 0)
-    return withoutCatalogs(distinctLogins([...withPassword, monitoringLogin]));
+    return onlyTryLogins(distinctLogins([...loginsWithPassword, monitoringLogin]));
 
   const clients = [...facts.clients, ...findUnconnectedClients(applications, facts.clients, details)];
   const catalogLogins = facts.logins.map((login) => markIfReader(login, configured));
 
   const probeWithPassword = async (login: Login): Promise<ProbeOutcome> => {
-    const rejection = checkAddresses(login, clients, facts);
+    const rejection = failIfAllClientsRejected(login, clients, facts);
     if (rejection !== null) return rejection;
 
-    const trusted: Login[] = [];
-    const connecting = connectAs(login, () => trusted.push(login));
-    const outcome = await connecting.catch((error: unknown) => explainRejection(error, login, catalogLogins));
-    if (trusted.length > 0) return (await checkUntestedPassword(access, login, clients, facts, context)) ?? outcome;
+    let wasTrusted = false;
+    const connecting = connectAs(login, () => {
+      wasTrusted = true;
+    });
+    const outcome = await connecting.catch((error: unknown) => explainExpiryOrRethrow(error, login, catalogLogins));
+    if (wasTrusted) return (await checkUntestedPassword(access, login, clients, facts, context)) ?? outcome;
     if (outcome.result !== 'not-probed') return outcome;
 
     // The attempt proved nothing about the application, so the catalogs decide.
@@ -249,18 +255,18 @@ async function inspectLeader(
 
   const probeInCatalogs = async (login: CatalogLogin): Promise<ProbeOutcome> => {
     const hasLoggedIn = formatLogin(login) === formatLogin(monitoringLogin);
-    return checkAddresses(login, clients, facts) ?? judgeCatalogLogin(login, { hasLoggedIn });
+    return failIfAllClientsRejected(login, clients, facts) ?? judgeCatalogLogin(login, { hasLoggedIn });
   };
 
-  const withoutPassword = catalogLogins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
+  const loginsWithoutPassword = catalogLogins.filter((login) => !loginsWithPassword.map(formatLogin).includes(formatLogin(login)));
   const entryPoints = [
-    ...withPassword.map((login) => entryPoint(login, () => probeWithPassword(login))),
-    ...withoutPassword.map((login) => entryPoint(login, () => probeInCatalogs(login))),
+    ...loginsWithPassword.map((login) => entryPoint(login, () => probeWithPassword(login))),
+    ...loginsWithoutPassword.map((login) => entryPoint(login, () => probeInCatalogs(login))),
   ];
   if (entryPoints.length > maxLogins)
     context.unchecked.add(`${plural(entryPoints.length - maxLogins, 'more login')} of ${member}: too many to probe`);
 
-  const acceptedClients = clients.filter((client) => findRejection(client, facts) === null);
+  const acceptedClients = clients.filter((client) => findClientRejection(client, facts) === null);
   const obstacles = await inspectStandbys(system, candidates(member, context), acceptedClients, context);
   const findings = [
     ...obstacles,
@@ -283,8 +289,8 @@ async function checkUntestedPassword(
 ): Promise<ProbeOutcome | null> {
   const { role, database, password, security } = login;
   const remote = clients.find(isSameLogin(login)) ?? { role, database, address: '' };
-  if (security === undefined || password === null || (hbaRules !== null && !needsPassword(hbaRules, remote)))
-    return null;
+  const isApplicationPassword = security !== undefined && password !== null;
+  if (!isApplicationPassword || (hbaRules !== null && !needsPassword(hbaRules, remote))) return null;
 
   const subject = `the password of ${formatLogin(login)} on ${access.member.name}`;
   const compare = () => withPostgresReader(access, (client) => matchesStoredPassword(client, role, password));
@@ -317,16 +323,16 @@ function findUnconnectedClients(
 }
 
 /** Returns why pg_hba.conf rejects the client; null if it does not, or if its rules are unknown. */
-const findRejection = (client: RemoteClient, { hbaRules }: LeaderFacts): string | null =>
+const findClientRejection = (client: RemoteClient, { hbaRules }: LeaderFacts): string | null =>
   hbaRules && findHbaRejection(hbaRules, client);
 
 /** Blocking some of a login's clients may be deliberate, so the entry point fails only if all are rejected. */
-function checkAddresses(
+function failIfAllClientsRejected(
   login: Omit<Login, 'password'>,
   clients: readonly RemoteClient[],
   facts: LeaderFacts,
 ): ProbeOutcome | null {
-  const rejections = clients.filter(isSameLogin(login)).map((client) => findRejection(client, facts));
+  const rejections = clients.filter(isSameLogin(login)).map((client) => findClientRejection(client, facts));
   const isAnyAccepted = rejections.includes(null);
   if (isAnyAccepted) return null;
 
@@ -335,13 +341,14 @@ function checkAddresses(
 }
 
 /** Checks if a rejected password has expired, which the server does not reveal (src/backend/libpq/auth.c, auth_failed). */
-function explainRejection(error: unknown, login: Login, catalogLogins: readonly CatalogLogin[]): ProbeOutcome {
+function explainExpiryOrRethrow(error: unknown, login: Login, catalogLogins: readonly CatalogLogin[]): ProbeOutcome {
   const isRejected = error instanceof StackError && error.kind === 'unauthorized';
   const isExpired = catalogLogins.find(isSameLogin(login))?.isExpired;
   if (isRejected && isExpired) return probeFailed(`the password has expired for role "${login.role}"`);
   throw error;
 }
 
+/** Finds what would keep each of the named standbys from serving the primary's `clients` after a promotion. */
 async function inspectStandbys(
   system: PostgresSystemName,
   names: readonly string[],
@@ -363,7 +370,10 @@ async function inspectStandbys(
   return obstacles.filter((obstacle) => obstacle !== null);
 }
 
-/** Applies the checks that PostgreSQL makes at login (src/backend/utils/init/postinit.c and miscinit.c). */
+/**
+ * Applies the checks that PostgreSQL makes at login (src/backend/utils/init/postinit.c and miscinit.c). `hasLoggedIn`
+ * means that paws-top has just used this login itself, which proves that it is not rejected.
+ */
 function judgeCatalogLogin(login: CatalogLogin, { hasLoggedIn }: { readonly hasLoggedIn: boolean }): ProbeOutcome {
   if (hasLoggedIn) return judgeReadOnlySource(login.readOnlySource, login.database);
   if (login.rejection !== null) return probeFailed(login.rejection);

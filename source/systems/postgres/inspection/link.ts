@@ -26,8 +26,10 @@ type Facts = Partial<Catalogs> & {
   readonly rules?: readonly HbaRule[] | null;
   readonly isPasswordRight?: boolean | null;
 };
-/** `role` and `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in. */
-type Case = LinkAttempt & Readonly<Record<'member' | 'role' | 'database', string>> & { readonly facts: Facts };
+/**
+ * What each check gets. `role` and `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in.
+ */
+type ExaminedLink = LinkAttempt & Readonly<Record<'member' | 'role' | 'database', string>> & { readonly facts: Facts };
 
 const catalogsSql = `select current_setting('ssl') = 'on' as has_tls, ${mayReadHbaRulesSql} as may_read_hba,
   rolcanlogin as can_login, rolvaliduntil < now() as is_expired, datallowconn as allows_connections,
@@ -37,6 +39,7 @@ const catalogsSql = `select current_setting('ssl') = 'on' as has_tls, ${mayReadH
 
 export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck> {
   const { settings, server, error } = attempt;
+  // What the application's settings do not name may be quoted in its error.
   const role = settings.user ?? /(?:user|role) "([\w.@-]+)"/.exec(error?.text ?? '')?.[1] ?? '';
   const database = settings.database ?? /database "([\w.-]+)"/.exec(error?.text ?? '')?.[1] ?? '';
 
@@ -49,7 +52,7 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
   }
 
   const facts = await withPostgresReader(server.access, readFacts).catch(fallbackOnStackError<Facts>({}));
-  const known: Case = { ...attempt, member: server.access.member.name, role, database, facts };
+  const known: ExaminedLink = { ...attempt, member: server.access.member.name, role, database, facts };
   const problem =
     checkTls(known) ?? checkHba(known) ?? checkRole(known) ?? checkPassword(known) ?? checkDatabase(known);
   return problem === null && facts.isPasswordRight == null
@@ -58,17 +61,17 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
 }
 
 /** Tells the user how to run `sql`. docker exec needs no password, because the official image trusts its socket. */
-function adviseSql({ server: { access, details }, member }: Case, sql: string): string {
+function adviseSql({ server: { access, details }, member }: ExaminedLink, sql: string): string {
   if (details?.origin.folder === undefined) return `Run ${sql} on ${member}.`;
   const user = quoteForShell(access.postgres?.credentials.username ?? 'postgres');
   return `Run ${sql} in:\ndocker exec -it ${details.container.name} psql -U ${user} postgres`;
 }
 
 /** Returns a note if `variable` has this value already: the official image applies it only to an empty data directory. */
-const explainOldVolume = ({ server }: Case, variable: string, value: string | null): string =>
+const explainOldVolume = ({ server }: ExaminedLink, variable: string, value: string | null): string =>
   server.details?.env[variable] === value ? `; ${variable} applies only to an empty volume` : '';
 
-function checkTls({ settings, facts, member, error }: Case): LinkProblem | null {
+function checkTls({ settings, facts, member, error }: ExaminedLink): LinkProblem | null {
   const isRequired = /^(require|verify)/.test(settings.options.sslmode ?? '');
   // Some drivers require TLS by default, which only their error shows.
   if (facts.has_tls === false && (isRequired || error?.kind === 'tls')) {
@@ -81,7 +84,8 @@ function checkTls({ settings, facts, member, error }: Case): LinkProblem | null 
   return { step: 'tls', text: `it does not accept the TLS certificate of ${member}`, fix };
 }
 
-function toRemoteClient({ role, database, sourceAddress, settings, facts, error }: Case) {
+/** Describes the application as pg_hba.conf sees it. The server's own error is the best source for its address. */
+function toRemoteClient({ role, database, sourceAddress, settings, facts, error }: ExaminedLink) {
   const errorText = error?.kind === 'hba' ? error.text : '';
   const address = /host "([\da-f.:]+)"/.exec(errorText)?.[1] ?? sourceAddress ?? '';
   const isPlain =
@@ -89,7 +93,7 @@ function toRemoteClient({ role, database, sourceAddress, settings, facts, error 
   return { role, database, address, ...(isPlain && { isEncrypted: false }) };
 }
 
-function checkHba(known: Case): LinkProblem | null {
+function checkHba(known: ExaminedLink): LinkProblem | null {
   const { role, database, member, settings, facts, error } = known;
   const client = toRemoteClient(known);
   const rules = role && database ? facts.rules : null;
@@ -113,7 +117,7 @@ function checkHba(known: Case): LinkProblem | null {
   };
 }
 
-function checkRole(known: Case): LinkProblem | null {
+function checkRole(known: ExaminedLink): LinkProblem | null {
   const { role, member, settings, facts } = known;
   if (role === '') return null;
   if (facts.can_login === null) {
@@ -130,17 +134,17 @@ function checkRole(known: Case): LinkProblem | null {
 }
 
 /** Returns the application's password or, if that is hidden in a file, paws-top's own if the server rejected it too. */
-function findRejectedPassword({ settings, server, snapshot, member }: Case): string | null {
+function findRejectedPassword({ settings, server, snapshot, member }: ExaminedLink): string | null {
   const polled = snapshot.postgres?.find(({ name }) => name === member);
   const isOwnRejected = settings.variable === null && polled?.reading.problem?.kind === 'unauthorized';
   return isOwnRejected ? (server.access.postgres?.credentials.password ?? null) : settings.password;
 }
 
-function checkPassword(known: Case): LinkProblem | null {
+function checkPassword(known: ExaminedLink): LinkProblem | null {
   const { role, member, settings, server, facts, error } = known;
   const isRejected = error?.kind === 'login';
-  const isAsked = facts.rules != null && needsPassword(facts.rules, toRemoteClient(known));
-  if (role === '' || !(isRejected || isAsked)) return null;
+  const isPasswordRequired = facts.rules != null && needsPassword(facts.rules, toRemoteClient(known));
+  if (role === '' || !(isRejected || isPasswordRequired)) return null;
 
   const alter = `ALTER ROLE ${quoteIdentifier(role)}`;
   if (facts.is_expired)
@@ -149,11 +153,12 @@ function checkPassword(known: Case): LinkProblem | null {
       text: `the password of ${role} has expired`,
       fix: adviseSql(known, `${alter} VALID UNTIL '…' (with a later date)`),
     };
+  // The stored hash decides. If it could not be compared, the application's error does.
   if (facts.isPasswordRight ?? !isRejected) return null;
 
   const setting = nameSetting(settings, 'password');
-  const own = server.access.postgres?.credentials;
-  const isOwnRole = (own?.username ?? 'postgres') === role;
+  const ownLogin = server.access.postgres?.credentials;
+  const isOwnRole = (ownLogin?.username ?? 'postgres') === role;
   const oldVolume = isOwnRole ? explainOldVolume(known, 'POSTGRES_PASSWORD', findRejectedPassword(known)) : '';
   if (oldVolume !== '') {
     const fix = adviseSql(known, `${alter} PASSWORD '…' (with the new password)`);
@@ -165,7 +170,7 @@ function checkPassword(known: Case): LinkProblem | null {
     return { step: 'login', text: `${member} rejects the password of ${role}${oldVolume}`, fix: fix + otherwise };
   }
 
-  const source = (isOwnRole && nameServerPassword(server, own?.password ?? null)) || `the password of ${role}`;
+  const source = (isOwnRole && nameServerPassword(server, ownLogin?.password ?? null)) || `the password of ${role}`;
   // PostgreSQL gives a client the same error for a missing role as for a wrong password (src/backend/libpq/auth.c).
   if (known.hasClientExited && facts.isPasswordRight == null) {
     const text = `its login as ${role} was rejected when it last ran; whether its password works now could not be checked`;
@@ -180,11 +185,12 @@ function checkPassword(known: Case): LinkProblem | null {
   return { step: 'login', text, fix: `${adviseSetting(settings, 'password', source)}.` };
 }
 
-function checkDatabase(known: Case): LinkProblem | null {
+function checkDatabase(known: ExaminedLink): LinkProblem | null {
   const { role, database, member, settings, facts, error } = known;
   if (database === '') return null;
 
   const name = quoteIdentifier(database);
+  // The column is undefined if the catalogs could not be read, and null if they have no such database.
   const isMissing =
     facts.allows_connections === undefined ? error?.kind === 'database' : facts.allows_connections === null;
   if (isMissing) {

@@ -1,3 +1,4 @@
+/** Finds the logins that the stack's applications use for PostgreSQL, in their variables and in the project file. */
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { readClientSettings } from '../../../config/clients/variables.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';

@@ -47,8 +47,8 @@ export const readServerPrerequisites: PrerequisiteReader = async (target, { snap
   const { status, value } = polled?.reading ?? {};
   if (status !== 'ok' || value == null || !members.includes(target) || hasKnownProblem(system, name)) return {};
 
-  const session = postgresReaders.find(access)?.connection;
-  let hasTls = session?.isEncrypted?.() === true;
+  const pollingSession = postgresReaders.find(access)?.connection;
+  let hasTls = pollingSession?.isEncrypted?.() === true;
   const prerequisites = await withPostgresReader(access, async (client): Promise<Prerequisites> => {
     const { row } = await querySections(client, 'prerequisites', sections);
     const settings = recordOrEmpty(row.settings) as Settings;

@@ -1,3 +1,4 @@
+/** Reads settings for two comparisons: the primary's before and after a failover, and each member's with its peers'. */
 import type { MemberAccess } from '../../../model/access.ts';
 import { type LeaderSettings, probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { withMonitoringClient } from '../query-once.ts';

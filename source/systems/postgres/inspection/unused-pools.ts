@@ -24,6 +24,7 @@ const idlePoolSql = `select count(*)::int as connections, extract(epoch from now
   from pg_stat_activity where host(client_addr) = $1 having bool_and(state like 'idle%')`;
 
 export async function findUnusedPools(server: ExaminedMember, context: InspectionContext): Promise<readonly Finding[]> {
+  // The applications' sockets are read from this machine's /proc.
   if (!context.platform.local) return [];
   const members = new Set(context.access.map(({ member }) => member.container));
   const applications = context.containers
