@@ -36,6 +36,7 @@ export function openMonitoringClient(
     { ...preferred, database: detour ?? preferred.database },
     onShutdown,
   );
+  // `client` is replaced if the preferred login fails. `loggingIn` resolves with the one that has logged in.
   let chosen: Promise<PostgresClient> | null = null;
   let expiresAt = Number.POSITIVE_INFINITY;
   let isClosed = false;

@@ -23,7 +23,8 @@ export function formatSessionSetup({ announcedPid, majorVersion, isQuiet }: Sess
   const settings = isQuiet ? Object.entries(quietSettings).map(([name, value]) => `, ('${name}', '${value}')`) : [];
   const mayChange =
     majorVersion >= 15 ? "has_parameter_privilege(name, 'set')" : "current_setting('is_superuser')::bool";
-  // On one line, because the server logs this statement.
+  // The null value marks application_name, the only row that a pooler gets. A direct session gets the other rows, if the
+  // setting exists in this version. The statement is on one line, because the server logs it.
   return [
     'select name, current_setting(name) <> value as was_on, set_config(name, value, false) as value',
     `from (values ('application_name', null)${settings.join('')}) as setting (name, value)`,

@@ -1,3 +1,7 @@
+/**
+ * Follows up on a poll that shows long waits, an old transaction or nearly exhausted connections, to find who causes
+ * them.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, type UnknownRecord } from '../../../base/fields.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';

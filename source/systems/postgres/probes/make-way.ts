@@ -14,7 +14,10 @@ import { querySections } from './sections.ts';
 const checkIntervalMs = 3_000;
 const busyRetryMs = 100;
 
-/** Finds locked databases. pg_locks is costly, so it is read only if some query mentions "database" or is hidden. */
+/**
+ * Finds locked databases. `pids` are paws-top's other sessions in them, and `is_in_the_way` says that this session is
+ * in one too. pg_locks is costly, so it is read only if some query mentions "database" or is hidden.
+ */
 const sections = {
   'locked databases': `select array_to_json(array(select pid from pg_stat_activity
         where application_name = 'paws-top' and datid = any(locked) and pid <> pg_backend_pid())) as pids,
@@ -32,6 +35,7 @@ type Listener = {
   readonly isOnDetour: boolean;
   isPolling(): boolean;
   isPrimary(): boolean;
+  /** Called for each query of the check, which must not count in the server's transaction rate. */
   onQuery(): void;
   /** The caller must close the session, and open the next one in the database `detour`, if there is one. */
   onLeave(detour: string | null): void;

@@ -47,7 +47,7 @@ export function openPostgresProbe(
   const sections = { ...statusSections, ...extension?.sections };
   let size: number | null = null;
   let nextSizeAt = 0;
-  let latest: ProbeSession | undefined;
+  let lastSession: ProbeSession | undefined;
 
   async function refreshSize(session: ProbeSession, sizeTimeoutMs: number): Promise<void> {
     const answer = await nullOnFailureOrTimeout(
@@ -67,8 +67,8 @@ export function openPostgresProbe(
     timeoutMs,
     reader: postgresReaders.create(access, timeoutMs),
     open(to) {
-      latest = openSession(to, login, { ...access, detour: latest?.nextDetour }, extension !== undefined);
-      return latest;
+      lastSession = openSession(to, login, { ...access, detour: lastSession?.nextDetour }, extension !== undefined);
+      return lastSession;
     },
     async query(session, hints, startedAt) {
       session.isPolling = true;
@@ -134,14 +134,19 @@ function classifyProbeError(error: unknown, subject: string, { member }: MemberA
   );
 }
 
+/** Stands in for a member without a PostgreSQL address, whose probe then reports that it has none. */
 const noPostgres = { endpoint: null, credentials: { username: null, password: null }, database: 'postgres' };
 
 type ProbeSession = SharedSession & {
   readonly shutdownWatch: ReturnType<typeof watchForShutdown> | null;
   transactionRate: ReturnType<typeof updateTransactionRate>;
+  /** The session must be replaced: a query that has timed out still occupies it, or it must leave its database. */
   isUnusable: boolean;
+  /** A poll is under way, so the check for locked databases (make-way.ts) must neither query nor close the session. */
   isPolling: boolean;
+  /** As of the last poll. */
   isPrimary: boolean;
+  /** The database for the next session, because the usual one is locked (make-way.ts). */
   nextDetour?: string;
 };
 
@@ -179,8 +184,8 @@ function openSession(
   access: PeerAccess,
   handlesShutdown: boolean,
 ): ProbeSession {
-  const trialLogin = { ...login, database: access.detour ?? login.database };
-  const shutdownWatch = handlesShutdown ? watchForShutdown(endpoint, trialLogin, () => countOwnQuery(session)) : null;
+  const shutdownTestLogin = { ...login, database: access.detour ?? login.database };
+  const shutdownWatch = handlesShutdown ? watchForShutdown(endpoint, shutdownTestLogin, () => countOwnQuery(session)) : null;
   const client = openMonitoringClient(endpoint, login, access, shutdownWatch?.suspect);
   const session: ProbeSession = {
     ...client,

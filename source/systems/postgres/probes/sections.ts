@@ -54,7 +54,7 @@ export async function querySections(
 ): Promise<{ readonly row: UnknownRecord; readonly refusals: Refusals }> {
   async function run(refusals: Refusals) {
     const text = joinSections(sections, refusals);
-    // Each variant of the text needs its own prepared statement.
+    // The text depends on which sections are left out, so their indexes become part of the prepared statement's name.
     const omitted = Object.keys(refusals).map((label) => Object.keys(sections).indexOf(label));
     const statement = isPolled ? { name: ['paws-top', name, ...omitted].join('-'), text } : text;
     const rows = await client.query(statement);

@@ -1,3 +1,7 @@
+/**
+ * Polls a server without Patroni. It adds to the common probe what Patroni would otherwise tell: the server's place in
+ * its cluster, and the state of its failover manager.
+ */
 import { posix } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { numberOrNull, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';

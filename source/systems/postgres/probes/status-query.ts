@@ -1,3 +1,4 @@
+/** The query of every poll, the parser of its row, and the transaction rate that is derived from consecutive rows. */
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -247,7 +248,7 @@ export function updateTransactionRate(
   now: number,
 ): TransactionRateState {
   const { transactions } = counters;
-  const ownQueries = before.ownQueries + 1;
+  const ownQueries = before.ownQueries + 1; // this poll's own query
   if (before.at === null || transactions < before.transactions)
     return { ...counters, at: now, ownQueries: 1, perSecond: null };
 

@@ -132,7 +132,10 @@ export function parseWaitGraph({ sessions, prepared }: UnknownRecord): WaitGraph
 const hardestToEndFirst = (a: WaitNode, b: WaitNode): number =>
   Number(b.session.kind === 'backup') - Number(a.session.kind === 'backup') || b.transactionMs - a.transactionMs;
 
-/** Returns how long a session has waited. If that is not known exactly, the age of its oldest blocker is the upper bound. */
+/**
+ * Returns how long a session has waited. For WAL replay, and if PostgreSQL does not tell, this is only an upper bound:
+ * no wait can be older than its oldest blocker.
+ */
 function estimateWaitedMs({ session, wait, blockers }: WaitNode): number {
   if (wait === null) return 0;
   if (session.kind !== 'replay' && wait.ms !== null) return wait.ms;
@@ -165,7 +168,8 @@ function findHeldUp({ node, waiters }: WaitTree<WaitNode>, aheadMs = 0): readonl
 }
 
 /**
- * Returns the blocker (`by`, null if unknown), and the waiter for its table lock that has the most sessions behind it.
+ * Returns the blocker (`by`), and the `head` of its queue: the waiter for its table lock with the most sessions behind
+ * it.
  */
 function findBlockage({ node, waiters }: WaitTree<WaitNode>): Blockage {
   // The root waits itself if its blocker has just ended, or in a deadlock.
