@@ -2,10 +2,12 @@
 import type { ChangeAction } from '../../contract/relay/effects.ts';
 import { flatten, isName, isSyntax, readClause, splitAt, type Terms } from './sql-terms.ts';
 
+/** Operators and functions that change a value further each time, as in `n = n + 1`. */
 const accumulators = ['+', '-', '*', '/', 'not', 'concat', 'array_append', 'array_prepend', 'array_cat'];
-/** Each gives the same result again when it gets its own. */
+/** Functions that change nothing more when they are applied to their own result. */
 const repeatableFunctions = ['coalesce', 'greatest', 'least', 'nullif', 'jsonb_set', 'array_remove', 'lower', 'upper'];
 
+/** Whether the expression reads the old value of one of the columns. `excluded.n` of an upsert is a new value. */
 function readsAny(columns: readonly string[], expression: Terms): boolean {
   return flatten(expression).some((term, index, terms) => {
     const isProposedRow = isSyntax(terms[index - 1], '.') && terms[index - 2]?.text === 'excluded';
@@ -27,7 +29,9 @@ function isRepeatable(columns: readonly string[], expression: Terms): boolean {
   const [first, second] = terms;
   const areRepeatable = (parts: readonly Terms[]): boolean => parts.every((part) => isRepeatable(columns, part));
 
-  if (terms.every((term, index) => (index % 2 === 0 ? isName(term) : isSyntax(term, '.')))) return true;
+  const isBareColumn = terms.every((term, index) => (index % 2 === 0 ? isName(term) : isSyntax(term, '.')));
+  if (isBareColumn) return true;
+  // A single term that reads a column without being one is a pair of brackets.
   if (terms.length === 1) return areRepeatable(splitAt(first?.content ?? [], ','));
   if (terms.length === 2 && isSyntax(first, ...repeatableFunctions))
     return areRepeatable(splitAt(second?.content ?? [], ','));
@@ -35,6 +39,7 @@ function isRepeatable(columns: readonly string[], expression: Terms): boolean {
   if (isSyntax(first, 'select')) return !accumulates(flatten(terms));
   if (!isSyntax(first, 'case') || !isSyntax(terms.at(-1), 'end')) return false;
 
+  // A CASE is repeatable if all its results are, and a second run takes the same branch.
   return splitAt(terms.slice(1, -1), 'when').every((branch) => {
     const [condition = []] = splitAt(branch, 'then');
     return !readsAny(columns, condition) && areRepeatable(splitAt(readClause(branch, 'then'), 'else'));
@@ -53,7 +58,11 @@ function accumulates(terms: Terms): boolean {
   return calculates || concatenates(terms);
 }
 
-/** `otherColumns` are assigned by the same command, so a second run reads their new values. `values` are its constants. */
+/**
+ * Returns `set` if a second run changes nothing, `adjust` if it changes the value again, and `opaque` if that is
+ * unknown. `otherColumns` are assigned by the same command, so a second run reads their new values. `values` are the
+ * expression's constants.
+ */
 export function classifyAssignment(
   columns: readonly string[],
   expression: Terms,

@@ -1,4 +1,7 @@
-/** PostgreSQL through an attached relay. Only the way to the server is encrypted; the other stays in the client's loopback. */
+/**
+ * The PostgreSQL protocol for a relay that is attached to a running client, inside the client's own network. Only the
+ * connection to the server is encrypted, because the one from the client never leaves the loopback.
+ */
 import type { Socket } from 'node:net';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { authMethods } from '../../../base/ssl-modes.ts';
@@ -13,6 +16,7 @@ import { PostgresRelaySession } from './session.ts';
 /** The length and the code with which each first message begins. A request for encryption has nothing else. */
 const startBytes = 8;
 
+/** Declines the client's requests for encryption (`N`) until its startup message arrives, which is left unread. */
 async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting> {
   for (let declined = 0; declined <= encryptionRequests.length; declined++) {
     const start = await peek(client, startBytes);
@@ -26,6 +30,7 @@ async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greetin
   return { kind: 'left' };
 }
 
+/** After its start, a startup message has names and values in turn, each ended by a NUL. */
 function readLogin(startup: Buffer): ClientLogin {
   const pairs = startup.toString('utf8', startBytes).split('\0');
   const read = (name: string) => pairs.find((_, index) => index % 2 === 1 && pairs[index - 1] === name) ?? null;

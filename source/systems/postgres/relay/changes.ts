@@ -1,4 +1,8 @@
-/** Reads from an SQL command which tables it changes, and how. What it cannot tell is `opaque`. */
+/**
+ * Reads from an SQL command which tables it changes, and what a second run would do, because a rehearsal must know
+ * whether an application's retry does harm. `ChangeAction` defines the answers; `opaque` means that the SQL does not
+ * tell.
+ */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../contract/relay/effects.ts';
 import { removeSchema } from '../../contract/relay/rows.ts';
 import { classifyAssignment } from './assignments.ts';
@@ -14,7 +18,7 @@ const writingVerbs = ['insert', 'update', 'delete', 'merge'];
 const clocks = /^(now|current_(timestamp|date|time)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$/;
 const generators = /^(nextval|random|gen_random_\w+|uuid_generate_v[14]\w*|uuidv[47])$/;
 /** Optimistic locking counts the updates of a row, so its column differs after any harmless repetition. */
-const lockColumn = /^(lock_?|row_?)?version$/i;
+const versionColumn = /^(lock_?|row_?)?version$/i;
 
 export function createChange(action: ChangeAction, verb: string, target: string): Change {
   const isCounted = action !== 'opaque';
@@ -54,14 +58,17 @@ export function readChanges(terms: Terms, context: SqlContext): readonly Change[
   }
 }
 
-/** The command tag counts only the rows of the main command (PostgreSQL manual, "Data-Modifying Statements in WITH"). */
+/**
+ * Reads a command with WITH. The changes in its WITH queries are opaque, because the command tag counts only the rows
+ * of the main command (PostgreSQL manual, "Data-Modifying Statements in WITH").
+ */
 function readWith(terms: Terms, context: SqlContext): readonly Change[] {
   const mainAt = terms.findIndex((term) => isSyntax(term, 'select', 'values', 'table', ...writingVerbs));
   const queries = mainAt < 0 ? terms : terms.slice(0, mainAt);
   const nested = queries.flatMap(({ content }) => readChanges(content, context));
   const hidden = nested.map((change): Change => ({ ...change, action: 'opaque', isCounted: false }));
   const main = readChanges(terms.slice(queries.length), context);
-  return [...hidden, ...main.map((change) => applyChoice(change, queries, []))];
+  return [...hidden, ...main.map((change) => reclassifyIfRowsAreQueried(change, queries, []))];
 }
 
 /** Lists the functions that may write. */
@@ -78,6 +85,7 @@ function listCalls(terms: Terms, context: SqlContext): readonly string[] {
   return [...new Set(names)].filter((name) => !context.isHarmless(name));
 }
 
+/** Lists the constants and parameter values in order, each with its sign. Clocks and subqueries become placeholders. */
 function listValues(terms: Terms, { parameters }: SqlContext): string[] {
   const values: string[] = [];
   let sign = '';
@@ -90,14 +98,15 @@ function listValues(terms: Terms, { parameters }: SqlContext): string[] {
     else if (isSyntax(term, 'select')) values.push(computedValue);
     sign = isSyntax(term, '-') && sign === '' ? '-' : '';
   }
+  // A minus before a negative parameter cancels its sign.
   return values.map((value) => value.replace(/^--(?=\d)/, ''));
 }
 
 const listNames = (terms: Terms = []): string[] => terms.filter(isName).map(({ text }) => text);
 const listAssignedColumns = (assignment: Terms): string[] => listNames(flatten(assignment.slice(0, 1)));
 
-/** Whether it consists of constants, clocks and columns of an upsert's proposed row, perhaps with casts. */
-function isGiven(expression: Terms): boolean {
+/** Whether the expression has only constants, clocks and columns of an upsert's proposed row, perhaps with casts. */
+function hasOnlyGivenValues(expression: Terms): boolean {
   return flatten(expression).every((term, index, terms) => {
     const isProposed =
       term.text === 'excluded' || (isSyntax(terms[index - 1], '.') && terms[index - 2]?.text === 'excluded');
@@ -109,21 +118,28 @@ function isGiven(expression: Terms): boolean {
 const listAssignments = (terms: Terms): readonly Terms[] =>
   splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
 
-/** An upsert may set a column to itself, because DO NOTHING returns no row (PostgreSQL manual, "INSERT"). */
+/**
+ * Matches `column = table.column`. An upsert uses that in place of DO NOTHING, which returns no row (PostgreSQL manual,
+ * "INSERT").
+ */
 function keepsValue([column, , table, dot, source, ...rest]: Terms): boolean {
   return isSyntax(dot, '.') && table?.text !== 'excluded' && source?.text === column?.text && rest.length === 0;
 }
 
+/**
+ * Classifies a SET list as a whole: `adjust` wins over `opaque`, and that over `set`. A version column counts only if
+ * it is alone.
+ */
 function readAssignments(
   all: readonly Terms[],
   context: SqlContext,
 ): Pick<Change, 'action' | 'columns' | 'adjusted' | 'values'> {
-  const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
+  const withoutVersion = all.filter(([column]) => !versionColumn.test(column?.text ?? ''));
   const columns = all.flatMap(listAssignedColumns);
   const actions = new Set<ChangeAction>();
   const adjusted: string[] = [];
   const values: string[] = [];
-  for (const assignment of withoutLock.length > 0 ? withoutLock : all) {
+  for (const assignment of withoutVersion.length > 0 ? withoutVersion : all) {
     const names = listAssignedColumns(assignment);
     const otherColumns = columns.filter((column) => !names.includes(column));
     const expression = readClause(assignment, '=');
@@ -139,10 +155,12 @@ function readAssignments(
 }
 
 /**
- * A query that chooses the rows, as in "the first free coupon", finds others in a second run if it reads what the UPDATE
- * sets. With LIMIT alone, it may. `sources` that read the updated table may pass on its old values.
+ * Reclassifies an UPDATE whose rows a subquery chooses, as in "the first free coupon". If the subquery has a limit and
+ * filters by a column that the UPDATE sets, a second run changes other rows (`adjust`). With only one of the two, it
+ * may do so (`opaque`). So may an UPDATE whose `sources` (FROM or WITH) read the updated table, because they can pass
+ * on its old values.
  */
-function applyChoice(update: Change, sources: Terms, conditions: Terms): Change {
+function reclassifyIfRowsAreQueried(update: Change, sources: Terms, conditions: Terms): Change {
   if (update.action !== 'set') return update;
   const query = readClause(flatten([...sources, ...conditions]), 'select');
   const isLimited = query.some((term) => isSyntax(term, 'limit', 'fetch', 'min', 'max'));
@@ -155,13 +173,13 @@ function applyChoice(update: Change, sources: Terms, conditions: Terms): Change 
 function readUpdate(terms: Terms, context: SqlContext): Change {
   const joined = readClause(terms, 'from', ['where']);
   const conditions = splitAt(readClause(terms, 'where', ['returning']), 'and');
-  const selecting = conditions.filter((condition) => !condition.some(({ text }) => lockColumn.test(text))).flat();
+  const selecting = conditions.filter((condition) => !condition.some(({ text }) => versionColumn.test(text))).flat();
   const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
     ...readAssignments(listAssignments(terms), context),
     selector: listValues([...joined, ...selecting], context),
   };
-  return applyChoice(update, joined, selecting);
+  return reclassifyIfRowsAreQueried(update, joined, selecting);
 }
 
 function readInsert(terms: Terms, context: SqlContext): Change {
@@ -184,7 +202,7 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
   const changing = listAssignments(conflict).filter((assignment) => !keepsValue(assignment));
   const assignments = readAssignments(changing, context);
-  const isPlain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && isGiven(rows));
+  const isActionCertain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && hasOnlyGivenValues(rows));
   const values = [...insert.values, ...assignments.values];
-  return { ...insert, ...assignments, action: isPlain ? assignments.action : 'opaque', values };
+  return { ...insert, ...assignments, action: isActionCertain ? assignments.action : 'opaque', values };
 }

@@ -1,7 +1,7 @@
 /**
- * Follows which of a connection's commands are committed, from the server's answers alone. A command stays open until
- * the tag COMMIT or ROLLBACK, or until ReadyForQuery says "idle". The COMMIT of a failed transaction has the tag ROLLBACK
- * (src/backend/tcop/utility.c).
+ * Follows which of a connection's commands are committed, from the server's answers alone. That outcome is a command's
+ * `fate`. It is `open` until the tag COMMIT or ROLLBACK, or until ReadyForQuery says "idle". The COMMIT of a failed
+ * transaction has the tag ROLLBACK (src/backend/tcop/utility.c).
  */
 import type { CommandResult, Fate } from '../../contract/relay/effects.ts';
 import type { RelayedStatement } from '../../contract/relay/types.ts';
@@ -11,7 +11,7 @@ type OpenCommand = { readonly statement: RelayedStatement; readonly result: Comm
 /** The commands of each prepared transaction, by its id. All connections to a server share this, as any can commit one. */
 export type PreparedTransactions = Map<string, readonly OpenCommand[]>;
 
-/** The fate of further commands in one transaction is unknown. */
+/** These limits bound the memory. Commands beyond them get the fate `unknown`. */
 const maxOpenCommands = 2_000;
 const maxPreparedTransactions = 100;
 
@@ -21,6 +21,7 @@ export class CommitTracker {
   readonly #open: OpenCommand[] = [];
   /** `position` is the number of open commands that a rollback to the savepoint keeps. */
   readonly #savepoints: { readonly name: string; readonly position: number }[] = [];
+  /** A command has failed since the last ReadyForQuery. */
   #hasRoundFailed = false;
 
   constructor(onProgress: (statement: RelayedStatement) => void, prepared: PreparedTransactions) {
@@ -28,7 +29,10 @@ export class CommitTracker {
     this.#prepared = prepared;
   }
 
-  /** `statement` is undefined if the pipeline was too long to follow. */
+  /**
+   * Records a command's success. `tag` is such as `UPDATE 1`. `statement` is undefined if the pipeline was too long to
+   * follow.
+   */
   complete(statement: RelayedStatement | undefined, tag: string): void {
     const index = statement?.results.length ?? 0;
     const count = / (\d+)$/.exec(tag)?.[1];
@@ -37,10 +41,13 @@ export class CommitTracker {
 
     if (tag === 'COMMIT') this.endTransaction('committed');
     else if (/^(SAVEPOINT|RELEASE|ROLLBACK|PREPARE TRANSACTION|COMMIT PREPARED)/.test(tag))
-      this.#followControl(tag, parseCommands(statement?.text ?? '')[index]);
+      this.#followTransactionCommand(tag, parseCommands(statement?.text ?? '')[index]);
   }
 
-  /** An error without a statement is that of an implicit commit, as with a deferred constraint. */
+  /**
+   * Records a command's error. An error without a statement is that of an implicit commit, as with a deferred
+   * constraint.
+   */
   fail(statement: RelayedStatement | undefined, error: string): void {
     this.#hasRoundFailed = true;
     if (statement !== undefined) this.#add(statement, { rows: null, error, fate: 'rolled-back' });
@@ -51,6 +58,9 @@ export class CommitTracker {
     this.#add(statement, { rows: null, error: null, fate });
   }
 
+  /**
+   * Call it for each ReadyForQuery. `isIdle` means that the server is in no transaction, so any implicit one has ended.
+   */
   endRound(isIdle: boolean): void {
     if (isIdle) this.endTransaction(this.#hasRoundFailed ? 'rolled-back' : 'committed');
     this.#hasRoundFailed = false;
@@ -76,24 +86,28 @@ export class CommitTracker {
     }
   }
 
-  #followControl(tag: string, terms: Terms | undefined): void {
+  /**
+   * The tag alone does not name the savepoint or prepared transaction, or tell ROLLBACK from ROLLBACK TO. `terms` does.
+   */
+  #followTransactionCommand(tag: string, terms: Terms | undefined): void {
     const name = terms?.at(-1)?.text ?? '';
     const index = this.#savepoints.findLastIndex((savepoint) => savepoint.name === name);
     const savepoint = this.#savepoints[index];
 
     if (terms === undefined || this.#savepoints.length > maxOpenCommands) this.endTransaction('unknown');
     else if (tag === 'SAVEPOINT') this.#savepoints.push({ name, position: this.#open.length });
-    else if (tag.includes('PREPARE')) this.#followTwoPhases(tag, name);
+    else if (tag.includes('PREPARE')) this.#followTwoPhaseCommit(tag, name);
     else if (tag === 'ROLLBACK' && !terms.some((term) => isSyntax(term, 'to'))) this.endTransaction('rolled-back');
     else if (savepoint === undefined) this.endTransaction('unknown');
     else if (tag === 'RELEASE') this.#savepoints.length = index;
     else {
+      // ROLLBACK TO keeps the savepoint itself.
       this.#savepoints.length = index + 1;
       this.#settle(this.#open.splice(savepoint.position), 'rolled-back');
     }
   }
 
-  #followTwoPhases(tag: string, name: string): void {
+  #followTwoPhaseCommit(tag: string, name: string): void {
     if (tag === 'PREPARE TRANSACTION') {
       if (this.#prepared.size < maxPreparedTransactions) this.#prepared.set(name, [...this.#open]);
       this.endTransaction('unknown');

@@ -35,6 +35,7 @@ const readOnlyGuard = [
 const unguardedCommand =
   /^(begin|start|commit|end|rollback|abort|savepoint|release|set|reset|discard|deallocate|show|lock|unlisten)\b/;
 
+/** Returns the SQL to run before this statement, or null if it needs no guard. */
 function chooseGuard(sql: string): string | null {
   const outline = outlineSql(sql);
   const refusal = findRefusal(outline);
@@ -42,7 +43,11 @@ function chooseGuard(sql: string): string | null {
   return outline === '' || unguardedCommand.test(outline) ? null : readOnlyGuard;
 }
 
-/** A name keeps the client's unnamed statement intact. Close comes first too, as an error may have skipped the last. */
+/**
+ * Encodes a guard for the extended protocol: Close, Parse, Bind, Execute, and Close of its portal and statement. The
+ * guard has a name, so that the client's unnamed statement stays intact. The first Close is for a guard that an error
+ * has left behind.
+ */
 const encodeGuard = (sql: string): Buffer[] => [
   encodeMessage('C', `S${guardName}\0`),
   encodeMessage('P', `${guardName}\0${sql}\0\0\0`),
@@ -52,6 +57,7 @@ const encodeGuard = (sql: string): Buffer[] => [
   encodeMessage('C', `S${guardName}\0`),
 ];
 
+/** Puts the guards into a Query message of the simple protocol. */
 export const demoteQuery = (head: Buffer): Buffer => editBody(head, guardEachStatement);
 
 function guardEachStatement(sql: string): string {
@@ -69,18 +75,27 @@ function guardEachStatement(sql: string): string {
 
 const maxKeptParses = 32;
 const roleSettings = ['transaction_read_only', 'in_hot_standby'];
+/** A DataRow with the single value `on`. */
 const rowWithOn = encodeMessage('D', '\0\x01\0\0\0\x02on');
 
-/** Returns the Parse of an unnamed copy, with the same types of parameters. */
+/**
+ * Copies the Parse of a statement that asks for the server's role. The copy is unnamed, and claims to run on a standby.
+ */
 const copyRoleCheck = (parse: Buffer): Buffer =>
   editBody(parse, (body) => body.replace(/^[^\0]*\0([^\0]*)/, (_, sql: string) => `\0${claimRecovery(sql)}`));
 
+/** The demotion of one connection: it edits the extended protocol's requests, and the server's answers. */
 export class PostgresDemotion {
   isActive = false;
   /** The Parse messages of the unnamed statement, and of those that ask for the server's role. */
   readonly #parses = new Map<string, Buffer>();
   readonly #onWriteRefused: () => void;
+  /**
+   * A copy has overwritten the client's unnamed statement on the server, so that must be parsed again before its next
+   * use.
+   */
   #isUnnamedReplaced = false;
+  /** The first column of the current result is one of the `roleSettings`. */
   #hasSettingColumn = false;
 
   constructor(onWriteRefused: () => void) {
@@ -93,7 +108,10 @@ export class PostgresDemotion {
     if (name === '') this.#isUnnamedReplaced = false;
     const isWhole = head.length === 1 + head.readUInt32BE(1);
     if (isWhole && (name === '' || asksForRole(sql))) this.#parses.set(name, head);
-    if (this.#parses.size > maxKeptParses) this.#parses.delete([...this.#parses.keys()].find(Boolean) ?? '');
+    if (this.#parses.size <= maxKeptParses) return;
+
+    const oldestNamed = [...this.#parses.keys()].find(Boolean);
+    this.#parses.delete(oldestNamed ?? '');
   }
 
   /** Returns the Bind to send, and the messages to send before it. The caller must hide the one answer to each of those. */
@@ -106,24 +124,28 @@ export class PostgresDemotion {
     // The client's own statement outlasts the demotion, so a copy runs in its place.
     if (this.isActive && asksForRole(sql)) {
       this.#isUnnamedReplaced = true;
-      const bind = editBody(head, (body) => body.replace(/\0[^\0]*/, '\0'));
-      return { before: [...before, copyRoleCheck(parse)], bind };
+      const bindToUnnamed = editBody(head, (body) => body.replace(/\0[^\0]*/, '\0'));
+      return { before: [...before, copyRoleCheck(parse)], bind: bindToUnnamed };
     }
     if (name === '' && this.#isUnnamedReplaced) before.push(parse);
     return { before, bind: head };
   }
 
-  /** `sql` is the statement that is being answered. */
+  /**
+   * Rewords a guard's error, and turns `off` into `on` where a client reads a role setting. `sql` is the statement
+   * being answered.
+   */
   changeAnswer(type: AnswerType, head: Buffer, sql: string): Buffer {
     if (type === 'ErrorResponse') return this.#changeError(head);
     if (type === 'CommandComplete' || type === 'ReadyForQuery') this.#hasSettingColumn = false;
     if (!this.isActive) return head;
 
     if (type === 'RowDescription') {
-      const start = headerBytes + 2;
+      const start = headerBytes + 2; // after the number of columns
       this.#hasSettingColumn = roleSettings.includes(head.toString('latin1', start, findStringEnd(head, start)));
     }
-    if (type !== 'DataRow' || head.length !== rowWithOn.length + 1 || !head.includes('off')) return head;
+    const isRowWithOff = type === 'DataRow' && head.length === rowWithOn.length + 1 && head.includes('off');
+    if (!isRowWithOff) return head;
     // A prepared statement's rows may come without a description.
     const isShown = this.#hasSettingColumn || roleSettings.some((name) => outlineSql(sql) === `show ${name}`);
     return isShown ? rowWithOn : head;
@@ -132,7 +154,8 @@ export class PostgresDemotion {
   #changeError(head: Buffer): Buffer {
     const text = head.toString('latin1');
     const [, code, message] = quotedRefusal.exec(text) ?? [];
-    if (code !== undefined || text.includes('\0C25006\0')) this.#onWriteRefused();
+    const isReadOnlyError = text.includes('\0C25006\0');
+    if (code !== undefined || isReadOnlyError) this.#onWriteRefused();
     return code === undefined ? head : editBody(head, () => `SERROR\0VERROR\0C${code}\0M${message}\0\0`);
   }
 }

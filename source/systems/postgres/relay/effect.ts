@@ -1,4 +1,7 @@
-/** Describes one execution of an SQL statement. */
+/**
+ * Describes one execution of an SQL statement for a rehearsal: its text without values, its role in a transaction, and
+ * its changes.
+ */
 import type { StatementEffect } from '../../contract/relay/effects.ts';
 import { maxStatementLength } from '../../contract/relay/messages.ts';
 import type { RelayTarget } from '../../contract/relay/types.ts';
@@ -9,8 +12,9 @@ import { isSyntax, parseCommands, type Terms } from './sql-terms.ts';
 import { readRequestType } from './wire.ts';
 
 /**
- * Only a volatile function can change a table (PostgreSQL manual, "Function Volatility Categories"). Of those written in
- * C, as the server's and pgcrypto's are, few do. A function that is created after this query counts as one that may write.
+ * Lists the names that may stand before a bracket without changing a table: keywords and harmless functions. Only a
+ * volatile function can change a table (PostgreSQL manual, "Function Volatility Categories"). Of those written in C, as
+ * the server's and pgcrypto's are, few do. A function that is created after this query counts as one that may write.
  */
 export const harmlessNamesSql = `select proname::text as name
 from pg_catalog.pg_proc p join pg_catalog.pg_language l on l.oid = prolang
@@ -29,7 +33,7 @@ function findRole(commands: readonly Terms[]): StatementEffect['role'] {
   return commands.length === 1 && isSyntax(first, 'begin', 'start') ? 'begin' : 'read';
 }
 
-/** An ORM's list of columns would push the table's name out of sight. */
+/** Shortens a long SELECT list to `…`, because an ORM's columns would push the table's name out of sight. */
 const summarize = (text: string): string => text.replace(/^(select) (?:(?! from ).){24,}? (from) /i, '$1 … $2 ');
 
 function parseStatement(sql: string) {
@@ -40,11 +44,14 @@ function parseStatement(sql: string) {
   const commands = parseCommands(sql);
   const isTruncated = Buffer.byteLength(sql) >= maxStatementLength;
   // The rest of a long INSERT or SELECT is usually a list, but that of another statement may do anything.
-  const isPlain = commands.length === 1 && isSyntax(commands[0]?.[0], 'insert', 'select', 'delete');
-  return { text, summary, commands, role: findRole(commands), hasHiddenEnd: isTruncated && !isPlain };
+  const canIgnoreRest = commands.length === 1 && isSyntax(commands[0]?.[0], 'insert', 'select', 'delete');
+  return { text, summary, commands, role: findRole(commands), hasHiddenEnd: isTruncated && !canIgnoreRest };
 }
 
-/** The order of an INSERT's columns, and the number of its rows, may differ in each call, as in Prisma's createMany. */
+/**
+ * Returns a key that is equal for INSERTs that differ only in the order of their columns or the number of their rows,
+ * as the calls of Prisma's createMany do. Returns null for any other statement.
+ */
 function identifyInsert(text: string): string | null {
   const [, start, columns = '', rest = ''] = /^(insert into [^(]+)\(([^()]+)\) ?values ?(.*)/i.exec(text) ?? [];
   if (start === undefined) return null;
@@ -58,7 +65,7 @@ export function createSqlDescriber(harmlessNames: ReadonlySet<string>): RelayTar
 
   const firstInserts = new Map<string, Pick<StatementEffect, 'text' | 'summary'>>();
 
-  /** Trial ids are derived from the text, so all variants of an INSERT get the text of the first one that was seen. */
+  /** Trial ids are derived from the text, so all INSERTs with one key get the text of the first one that was seen. */
   function parse(sql: string): ReturnType<typeof parseStatement> {
     const parsed = parseStatement(sql);
     const identity = identifyInsert(parsed.text);

@@ -1,4 +1,8 @@
-/** Relays the client's own login: declines TLS, enforces the allowed methods, and bridges SCRAM's channel binding. */
+/**
+ * Relays the client's own login: declines TLS, enforces the allowed methods, and bridges SCRAM's channel binding (see
+ * scram.ts). Each handler gets a message's `head` (see wire.ts), and returns what to forward, or null to forward
+ * nothing.
+ */
 import type { AuthMethod } from '../../../base/ssl-modes.ts';
 import { malformedMessageError } from '../../contract/relay/messages.ts';
 import type { RelayLink } from '../../contract/relay/types.ts';
@@ -7,6 +11,7 @@ import { editBody, encodeMessage, findStringEnd, headerBytes } from './wire.ts';
 
 /** SSLRequest and GSSENCRequest. */
 export const encryptionRequests = [80_877_103, 80_877_104];
+/** The codes of the server's authentication messages. */
 const authenticationOk = 0;
 const saslStart = 10;
 const saslContinue = 11;
@@ -31,6 +36,7 @@ function refuseLogin(link: RelayLink, problem: string): null {
 
 /** Passes a SCRAM exchange on unchanged, unless channel binding makes a bridge necessary. */
 function createScramFilter(link: RelayLink, account: ScramAccount) {
+  // What the server has offered, until the client's first message answers it.
   let offer: 'plain' | 'binding' | null = null;
   let bridge: ScramBridge | null = null;
   let serverFirst = '';
@@ -39,7 +45,8 @@ function createScramFilter(link: RelayLink, account: ScramAccount) {
     const clientFirst = head.toString('latin1', findStringEnd(head, headerBytes) + 1 + intBytes);
     // `y` says that the client could bind, which a server that offers it takes for an attack. node-postgres sends it
     // even without TLS (lib/crypto/sasl.js).
-    if (!account.requiresBinding && !(offersBinding && clientFirst.startsWith('y'))) return head;
+    const needsBridge = account.requiresBinding || (offersBinding && clientFirst.startsWith('y'));
+    if (!needsBridge) return head;
     if (user !== account.user || account.password === null)
       return refuseLogin(
         link,
@@ -84,7 +91,7 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
   let user = '';
   let isStartup = true;
   let declinedRequests = 0;
-  let completed: AuthMethod = 'none';
+  let completedMethod: AuthMethod = 'none';
 
   /** Closes the connection and returns false if the method is not allowed. */
   function enforceMethod(method: AuthMethod): boolean {
@@ -104,6 +111,7 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
         return null;
       }
       isStartup = false;
+      // After the length and the protocol version, names and values follow in turn.
       const fields = head.toString('utf8', 8).split('\0');
       user = fields.findLast((_, place) => place % 2 === 1 && fields[place - 1] === 'user') ?? '';
       const index = fields.indexOf('application_name');
@@ -114,15 +122,15 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
     handleAuthentication(head: Buffer): Buffer | null {
       if (head.length < headerBytes + intBytes) throw malformedMessageError('short authentication request');
       const code = head.readUInt32BE(headerBytes);
-      if (code === authenticationOk) return enforceMethod(completed) ? head : null;
-      if (code === saslFinal) completed = 'scram-sha-256';
+      if (code === authenticationOk) return enforceMethod(completedMethod) ? head : null;
+      if (code === saslFinal) completedMethod = 'scram-sha-256';
 
       const method = methodsByCode[code];
       if (method !== undefined && !enforceMethod(method)) return null;
-      if (method !== undefined && code !== saslStart) completed = method;
+      if (method !== undefined && code !== saslStart) completedMethod = method;
       return scram.fromServer(code, head);
     },
     /** Call it for the first ReadyForQuery, because a server could leave out AuthenticationOk. */
-    confirm: (): boolean => enforceMethod(completed),
+    confirm: (): boolean => enforceMethod(completedMethod),
   };
 }

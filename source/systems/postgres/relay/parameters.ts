@@ -16,7 +16,11 @@ function decodeBinary(bytes: Buffer): string {
   return bytes.toString(bytes.length <= uuidBytes ? 'hex' : 'latin1');
 }
 
-/** `bind` may be only the beginning of the message. */
+/**
+ * `bind` may be only the beginning of the message. Its body has the portal's name, the statement's name, a count and a
+ * list of format codes (2 bytes each; 1 is binary), and a count and a list of values, each after its length (4 bytes;
+ * -1 is null).
+ */
 export function readParameters(bind: Buffer): readonly string[] {
   const portalEnd = findStringEnd(bind, headerBytes);
   const formatsAt = findStringEnd(bind, portalEnd + 1) + 1;

@@ -4,6 +4,8 @@
  * Query, Sync or FunctionCall, and the server ends it with ReadyForQuery. Within it, each Parse, Bind, Execute and Close
  * is a *step* with one final answer, unless an error makes the server skip the rest. A *guard* is a statement that a
  * demotion inserts (demotion.ts); its answers are hidden from the client.
+ *
+ * Each handler gets a message's `head` (see wire.ts), and returns what to forward, or null to forward nothing.
  */
 import type { AuthMethod } from '../../../base/ssl-modes.ts';
 import {
@@ -36,6 +38,7 @@ const stepAnswers: readonly AnswerType[] = ['ParseComplete', 'BindComplete', 'Cl
 const resultAnswers: readonly AnswerType[] = ['DataRow', 'CommandComplete', 'EmptyQueryResponse', 'ErrorResponse'];
 const maxNames = 2_000;
 const maxNameBytes = 256;
+/** Stands for the SQL of a prepared statement or portal that the relay has not seen, or has forgotten. */
 const unknownStatement = 'EXECUTE';
 const beginsTransaction = /^\s*(begin|start\s+transaction)\b/i;
 
@@ -61,28 +64,35 @@ export class PostgresRelaySession implements RelaySession {
   readonly #login: ReturnType<typeof createLoginFilter>;
   readonly #commits: CommitTracker;
   readonly #demotion: PostgresDemotion;
-  /** Round 0 is the login. */
+  /** The position of the next request, and of the request that the server answers next. Round 0 is the login. */
   readonly #sent: Position = { round: 1, step: 0 };
   readonly #answered: Position = { round: 0, step: 0 };
+  /** The statements that have been sent but not fully answered, oldest first. */
   readonly #pending: PendingStatement[] = [];
+  /** The guards' messages that have not been answered yet. */
   readonly #guardSteps: Position[] = [];
-  /** The SQL of each prepared statement, by its name. */
-  readonly #prepared = new Map<string, string>();
-  readonly #portals = new Map<string, string>();
+  /** The SQL of each prepared statement, and of each portal (a statement with its parameters), by name. */
+  readonly #preparedSql = new Map<string, string>();
+  readonly #portalSql = new Map<string, string>();
   readonly #mustAwaitLogin: boolean;
+  /** The Bind that the next Execute belongs to. It has the statement's parameters. */
   #lastBind: Buffer | null = null;
   /** The round of the last statement, if that used the extended protocol. */
   #executeRound: number | null = null;
+  /** An empty object that identifies the current transaction, and is replaced when that ends. */
   #transaction: object = {};
   #isInTransaction = false;
+  /** The last round whose simple query had guards in its text. */
   #lastGuardedRound = -1;
   #rowsInAnswer = 0;
   /** The portal that was executed last, until the next Bind. */
-  #running: { readonly portal: string; readonly statement: RelayedStatement } | null = null;
+  #runningPortal: { readonly portal: string; readonly statement: RelayedStatement } | null = null;
   #isInGuardAnswer = false;
   /** The connection is cut once the server has ended the rounds before this one. */
   #cutRound: number | null = null;
+  /** All further answers are withheld from the client, until the cut. */
   #isLosingAnswer = false;
+  /** Sets `#isLosingAnswer` as soon as the client ends its current round. */
   #losesAnswerAfterSync = false;
 
   constructor(
@@ -162,7 +172,7 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   #handleQuery(head: Buffer): Buffer | null {
-    if (!this.#admit(readString(head, headerBytes, maxStatementLength), head, null)) return null;
+    if (!this.#addPendingOrCut(readString(head, headerBytes, maxStatementLength), head, null)) return null;
     if (this.#demotion.isActive) this.#lastGuardedRound = this.#sent.round;
     this.#executeRound = null;
     this.#endSentRound();
@@ -172,7 +182,7 @@ export class PostgresRelaySession implements RelaySession {
   #handleParse(head: Buffer): Buffer {
     const name = readString(head, headerBytes, maxNameBytes);
     const text = readString(head, findStringEnd(head, headerBytes) + 1, maxStatementLength);
-    rememberSql(this.#prepared, name, text);
+    rememberSql(this.#preparedSql, name, text);
     this.#demotion.recordParse(name, text, head);
     this.#sent.step++;
     return head;
@@ -180,26 +190,26 @@ export class PostgresRelaySession implements RelaySession {
 
   #handleBind(head: Buffer): Buffer {
     const name = readString(head, findStringEnd(head, headerBytes) + 1, maxNameBytes);
-    const text = this.#prepared.get(name) ?? unknownStatement;
-    rememberSql(this.#portals, readString(head, headerBytes, maxNameBytes), text);
+    const text = this.#preparedSql.get(name) ?? unknownStatement;
+    rememberSql(this.#portalSql, readString(head, headerBytes, maxNameBytes), text);
     const { before, bind } = this.#demotion.changeBind(name, text, head);
     this.#sendGuard(before);
     this.#lastBind = head;
-    this.#running = null;
+    this.#runningPortal = null;
     this.#sent.step++;
     return bind;
   }
 
   #handleExecute(head: Buffer): Buffer | null {
     const portal = readString(head, headerBytes, maxNameBytes);
-    if (this.#running?.portal === portal && this.#pending.length === 0) {
+    if (this.#runningPortal?.portal === portal && this.#pending.length === 0) {
       // This Execute fetches further rows of the same statement.
-      this.#pending.push({ ...this.#sent, statement: this.#running.statement });
+      this.#pending.push({ ...this.#sent, statement: this.#runningPortal.statement });
     } else {
-      const text = this.#portals.get(portal) ?? unknownStatement;
-      const statement = this.#admit(text, this.#lastBind ?? head, this.#sent.step);
+      const text = this.#portalSql.get(portal) ?? unknownStatement;
+      const statement = this.#addPendingOrCut(text, this.#lastBind ?? head, this.#sent.step);
       if (statement === null) return null;
-      this.#running = { portal, statement };
+      this.#runningPortal = { portal, statement };
     }
     this.#lastBind = null;
     this.#executeRound = this.#sent.round;
@@ -209,7 +219,8 @@ export class PostgresRelaySession implements RelaySession {
 
   #forgetName(close: Buffer): void {
     const target = readString(close, headerBytes, 1 + maxNameBytes);
-    const texts = target.startsWith('S') ? this.#prepared : this.#portals;
+    // The first letter is S for a prepared statement, or P for a portal.
+    const texts = target.startsWith('S') ? this.#preparedSql : this.#portalSql;
     texts.delete(target.slice(1));
   }
 
@@ -223,7 +234,7 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   /** Records a statement as pending. Returns null if the connection is cut before it instead. */
-  #admit(text: string, bytes: Buffer, step: number | null): RelayedStatement | null {
+  #addPendingOrCut(text: string, bytes: Buffer, step: number | null): RelayedStatement | null {
     const { round } = this.#sent;
     const statement = { text, isQueued: false, transaction: this.#transaction, connection: this, results: [] };
     if (this.#link.shouldCutBefore(statement, bytes)) {
@@ -261,7 +272,7 @@ export class PostgresRelaySession implements RelaySession {
     // A client that is being cut off sends no data for a later COPY, so the server would wait for ever.
     if (type === 'CopyInResponse' && this.#cutRound !== null) this.#link.cut();
 
-    const isGuardAnswer = this.#takeGuardAnswer(type, head);
+    const isGuardAnswer = this.#consumeGuardAnswer(type, head);
     if (!isGuardAnswer) this.#observeResult(type, head);
     if (stepAnswers.includes(type)) {
       if (this.#isBeingAnswered(this.#pending[0])) this.#pending.shift();
@@ -274,7 +285,8 @@ export class PostgresRelaySession implements RelaySession {
     return position?.round === this.#answered.round && position.step === this.#answered.step;
   }
 
-  #takeGuardAnswer(type: AnswerType, head: Buffer): boolean {
+  /** Returns whether this answer belongs to a guard, and keeps track of the guards' progress. */
+  #consumeGuardAnswer(type: AnswerType, head: Buffer): boolean {
     if (stepAnswers.includes(type) && this.#isBeingAnswered(this.#guardSteps[0])) {
       this.#guardSteps.shift();
       return true;
@@ -288,6 +300,7 @@ export class PostgresRelaySession implements RelaySession {
     return isGuardAnswer;
   }
 
+  /** Asks the relay whether to lose this answer, and tells the commit tracker how the command has ended. */
   #observeResult(type: AnswerType, head: Buffer): void {
     const { round } = this.#answered;
     const statement = this.#pending[0]?.round === round ? this.#pending[0].statement : undefined;

@@ -59,6 +59,7 @@ export function readClause(terms: Terms, keyword: string, ends: readonly string[
   return end < 0 ? rest : rest.slice(0, end);
 }
 
+/** Removes all brackets, and keeps their content. */
 export const flatten = (terms: Terms): Terms =>
   terms.flatMap((term) => (term.kind === 'group' ? flatten(term.content) : term));
 

@@ -13,7 +13,7 @@ const duringRecovery = (what: string): Refusal => ({
   message: `cannot execute ${what} during recovery`,
 });
 
-/** Reduces a statement to its words in lower case, with single spaces. */
+/** Reduces a statement to its words in lower case, with single spaces. A SET keeps its value too. */
 export function outlineSql(sql: string): string {
   const tokens = tokenizeSql(sql);
   const isSet = tokens.find(({ kind }) => kind === 'word')?.text.toLowerCase() === 'set';
@@ -23,7 +23,7 @@ export function outlineSql(sql: string): string {
 }
 
 const setsTransactionMode = /^(begin|start|set (local |session )?transaction(_isolation|_read_only)?) /;
-/** A read-only transaction allows these. */
+/** A read-only transaction allows these commands, but a standby does not. */
 const primaryCommand =
   /^(listen|notify|vacuum|analyze|cluster|reindex|prepare transaction|(commit|rollback) prepared)\b/;
 const weakLockMode = / in (access share|row share|row exclusive) mode\b/;
@@ -49,18 +49,24 @@ export function findRefusal(outline: string): Refusal | null {
   return primaryFunctions.find(([pattern]) => pattern.test(outline))?.[1] ?? null;
 }
 
+/** Whether the SQL asks if the server is a primary or a standby. */
 export const asksForRole = (sql: string): boolean => /pg_is_in_recovery|'in_hot_standby'/i.test(sql);
 
-/** Captures a FROM before the call, and the first letter of an alias after it. */
+/** Matches `pg_is_in_recovery()`. It captures a FROM before the call, and the first letter of an alias after it. */
 const recoveryCall =
   /(\bfrom\s+)?\b(?:pg_catalog\.)?pg_is_in_recovery\s*\(\s*\)(?=(\s*(?!(?:where|limit|union|cross|join)\b)[a-z"])?)/gi;
 
+/** Returns SQL that is true and has the same column name, as an expression or as a FROM item. */
 function replaceRecoveryCall(_call: string, from?: string, alias?: string): string {
   if (from === undefined) return '(select true as pg_is_in_recovery)';
   return `${from}pg_catalog.bool(1)${alias === undefined ? ' as pg_is_in_recovery' : ''}`;
 }
 
-/** Makes the checks with which pools test their connections find a standby. */
+/**
+ * Rewrites the checks with which pools test their connections, so that they find a standby: `pg_is_in_recovery()`
+ * becomes true, and `in_hot_standby` becomes the setting that the demotion has turned on. Other quoted text stays
+ * unchanged.
+ */
 export function claimRecovery(sql: string): string {
   const command = outlineSql(sql).split(' ', 1)[0];
   // PREPARE would keep the change after the demotion.

@@ -1,3 +1,7 @@
+/**
+ * Prepares a relay to the server at the user's address. The relay's clients log in by themselves, so it must not give
+ * them a login that only paws-top has, as through a client certificate or `trust`.
+ */
 import { StackError } from '../../../base/errors.ts';
 import { firstAnswer } from '../../../base/first-answer.ts';
 import { isSocketDirectory } from '../../../base/members.ts';
@@ -21,7 +25,7 @@ import { PostgresRelaySession } from './session.ts';
 const loginTimeoutMs = 10_000;
 const refusedMethodCodes = ['precondition.require-auth', 'precondition.relay-needs-password'];
 
-/** Of several servers in the address, it takes the one that accepts writes. @throws StackError */
+/** If the address has several servers, takes the first that turns out to accept writes. @throws StackError */
 export async function openPostgresRelayTarget(source: RelaySource): Promise<RelayTarget> {
   const { servers, loginTo } = await resolveStartLogins(source.address, source.env, source.accessOf);
   return firstAnswer(servers.map((server) => openServer(toListedMember(server, loginTo(server)), source)));
@@ -40,6 +44,7 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
   // A server that asks for no password trusts the relay's user or address, which its clients may not have.
   const needsPassword = source.isExposed || isSocketDirectory(endpoint.host);
   const permitted = restrictions.authMethods ?? authMethods;
+
   async function logIn(allowed: readonly AuthMethod[]) {
     const libpq = { ...restrictions, authMethods: allowed };
     const ssl = { mode: 'prefer' as const, hostNames: [], ...endpoint.ssl, libpq };
@@ -49,12 +54,11 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
   }
 
   // `ident` looks like `trust`, so clients may go without a password only if the address's own role does.
-  const { allowed, ssl, login } = await logIn(permitted.filter((method) => method !== 'none')).catch(
-    (error: unknown) => {
-      if (needsPassword || !(error instanceof StackError) || !refusedMethodCodes.includes(error.code)) throw error;
-      return logIn(permitted);
-    },
-  );
+  const authenticatingMethods = permitted.filter((method) => method !== 'none');
+  const { allowed, ssl, login } = await logIn(authenticatingMethods).catch((error: unknown) => {
+    if (needsPassword || !(error instanceof StackError) || !refusedMethodCodes.includes(error.code)) throw error;
+    return logIn(permitted);
+  });
 
   const harmlessNames = await readHarmlessNames({ ...access, postgres: login });
   const prepared: PreparedTransactions = new Map();
@@ -77,6 +81,7 @@ async function readHarmlessNames(access: MemberAccess): Promise<ReadonlySet<stri
   return new Set(rows.map(({ name }) => name));
 }
 
+/** `hasRequireAuth`: the user has restricted the methods, so a refusal is theirs and keeps its own message. */
 async function checkLogin(access: MemberAccess, hasRequireAuth: boolean): Promise<void> {
   const { name } = access.member;
   const isWritable = await withPostgresClient(access, loginTimeoutMs, isPostgresWritable).catch((error: unknown) => {

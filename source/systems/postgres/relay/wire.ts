@@ -1,4 +1,7 @@
-/** PostgreSQL's messages: a type byte, a length that counts itself, and a body (its manual, "Message Formats"). */
+/**
+ * PostgreSQL's messages: a type byte, a length that counts itself, and a body (its manual, "Message Formats"). A `head`
+ * is the part of a message that the relay holds: all of it, or only the beginning of a very long one.
+ */
 import { type FindMessageEnd, malformedMessageError } from '../../contract/relay/messages.ts';
 
 export const headerBytes = 5;
@@ -6,7 +9,9 @@ const lengthBytes = 4;
 const maxLength = 2 ** 31 - 1;
 const maxStartupLength = 10_000;
 
-/** A client's first messages have no type byte. */
+/**
+ * Returns a function that finds where each message ends, across chunks. A client's startup messages have no type byte.
+ */
 export function createEndFinder(isStartup: () => boolean): FindMessageEnd {
   let headerRead = 0;
   let length = 0;

@@ -1,4 +1,7 @@
-/** Lists a database's tables, and finds those that a statement can reach. */
+/**
+ * Lists a database's tables, and finds those that a statement can change: directly, or through functions, triggers,
+ * rules, partitions and cascades. A large table is scanned for changed rows only if a statement can reach it.
+ */
 import { removeSchema, type WritingStatement } from '../../../contract/relay/rows.ts';
 
 export type Table = {
@@ -13,12 +16,15 @@ export type Table = {
   readonly bytes: number | null;
   /** The number of rows ever written. Sessions report it up to 10 s late (PGSTAT_IDLE_INTERVAL in pgstat.c). */
   readonly writes: string;
+  /** Why its rows cannot be read, if they cannot. */
   readonly obstacle: string | null;
 };
 
 const isUserSchema = "n.nspname !~ '^pg_' and n.nspname <> 'information_schema'";
 
-/** pg_relation_size would wait for an exclusive lock. */
+/**
+ * Selects the `Table`s. It skips the size of a table that is locked exclusively, because pg_relation_size would wait.
+ */
 export const tablesSql = `select c.oid, format('%I.%I', n.nspname, c.relname) as identifier, c.relfilenode as file,
   concat(nullif(n.nspname, 'public') || '.', case when c.relispartition
     then (select relname from pg_class where oid = pg_partition_root(c.oid)) else c.relname end) as name,
@@ -33,7 +39,7 @@ from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind in ('r', 'f') and ${isUserSchema}`;
 
 /** A use of `name` may lead to whatever `text` names. A `cascade` applies only to a deletion. */
-export type Link = { readonly kind: 'function' | 'table' | 'cascade'; readonly name: string; readonly text: string };
+export type ReachLink = { readonly kind: 'function' | 'table' | 'cascade'; readonly name: string; readonly text: string };
 
 export const linksSql = `select 'function' as kind, proname::text as name,
   case when prosrc = '' then pg_get_functiondef(p.oid) else prosrc end as text
@@ -60,26 +66,29 @@ function listWords(text: string): string[] {
 
 const toWord = (table: string): string => removeSchema(table).toLowerCase();
 
-/** It errs towards too many tables: a function reaches each table that its source mentions. */
+/**
+ * Finds the tables that a statement can reach. It errs towards too many: a function reaches each table that its source
+ * mentions.
+ */
 export class TableReach {
-  readonly #links: ReadonlyMap<string, readonly Link[]>;
+  readonly #links: ReadonlyMap<string, readonly ReachLink[]>;
   readonly #wordsByText = new Map<string, ReadonlySet<string>>();
 
-  constructor(links: readonly Link[]) {
+  constructor(links: readonly ReachLink[]) {
     this.#links = Map.groupBy(links, ({ name }) => name.toLowerCase());
   }
 
   mentions(statement: WritingStatement, table: string): boolean {
-    return this.#collectWords(statement).has(toWord(table));
+    return this.#collectReachableNames(statement).has(toWord(table));
   }
 
   /** Whether it runs SQL whose text is unknown, and which can therefore change any table. */
   isDynamic(statement: WritingStatement): boolean {
     const isHidden = statement.changes.some(({ verb }) => verb === 'DO' || verb === 'EXECUTE');
-    return isHidden || this.#collectWords(statement).has('execute');
+    return isHidden || this.#collectReachableNames(statement).has('execute');
   }
 
-  #collectWords({ text, changes }: WritingStatement): ReadonlySet<string> {
+  #collectReachableNames({ text, changes }: WritingStatement): ReadonlySet<string> {
     const known = this.#wordsByText.get(text);
     if (known !== undefined) return known;
 
@@ -94,8 +103,10 @@ export class TableReach {
     return words;
   }
 
-  /** The loop also visits the words that it adds. */
-  #follow(words: Set<string>, kinds: readonly Link['kind'][]): void {
+  /**
+   * Adds to `words` all that these kinds of links lead to, transitively: a loop over a Set also visits what it adds.
+   */
+  #follow(words: Set<string>, kinds: readonly ReachLink['kind'][]): void {
     for (const word of words) {
       const links = this.#links.get(word)?.filter(({ kind }) => kinds.includes(kind)) ?? [];
       for (const next of links.flatMap(({ text }) => listWords(text))) words.add(next);

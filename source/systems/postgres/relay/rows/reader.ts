@@ -1,6 +1,7 @@
 /**
- * Reads the rows that have changed, with an ordinary login. Two connections take turns: one still holds the snapshot of
- * the last reading while the other takes a new one.
+ * Reads the rows that have changed since the previous reading, so that a rehearsal sees what a request did. It needs
+ * only an ordinary login. Two connections take turns: one still holds the snapshot of the last reading while the other
+ * takes a new one.
  */
 import { StackError } from '../../../../base/errors.ts';
 import { withMemberTimeout } from '../../../../base/timeout.ts';
@@ -18,7 +19,7 @@ import {
 } from '../../../contract/relay/rows.ts';
 import { classifyPostgresError, openPostgresClient } from '../../client.ts';
 import { type Table, TableReach } from './catalog.ts';
-import { type RowVersion, Snapshot } from './snapshot.ts';
+import { type RowVersion, DatabaseSnapshot } from './snapshot.ts';
 
 /** A table up to this size is scanned in every reading. A larger one is scanned if a statement can reach it. */
 const smallTableBytes = 128 * 1_024;
@@ -31,6 +32,7 @@ function findObstacle({ obstacle, bytes }: Table): string | null {
 
 const isSmall = (table: Table): boolean => findObstacle(table) === null && (table.bytes ?? 0) <= smallTableBytes;
 
+/** Joins a removed and an added version with the same primary key into one update. Rows without a key stay separate. */
 function pairVersions(removed: readonly RowVersion[], added: readonly RowVersion[]): RowChange[] {
   const changes = new Map<unknown, RowChange>();
   const identify = (version: RowVersion) => (version.key === null ? version : `${version.table.name} ${version.key}`);
@@ -49,7 +51,8 @@ export class PostgresRowReader implements RowReader {
   readonly #mentioned = new Set<number>();
   /** The oids of the tables whose write counters rose although no statement mentioned them, as through dynamic SQL. */
   readonly #changing = new Set<number>();
-  #snapshots: readonly [earlier: Snapshot, later: Snapshot];
+  #snapshots: readonly [earlier: DatabaseSnapshot, later: DatabaseSnapshot];
+  /** The tables, and the small ones' fingerprints, at the previous reading, by oid. Null before the first reading. */
   #tables: ReadonlyMap<number, Table> | null = null;
   #fingerprints: ReadonlyMap<number, string | null> = new Map();
   #reach = new TableReach([]);
@@ -57,14 +60,14 @@ export class PostgresRowReader implements RowReader {
   constructor({ member, postgres }: Pick<MemberAccess, 'member' | 'postgres'>) {
     if (!postgres?.endpoint) throw noEndpointError(member.name);
     const { endpoint } = postgres;
-    const open = () => new Snapshot(openPostgresClient(endpoint, postgres));
+    const open = () => new DatabaseSnapshot(openPostgresClient(endpoint, postgres));
     this.#name = member.name;
     this.#snapshots = [open(), open()];
   }
 
   async read(listStatements: ListStatements): Promise<RowReading> {
     try {
-      return await withMemberTimeout(this.#advance(listStatements), readingTimeoutMs, this.#name);
+      return await withMemberTimeout(this.#takeReading(listStatements), readingTimeoutMs, this.#name);
     } catch (error) {
       if (error instanceof StackError || error instanceof TypeError) throw error;
       throw classifyPostgresError(error, this.#name) ?? toSocketError(this.#name, error);
@@ -79,7 +82,7 @@ export class PostgresRowReader implements RowReader {
     for (const snapshot of this.#snapshots) snapshot.close();
   }
 
-  async #advance(listStatements: ListStatements): Promise<RowReading> {
+  async #takeReading(listStatements: ListStatements): Promise<RowReading> {
     const [earlier, later] = this.#snapshots;
     await later.begin();
     const tables = await later.listTables();
@@ -113,7 +116,7 @@ export class PostgresRowReader implements RowReader {
       const isRewritten = file !== (this.#tables?.get(oid)?.file ?? file);
       const mayHaveChanged = fingerprints.has(oid)
         ? fingerprints.get(oid) !== this.#fingerprints.get(oid)
-        : this.#isSuspected(table, statements);
+        : this.#suspectsChange(table, statements);
       if (!mayHaveChanged && !isRewritten) continue;
 
       const why = isRewritten ? 'it was truncated or rewritten' : findObstacle(table);
@@ -123,7 +126,8 @@ export class PostgresRowReader implements RowReader {
     return { readable, unread };
   }
 
-  #isSuspected({ oid, name, writes }: Table, statements: readonly WritingStatement[]): boolean {
+  /** Decides for a table without a fingerprint, and updates `#mentioned` and `#changing`. */
+  #suspectsChange({ oid, name, writes }: Table, statements: readonly WritingStatement[]): boolean {
     if (statements.some((statement) => this.#reach.mentions(statement, name))) {
       this.#mentioned.add(oid);
       return true;
@@ -135,8 +139,9 @@ export class PostgresRowReader implements RowReader {
 
   async #compare({ readable, unread }: { readable: Table[]; unread: UnreadTable[] }): Promise<RowReading> {
     const [earlier, later] = this.#snapshots;
-    const [marked, recent] = await Promise.all([earlier.findMarked(readable), later.findRecent(readable, earlier)]);
-    const [gone, created] = await Promise.all([later.selectInvisible(marked), earlier.selectInvisible(recent)]);
+    // A version that only the earlier snapshot sees was removed, and one that only the later one sees was added.
+    const [maybeRemoved, maybeAdded] = await Promise.all([earlier.findMaybeRemoved(readable), later.findMaybeAdded(readable, earlier)]);
+    const [gone, created] = await Promise.all([later.selectInvisible(maybeRemoved), earlier.selectInvisible(maybeAdded)]);
     const [removed, added] = await Promise.all([earlier.readRows(gone), later.readRows(created)]);
 
     const changes: RowChange[] = [];

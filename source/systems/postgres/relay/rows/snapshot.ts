@@ -5,9 +5,12 @@
  */
 import { maxChangedRows, type Row, readingTimeoutMs } from '../../../contract/relay/rows.ts';
 import type { PostgresClient } from '../../client.ts';
-import { type Link, linksSql, type Table, tablesSql } from './catalog.ts';
+import { type ReachLink, linksSql, type Table, tablesSql } from './catalog.ts';
 
-/** The server ends the snapshot by itself if this process is suspended. */
+/**
+ * Begins the snapshot. The timeouts make the server end it by itself if this process is suspended. The modulo removes
+ * the epoch from the transaction ID, and `#query` rolls back to the savepoint.
+ */
 const beginSql = `begin isolation level repeatable read read only;
 set local idle_in_transaction_session_timeout = ${readingTimeoutMs}; set local statement_timeout = ${readingTimeoutMs};
 set local lock_timeout = 500; set local jit = off; set local max_parallel_workers_per_gather = 0;
@@ -31,11 +34,11 @@ const valueSummary = `json_build_object('length', length(value),
 const rowAsJsonb = String.raw`regexp_replace(replace(to_json(stored.*)::text, $$\\$$, $$\u005c$$),
   $$\\(u0000|ud[89a-f])$$, $$\\\\\1$$, 'gi')::jsonb`;
 
-/** `positions` is an array of tid, as the server writes it. */
+/** Some row versions of one table. `positions` is an array of their ctids, as the server writes it. */
 export type Versions = { readonly table: Table; readonly positions: string };
 export type RowVersion = { readonly table: Table; readonly key: string | null; readonly row: Row };
 
-export class Snapshot {
+export class DatabaseSnapshot {
   readonly #client: PostgresClient;
   /** The oldest transaction that was running when the snapshot was taken. */
   xmin = '0';
@@ -61,7 +64,7 @@ export class Snapshot {
     return this.#query(tablesSql);
   }
 
-  listLinks(): Promise<readonly Link[]> {
+  listLinks(): Promise<readonly ReachLink[]> {
     return this.#query(linksSql);
   }
 
@@ -74,15 +77,16 @@ export class Snapshot {
   }
 
   /** Includes every version that was created after the earlier snapshot. */
-  findRecent(tables: readonly Table[], earlier: Snapshot): Promise<Versions[]> {
+  findMaybeAdded(tables: readonly Table[], earlier: DatabaseSnapshot): Promise<Versions[]> {
     return this.#find(tables, `age(xmin) <= age('${earlier.xmin}'::xid)`);
   }
 
   /** Includes every version that has been replaced or deleted since. A row lock sets xmax too. */
-  findMarked(tables: readonly Table[]): Promise<Versions[]> {
+  findMaybeRemoved(tables: readonly Table[]): Promise<Versions[]> {
     return this.#find(tables, "not xmax = '0'");
   }
 
+  /** Returns the candidates that this snapshot does not see. */
   selectInvisible(candidates: readonly Versions[]): Promise<Versions[]> {
     return this.#queryEach(
       candidates.map(({ table, positions }) => [
@@ -94,7 +98,10 @@ export class Snapshot {
     );
   }
 
-  /** Of a long value, only a summary is read. In `indkey`, the columns of INCLUDE follow those of the key. */
+  /**
+   * Reads each row with its primary key. Of a long value, only a summary is read. In `indkey`, INCLUDE columns follow
+   * the key's.
+   */
   readRows(versions: readonly Versions[]): Promise<RowVersion[]> {
     const select = ({ table, positions }: Versions): string => `cells.*
       from only ${table.identifier} stored, lateral (select
@@ -117,7 +124,10 @@ export class Snapshot {
     return this.#queryEach(tables.map((table) => [table, select(table)]));
   }
 
-  /** Each query lacks its first word, SELECT. */
+  /**
+   * Runs one query per table, in batches that are joined with UNION ALL. Each query is given without its first word,
+   * SELECT.
+   */
   async #queryEach<Result>(queries: readonly (readonly [Table, string])[]): Promise<(Result & { table: Table })[]> {
     const results: (Result & { table: Table })[] = [];
     for (let start = 0; start < queries.length; start += tablesPerQuery) {
