@@ -63,6 +63,7 @@ export function watchForShutdown(
 ) {
   let mayReadFiles = false;
   let isShuttingDown = false;
+  // Another of our connections has met a shutdown, so the next poll tries a login.
   let isSuspected = false;
   let lastLoginAt = performance.now();
   let pausedUntil = 0;
@@ -73,10 +74,11 @@ export function watchForShutdown(
     if (trialClient !== null || typeof row.is_stopping === 'boolean' || (await session.isPooled())) return false;
     // Behind a load balancer, the refusal may have been another server's, so it is checked again.
     if (isShuttingDown) return performance.now() - lastLoginAt >= loginIntervalsMs.withOthers;
-    // The container has been told to stop, or another of our connections has met a shutdown.
+    // `wasSignalled` means that the container has been told to stop.
     if (wasSignalled || isSuspected) return true;
     if (performance.now() < pausedUntil) return false;
-    // Skip periodic logins through a slow tunnel, if they are logged, or if a provider never waits for clients.
+    // Make no periodic logins if a tunnel makes them slow, if the server logs them, or if it belongs to a managed service,
+    // which never waits for clients.
     if (isTunnel(endpoint.via) || row.logs_logins !== false || typeof row.provider === 'string') return false;
 
     const intervalMs = row.has_other_clients ? loginIntervalsMs.withOthers : loginIntervalsMs.alone;

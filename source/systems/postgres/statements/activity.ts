@@ -1,3 +1,7 @@
+/**
+ * Polls a server's clients and its busiest statements. The figures come from pg_stat_statements if that is installed,
+ * and otherwise from samples of pg_stat_activity.
+ */
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
@@ -58,7 +62,7 @@ const activityQuery = {
 from pg_stat_activity where ${isClientSql} and application_name <> 'paws-top' and pid <> pg_backend_pid()`,
 };
 
-/** Polls the clients and the busiest statements of a server. It installs and resets nothing. */
+/** The probe installs and resets nothing on the server. */
 export function openActivityProbe(access: MemberAccess, timeoutMs: number): Probe<MemberActivity> {
   const endpoint = access.postgres?.endpoint ?? null;
   const subject = formatMemberWithAddress(`Postgres on ${access.member.name}`, endpoint);

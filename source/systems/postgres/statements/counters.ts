@@ -42,9 +42,10 @@ type TextRow = Readonly<{ id: string; user: string; database: string | null; que
 export class StatementCounters {
   readonly #extension: Extension;
   readonly #window = new AmountWindow<keyof Counter>();
-  /** Null for a statement of paws-top. */
+  /** The texts that have been fetched, by the entry's id. Null for a statement of paws-top, which is not listed. */
   readonly #described = new Map<string, Description | null>();
   #previous: { readonly at: number; readonly counters: Readonly<Record<string, Counter>> } | null = null;
+  /** The size of the last reading, by which the caller paces the next one. */
   entryCount = 0;
 
   constructor(extension: Extension) {
@@ -73,9 +74,10 @@ export class StatementCounters {
       if (described !== null && !totals.has(id)) this.#described.delete(id);
     }
     const ranked = [...totals].filter(([id]) => this.#described.get(id) !== null).sort((a, b) => b[1].ms - a[1].ms);
-    const unknown = this.#listUndescribed(ranked);
-    if (unknown.length > 0) await this.#readTexts(client, unknown);
+    const undescribed = this.#listUndescribed(ranked);
+    if (undescribed.length > 0) await this.#readTexts(client, undescribed);
 
+    // The last row sums up the statements that do not fit, and those whose text has not been fetched yet.
     const merged = this.#mergeByText(ranked);
     const statements = merged
       .slice(0, maxStatements - 1)
@@ -92,18 +94,18 @@ export class StatementCounters {
   /** Returns the busiest entries whose texts are still needed to fill the list. */
   #listUndescribed(ranked: readonly Entry[]): readonly string[] {
     const rows = new Set<string>();
-    const unknown: string[] = [];
+    const undescribed: string[] = [];
     for (const [id] of ranked) {
-      if (rows.size >= maxStatements || unknown.length >= maxNewTexts) break;
+      if (rows.size >= maxStatements || undescribed.length >= maxNewTexts) break;
       rows.add(this.#described.get(id)?.id ?? id);
-      if (!this.#described.has(id)) unknown.push(id);
+      if (!this.#described.has(id)) undescribed.push(id);
     }
-    return unknown;
+    return undescribed;
   }
 
   /**
-   * One text has many query IDs: they differ by the length of VALUES, before PostgreSQL 18 by that of IN, and in 15
-   * by a savepoint's name. The busiest statement comes first.
+   * Merges the entries with the same text, and sorts the busiest first. One text has many query IDs: they differ by the
+   * length of VALUES, before PostgreSQL 18 by that of IN, and in 15 by a savepoint's name.
    */
   #mergeByText(entries: readonly Entry[]): readonly MergedEntry[] {
     const merged = new Map<string, MergedEntry>();
@@ -130,7 +132,7 @@ export class StatementCounters {
     return { at: row?.at ?? 0, counters: row?.counters ?? {} };
   }
 
-  /** The IDs consist of numbers, so they need no quoting. */
+  /** Fetches the texts into `#described`. The IDs consist of numbers, so they need no quoting. */
   async #readTexts(client: Queryable, ids: readonly string[]): Promise<void> {
     const rows = await client.query<TextRow>(`${safePathSql}
       select distinct on (1) ${idSql} as id, pg_get_userbyid(userid) as user, datname as database,

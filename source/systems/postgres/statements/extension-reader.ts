@@ -1,4 +1,4 @@
-/** Decides where and when pg_stat_statements is read. */
+/** Finds a database that has the extension pg_stat_statements, and paces the readings there. */
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StatementLoad } from '../../contract/statements.ts';
@@ -6,6 +6,9 @@ import { withPostgresClient } from '../query-once.ts';
 import { findExtension, type Queryable, StatementCounters } from './counters.ts';
 
 const searchIntervalMs = 60_000;
+/**
+ * The pause between readings is longer if each needs a new login (`elsewhere`), and grows with the number of entries.
+ */
 const readIntervalMs = { connected: 2_000, elsewhere: 5_000, perEntry: 1 };
 const timeoutMs = 2_000;
 
@@ -13,9 +16,9 @@ export class ExtensionReader {
   readonly #access: MemberAccess;
   readonly #client: Queryable;
   /** When to look for the extension again, by database. '' stands for the database that `client` is connected to. */
-  readonly #searchAt = new Map<string, number>();
+  readonly #nextSearchAt = new Map<string, number>();
   #found: { readonly database: string; readonly counters: StatementCounters } | null = null;
-  #readAt = 0;
+  #nextReadAt = 0;
   #statements: readonly StatementLoad[] | null = null;
 
   constructor(access: MemberAccess, client: Queryable) {
@@ -26,21 +29,21 @@ export class ExtensionReader {
   /** Returns null while there are no figures. `otherDatabases` are those in use that may have the extension. */
   async read(otherDatabases: readonly string[]): Promise<readonly StatementLoad[] | null> {
     if (this.#found === null) await this.#search(otherDatabases);
-    if (this.#found === null || performance.now() < this.#readAt) return this.#statements;
+    if (this.#found === null || performance.now() < this.#nextReadAt) return this.#statements;
 
     const { database, counters } = this.#found;
     this.#statements = await this.#withDatabase(database, (client) => counters.read(client));
     const pauseMs = readIntervalMs[database === '' ? 'connected' : 'elsewhere'];
     if (this.#statements !== null)
-      this.#readAt = performance.now() + pauseMs + counters.entryCount * readIntervalMs.perEntry;
+      this.#nextReadAt = performance.now() + pauseMs + counters.entryCount * readIntervalMs.perEntry;
     return this.#statements;
   }
 
   async #search(otherDatabases: readonly string[]): Promise<void> {
-    const database = ['', ...otherDatabases].find((name) => performance.now() >= (this.#searchAt.get(name) ?? 0));
+    const database = ['', ...otherDatabases].find((name) => performance.now() >= (this.#nextSearchAt.get(name) ?? 0));
     if (database === undefined) return;
 
-    this.#searchAt.set(database, performance.now() + searchIntervalMs);
+    this.#nextSearchAt.set(database, performance.now() + searchIntervalMs);
     const extension = await this.#withDatabase(database, findExtension);
     if (extension !== null) this.#found = { database, counters: new StatementCounters(extension) };
   }
@@ -55,7 +58,7 @@ export class ExtensionReader {
     if (result !== undefined) return result;
 
     // A database that has never let us in is not tried again, because each attempt is logged.
-    if (this.#found === null) this.#searchAt.set(database, Number.POSITIVE_INFINITY);
+    if (this.#found === null) this.#nextSearchAt.set(database, Number.POSITIVE_INFINITY);
     this.#found = null;
     return null;
   }

@@ -19,11 +19,13 @@ type Described = Pick<StatementLoad, 'text' | 'example'>;
 export class StatementSampler {
   readonly #window = new AmountWindow<Field>();
   readonly #described = new Map<string, Described>();
+  /** Caches the normalised texts of the previous sample. */
   #textsBySql = new Map<string, string>();
   #sampledAt: number | null = null;
 
   /** Adds a sample that was taken at `at` on the server's clock, and returns the statements of the window. */
   add(sessions: readonly SampledSession[], at: number): readonly StatementLoad[] {
+    // The sample covers the time since the previous one: 1 s for the first, and at least 1 ms.
     const since = Math.min(at - 1, this.#sampledAt ?? at - 1_000);
     this.#sampledAt = at;
     const recent = sessions.filter(

@@ -1,4 +1,7 @@
-/** The queries about a failing statement. They work with any role, and neither read nor lock an application's table. */
+/**
+ * The queries that examine a statement which keeps failing in an application: its table's definition, and counters that
+ * show whether its work gets done. They work with any role, and neither read nor lock an application's table.
+ */
 import type { StatementTarget } from '../../contract/diagnosis/work.ts';
 import { toJsonLiteral } from '../probes/sections.ts';
 
@@ -34,7 +37,10 @@ export type Catalog = {
 /** The owner of a database could otherwise shadow a function, and have a superuser run it (CVE-2018-1058). */
 const preamble = `/* paws-top */ set local statement_timeout = 2000; set local search_path to pg_catalog, pg_temp; set local jit = off;`;
 
-/** Selects the session with the logged pid. In case it has ended, also lists the databases with the most rollbacks. */
+/**
+ * Selects the session with the logged pid. In case it has ended, also lists the databases with the most rollbacks. A
+ * connection limit of -2 marks a database whose DROP was interrupted.
+ */
 export const buildSessionSql = (pid: number): string => `${preamble}
 select (select json_build_object('role', usename, 'application', application_name, 'address', host(client_addr), 'database', datname)
     from pg_stat_activity where pid = ${pid} and usename is not null and datname is not null) as session,
@@ -104,7 +110,12 @@ const sequenceValuesSql = `select case when has_sequence_privilege(seqrelid, 'se
     join pg_sequence on seqrelid = objid
   where "hasDuplicateKey" and is_exact and not pg_is_in_recovery() limit 10`;
 
-/** Reads the statistics and catalog of a statement's table and partitions. For a view or a function, all tables are counted. */
+/**
+ * Reads the statistics and catalog of a statement's table. The SQL fragments above use its WITH queries: `target` is
+ * the statement, `named` has the tables with its table's name in any case (`is_exact` if the case matches), and
+ * `counted` has the exact matches with their partitions. If there are none, as for a view or a function, all tables are
+ * counted.
+ */
 export const buildWorkSql = (target: StatementTarget): string => `${preamble}
 with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(operation text, schema text, "table" text, "hasDuplicateKey" boolean)),
   named as (select c.oid, relname, nspname, relname = "table" as is_exact from target, pg_class c join pg_namespace n on n.oid = relnamespace

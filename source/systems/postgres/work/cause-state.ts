@@ -1,4 +1,7 @@
-/** Checks in the catalog whether a failed statement would fail again for the same reason. */
+/**
+ * Checks in the catalog whether the cause of a failed statement is still `in-place`, so that it would fail again, or is
+ * `gone`.
+ */
 import { findFaultyTable, findStatementTarget, hasOneTable } from '../../advice/client-errors/statement-target.ts';
 import type { CauseState, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';

@@ -8,10 +8,12 @@ import type { Catalog, TableFacts } from './catalog.ts';
 
 /** `role` is null if the session has ended. */
 type Failure = FailedStatement & { readonly database: string; readonly role: string | null };
+/** Returns the cause if the error and the table's definition fit this rule. */
 type Rule = (failure: Failure, table: TableFacts) => CatalogCause | undefined;
 
-const run = ({ database }: Failure, sql: string): string => `In database ${database}, run: ${sql};`;
+const adviseToRun = ({ database }: Failure, sql: string): string => `In database ${database}, run: ${sql};`;
 
+/** Whether the statement gives the column no value of its own. */
 const usesDefault = ({ statement }: Failure, { columns }: TableFacts, column: string): boolean =>
   isLeftToDefault(
     statement ?? '',
@@ -29,24 +31,24 @@ const findLaggingSequence: Rule = (failure, table) => {
   const sql = `SELECT setval(${sequence}, greatest(max(${column.sql}), nextval(${sequence}))) FROM ${table.sql}`;
   const isProof = usesDefault(failure, table, column.name);
   const text = `the sequence ${column.sequence} ${isProof ? 'is' : 'may be'} behind the values of ${table.name}.${column.name}`;
-  return { text, fix: run(failure, sql), isProof };
+  return { text, fix: adviseToRun(failure, sql), isProof };
 };
 
 const findExhaustedSequence: Rule = (failure, table) => {
-  const name = /reached maximum value of sequence "([^"]+)"/.exec(failure.text)?.[1];
+  const sequenceName = /reached maximum value of sequence "([^"]+)"/.exec(failure.text)?.[1];
   const isOverflow = ({ type, name }: TableFacts['columns'][number]): boolean =>
     failure.text === `${type} out of range` && usesDefault(failure, table, name);
   const column = table.columns.find(
-    (column) => column.sequence !== null && (name ? column.sequence.includes(name) : isOverflow(column)),
+    (column) => column.sequence !== null && (sequenceName ? column.sequence.includes(sequenceName) : isOverflow(column)),
   );
   if (column === undefined) return undefined;
 
   const raise = `ALTER SEQUENCE ${column.sequence} AS bigint NO MAXVALUE`;
   const widen = `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE bigint; ${raise}`;
   return {
-    text: `the sequence of ${table.name}.${column.name} (${column.type}) ${name ? 'is' : 'may be'} used up`,
-    fix: column.type === 'bigint' ? run(failure, raise) : `This rewrites and locks the table. ${run(failure, widen)}`,
-    isProof: name !== undefined,
+    text: `the sequence of ${table.name}.${column.name} (${column.type}) ${sequenceName ? 'is' : 'may be'} used up`,
+    fix: column.type === 'bigint' ? adviseToRun(failure, raise) : `This rewrites and locks the table. ${adviseToRun(failure, widen)}`,
+    isProof: sequenceName !== undefined,
   };
 };
 
@@ -56,7 +58,7 @@ const findMissingPartition: Rule = (failure, { name, schema, sql, partitioning }
   const text = `${name} has no partition for the new rows`;
   if (partitioning === 'h') return { text, fix: `Create a partition of ${sql} for each remainder that has none.` };
   const create = `CREATE TABLE ${quoteIdentifier(schema)}.${quoteIdentifier(`${name}_default`)} PARTITION OF ${sql} DEFAULT`;
-  return { text, fix: `Create that partition, or a default one. ${run(failure, create)}` };
+  return { text, fix: `Create that partition, or a default one. ${adviseToRun(failure, create)}` };
 };
 
 const findRequiredColumn: Rule = (failure, table) => {
@@ -78,7 +80,7 @@ const findShortColumn: Rule = (failure, table) => {
     ({ name, type }) => failure.text === `value too long for type ${type}` && !usesDefault(failure, table, name),
   );
   if (column === undefined || other !== undefined) return undefined;
-  const fix = `Send shorter values, or raise the limit. ${run(failure, `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE varchar(LENGTH)`)}`;
+  const fix = `Send shorter values, or raise the limit. ${adviseToRun(failure, `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE varchar(LENGTH)`)}`;
   return { text: `${table.name}.${column.name} is ${column.type}`, fix };
 };
 
@@ -92,12 +94,12 @@ const findMissingUniqueIndex: Rule = (failure, table) => {
   );
   const sql = invalid ? `REINDEX INDEX ${invalid.sql}` : `CREATE UNIQUE INDEX ON ${table.sql} (${columns})`;
   const text = invalid ? `the index ${invalid.name} is invalid` : `${table.name} has no unique index on (${columns})`;
-  return { text, fix: run(failure, sql), isProof: true };
+  return { text, fix: adviseToRun(failure, sql), isProof: true };
 };
 
 const findMissingReplicaIdentity: Rule = (failure, { name, sql }) => {
   if (!failure.text.includes(`"${name}" because it does not have a replica identity`)) return undefined;
-  const fix = `Give it a primary key, or publish whole rows. ${run(failure, `ALTER TABLE ${sql} REPLICA IDENTITY FULL`)}`;
+  const fix = `Give it a primary key, or publish whole rows. ${adviseToRun(failure, `ALTER TABLE ${sql} REPLICA IDENTITY FULL`)}`;
   return { text: `${name} is published, and has no replica identity`, fix, isProof: true };
 };
 
@@ -152,6 +154,7 @@ const tableRules: readonly Rule[] = [
   findFailingTrigger,
 ];
 
+/** Finds where the timeout in an error is set. `due to lock timeout` names the setting lock_timeout, for example. */
 function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReading<Catalog>): CatalogCause | undefined {
   const words = /due to ([\w-]+) timeout/.exec(text)?.[1]?.replace('in-transaction', 'in-transaction-session');
   const name = `${words?.replaceAll('-', '_')}_timeout`;
@@ -162,7 +165,7 @@ function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReadin
   if (timeout === undefined) return undefined;
 
   const { setting, scope } = timeout;
-  const value = setting.slice(name.length + 1).replace(/\d$/, '$&ms');
+  const value = setting.slice(name.length + 1).replace(/\d$/, '$&ms'); // a bare number is in ms
   const isSystem = scope === 'SYSTEM';
   return {
     text: `${name} is ${value} for ${isSystem ? 'the whole server' : scope}`,

@@ -26,6 +26,7 @@ export const statementWork: StatementWork<Catalog> = {
       access,
       buildSessionSql(Number.parseInt(pid ?? '', 10) || 0),
     );
+    // If the session has ended, take the likeliest database that has the table, or else the likeliest of all.
     let likeliest: WorkReading<Catalog> | undefined;
     for (const database of session === null ? databases : [session.database]) {
       const row = await queryRow<WorkRow>(inDatabase(access, database), buildWorkSql(target));
