@@ -60,7 +60,9 @@ async function readPostgresSetup({ argv, env }: ServerSettings, read: ReadContai
   if (!source || words.some((word) => /data[_-]directory=/.test(word))) return null;
 
   const mainText = await read(source);
-  const text = await expandIncludes(mainText ?? '', includeLine, (name) => read(posix.resolve('/', source, '..', name)));
+  const text = await expandIncludes(mainText ?? '', includeLine, (name) =>
+    read(posix.resolve('/', source, '..', name)),
+  );
   const configured = [...text.matchAll(dataDirectoryLine)].at(-1)?.[1];
   if (configFileOption === undefined && configured === undefined) return null;
   if (mainText === null) return { directory: null, source, isCertain: false };

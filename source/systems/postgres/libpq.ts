@@ -208,7 +208,9 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
     // If the password is from Patroni's configuration, so are the security options, unless the address overrides them.
     const isFromPatroni = addressPassword === null && user === superuser?.username;
     const addressSecurity = isPostgres ? pickSecurityOptions(toLibpqSettings(address)) : {};
-    const ssl = isFromPatroni ? resolveSecuritySettings({ ...given, ...superuser.security, ...addressSecurity }, env) : security;
+    const ssl = isFromPatroni
+      ? resolveSecuritySettings({ ...given, ...superuser.security, ...addressSecurity }, env)
+      : security;
     return { ...omitNullish({ user, password, database, serverName: named.name }), ...ssl };
   }
 

@@ -31,19 +31,19 @@ import { findPostgresClientProblems, formatClientName } from './client-problems.
 import { findUpstreamMember } from './clusters.ts';
 import {
   adviseOnManagedSlot,
+  applyManagerMonitorState,
   buildPostgresRow,
   findInactiveSlots,
   findOutsideManager,
   findStandbyStream,
-  listUncheckedNotes,
   isCascaded,
   isStreaming,
   isStreamUnknown,
   listHiddenStreams,
+  listUncheckedNotes,
   type PostgresNode,
   type Problem,
   providerOf,
-  applyManagerMonitorState,
 } from './rows.ts';
 import { assessCommits } from './sync-commits.ts';
 import type { PostgresProbeResult, PostgresReport, PostgresServerStatus } from './types.ts';

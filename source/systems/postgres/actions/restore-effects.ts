@@ -19,7 +19,10 @@ export const listRestoredNames = ({ databases, isWholeCluster }: RestoreSelectio
   databases.map(({ name }) => sanitizeLine(name)).filter((name) => !isWholeCluster || name !== 'template1');
 
 /** Lists the objects in databases that are replaced, formatted like `sub1 in shop`. */
-export const listInReplacedDatabases = (objects: RestoreServerInfo['subscriptions'], selection: RestoreSelection): string[] =>
+export const listInReplacedDatabases = (
+  objects: RestoreServerInfo['subscriptions'],
+  selection: RestoreSelection,
+): string[] =>
   objects
     .filter(({ database }) => selection.databases.some(({ name }) => name === database))
     .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
@@ -111,7 +114,9 @@ function describeUnreverted({ selection, info }: Restore): readonly string[] {
   }
 
   const roles = without(info.roles, selection.roles).filter((role) => !role.startsWith('pg_'));
-  const memberships = listMissingFromFile('grantRole', info.memberships).map(([role, member]) => `${member} in ${role}`);
+  const memberships = listMissingFromFile('grantRole', info.memberships).map(
+    ([role, member]) => `${member} in ${role}`,
+  );
   const settings = listMissingFromFile('setRole', info.roleSettings).map(([role, name]) => `${name} of ${role}`);
   return [
     ...sentenceIfAny('Not reverted: roles that are not in the file: ', roles),

@@ -187,7 +187,12 @@ function adviseAfterFailure(
 }
 
 /** Returns `state`, which tells the user what data the server has, and whether the journal must keep its entry. */
-async function cleanUpAfterFailure(restore: RestoreOptions, runId: string, stage: RestoreStage, globals: GlobalsReading | null) {
+async function cleanUpAfterFailure(
+  restore: RestoreOptions,
+  runId: string,
+  stage: RestoreStage,
+  globals: GlobalsReading | null,
+) {
   const { server, mode } = restore;
   const inPlace = mode === 'in-place';
   const states = {

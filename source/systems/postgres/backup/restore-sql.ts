@@ -79,7 +79,8 @@ function scheduleGlobal(
     return { early: createdRole === undefined ? text : `CREATE ROLE ${encodeName(createdRole)} IN ROLE ${run};` };
   }
   // From here on, the statement names no new role.
-  if (alteredRole !== undefined) return server.ownRoles.includes(alteredRole) ? {} : { late: text.replace(passwordClause, '') };
+  if (alteredRole !== undefined)
+    return server.ownRoles.includes(alteredRole) ? {} : { late: text.replace(passwordClause, '') };
   return createdRole === undefined ? { late: text } : {};
 }
 

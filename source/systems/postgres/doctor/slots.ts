@@ -79,7 +79,8 @@ function findSlotProblems(
   const mayBeOfMember = ownerOf === undefined ? mayBeOfStandby(name, stackState) : owner !== null;
   const slotUse = { name, isActive: slot.active, mayBeOfMember };
   const dropFix = howToDrop?.(slotUse) ?? postgresRiskyFixes.dropSlot.advise(slotUse);
-  const fix = owner === null ? dropFix : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
+  const fix =
+    owner === null ? dropFix : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
   if (problems.includes('lost')) {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;

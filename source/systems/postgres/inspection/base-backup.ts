@@ -29,6 +29,7 @@ export type BaseBackup = {
   readonly hasDefaultOptions: boolean;
 };
 
+/** Returns the obstacle that would stop the backup, or else what could not be checked, worded to follow "whether". */
 export async function checkBaseBackup(given: BaseBackup): Promise<CopyCheck> {
   const login = given.conninfo.user ? {} : await readPrimaryConninfo(given.standby.access);
   const backup = { ...given, conninfo: { ...login, ...given.conninfo } };

@@ -258,7 +258,9 @@ async function inspectLeader(
     return failIfAllClientsRejected(login, clients, facts) ?? judgeCatalogLogin(login, { hasLoggedIn });
   };
 
-  const loginsWithoutPassword = catalogLogins.filter((login) => !loginsWithPassword.map(formatLogin).includes(formatLogin(login)));
+  const loginsWithoutPassword = catalogLogins.filter(
+    (login) => !loginsWithPassword.map(formatLogin).includes(formatLogin(login)),
+  );
   const entryPoints = [
     ...loginsWithPassword.map((login) => entryPoint(login, () => probeWithPassword(login))),
     ...loginsWithoutPassword.map((login) => entryPoint(login, () => probeInCatalogs(login))),

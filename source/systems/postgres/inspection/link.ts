@@ -52,9 +52,8 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
   }
 
   const facts = await withPostgresReader(server.access, readFacts).catch(fallbackOnStackError<Facts>({}));
-  const known: ExaminedLink = { ...attempt, member: server.access.member.name, role, database, facts };
-  const problem =
-    checkTls(known) ?? checkHba(known) ?? checkRole(known) ?? checkPassword(known) ?? checkDatabase(known);
+  const link: ExaminedLink = { ...attempt, member: server.access.member.name, role, database, facts };
+  const problem = checkTls(link) ?? checkHba(link) ?? checkRole(link) ?? checkPassword(link) ?? checkDatabase(link);
   return problem === null && facts.isPasswordRight == null
     ? { problem, detail: 'the password was not checked' }
     : { problem };
@@ -93,9 +92,9 @@ function toRemoteClient({ role, database, sourceAddress, settings, facts, error 
   return { role, database, address, ...(isPlain && { isEncrypted: false }) };
 }
 
-function checkHba(known: ExaminedLink): LinkProblem | null {
-  const { role, database, member, settings, facts, error } = known;
-  const client = toRemoteClient(known);
+function checkHba(link: ExaminedLink): LinkProblem | null {
+  const { role, database, member, settings, facts, error } = link;
+  const client = toRemoteClient(link);
   const rules = role && database ? facts.rules : null;
   const isRejected = error?.kind === 'hba' || (rules != null && findHbaRejection(rules, client) !== null);
   if (!isRejected) return null;
@@ -117,19 +116,19 @@ function checkHba(known: ExaminedLink): LinkProblem | null {
   };
 }
 
-function checkRole(known: ExaminedLink): LinkProblem | null {
-  const { role, member, settings, facts } = known;
+function checkRole(link: ExaminedLink): LinkProblem | null {
+  const { role, member, settings, facts } = link;
   if (role === '') return null;
   if (facts.can_login === null) {
     const sql = `CREATE ROLE ${quoteIdentifier(role)} LOGIN PASSWORD '…' (with ${nameSetting(settings, 'password')})`;
     const text = `the role ${role} (${nameSetting(settings, 'user')}) does not exist on ${member}`;
-    return { step: 'login', text: text + explainOldVolume(known, 'POSTGRES_USER', role), fix: adviseSql(known, sql) };
+    return { step: 'login', text: text + explainOldVolume(link, 'POSTGRES_USER', role), fix: adviseSql(link, sql) };
   }
   if (facts.can_login !== false) return null;
   return {
     step: 'login',
     text: `the role ${role} has NOLOGIN`,
-    fix: adviseSql(known, `ALTER ROLE ${quoteIdentifier(role)} LOGIN`),
+    fix: adviseSql(link, `ALTER ROLE ${quoteIdentifier(role)} LOGIN`),
   };
 }
 
@@ -140,10 +139,10 @@ function findRejectedPassword({ settings, server, snapshot, member }: ExaminedLi
   return isOwnRejected ? (server.access.postgres?.credentials.password ?? null) : settings.password;
 }
 
-function checkPassword(known: ExaminedLink): LinkProblem | null {
-  const { role, member, settings, server, facts, error } = known;
+function checkPassword(link: ExaminedLink): LinkProblem | null {
+  const { role, member, settings, server, facts, error } = link;
   const isRejected = error?.kind === 'login';
-  const isPasswordRequired = facts.rules != null && needsPassword(facts.rules, toRemoteClient(known));
+  const isPasswordRequired = facts.rules != null && needsPassword(facts.rules, toRemoteClient(link));
   if (role === '' || !(isRejected || isPasswordRequired)) return null;
 
   const alter = `ALTER ROLE ${quoteIdentifier(role)}`;
@@ -151,7 +150,7 @@ function checkPassword(known: ExaminedLink): LinkProblem | null {
     return {
       step: 'login',
       text: `the password of ${role} has expired`,
-      fix: adviseSql(known, `${alter} VALID UNTIL '…' (with a later date)`),
+      fix: adviseSql(link, `${alter} VALID UNTIL '…' (with a later date)`),
     };
   // The stored hash decides. If it could not be compared, the application's error does.
   if (facts.isPasswordRight ?? !isRejected) return null;
@@ -159,9 +158,9 @@ function checkPassword(known: ExaminedLink): LinkProblem | null {
   const setting = nameSetting(settings, 'password');
   const ownLogin = server.access.postgres?.credentials;
   const isOwnRole = (ownLogin?.username ?? 'postgres') === role;
-  const oldVolume = isOwnRole ? explainOldVolume(known, 'POSTGRES_PASSWORD', findRejectedPassword(known)) : '';
+  const oldVolume = isOwnRole ? explainOldVolume(link, 'POSTGRES_PASSWORD', findRejectedPassword(link)) : '';
   if (oldVolume !== '') {
-    const fix = adviseSql(known, `${alter} PASSWORD '…' (with the new password)`);
+    const fix = adviseSql(link, `${alter} PASSWORD '…' (with the new password)`);
     // If paws-top cannot log in, it cannot tell a missing role from a wrong password.
     const mayBeMissing = facts.can_login === undefined && role !== 'postgres';
     const otherwise = mayBeMissing
@@ -172,7 +171,7 @@ function checkPassword(known: ExaminedLink): LinkProblem | null {
 
   const source = (isOwnRole && nameServerPassword(server, ownLogin?.password ?? null)) || `the password of ${role}`;
   // PostgreSQL gives a client the same error for a missing role as for a wrong password (src/backend/libpq/auth.c).
-  if (known.hasClientExited && facts.isPasswordRight == null) {
+  if (link.hasClientExited && facts.isPasswordRight == null) {
     const text = `its login as ${role} was rejected when it last ran; whether its password works now could not be checked`;
     const fix = `If the role was created or changed since, start the client again. Otherwise:\n${adviseSetting(settings, 'password', source)}.`;
     return { step: 'login', text, fix };
@@ -185,8 +184,8 @@ function checkPassword(known: ExaminedLink): LinkProblem | null {
   return { step: 'login', text, fix: `${adviseSetting(settings, 'password', source)}.` };
 }
 
-function checkDatabase(known: ExaminedLink): LinkProblem | null {
-  const { role, database, member, settings, facts, error } = known;
+function checkDatabase(link: ExaminedLink): LinkProblem | null {
+  const { role, database, member, settings, facts, error } = link;
   if (database === '') return null;
 
   const name = quoteIdentifier(database);
@@ -195,19 +194,19 @@ function checkDatabase(known: ExaminedLink): LinkProblem | null {
     facts.allows_connections === undefined ? error?.kind === 'database' : facts.allows_connections === null;
   if (isMissing) {
     const { databases = [] } = facts;
-    const oldVolume = explainOldVolume(known, 'POSTGRES_DB', database);
+    const oldVolume = explainOldVolume(link, 'POSTGRES_DB', database);
     const existing = closestMatch(database, databases) ?? (databases.length === 1 ? databases[0] : undefined);
-    const create = adviseSql(known, `CREATE DATABASE ${name}${role && ` OWNER ${quoteIdentifier(role)}`}`);
+    const create = adviseSql(link, `CREATE DATABASE ${name}${role && ` OWNER ${quoteIdentifier(role)}`}`);
     const fix =
       existing === undefined ? create : `${adviseSetting(settings, 'database', existing)}, or create it. ${create}`;
     return { step: 'database', text: `the database ${database} does not exist on ${member}${oldVolume}`, fix };
   }
   if (facts.allows_connections === false) {
-    const fix = adviseSql(known, `ALTER DATABASE ${name} ALLOW_CONNECTIONS true`);
+    const fix = adviseSql(link, `ALTER DATABASE ${name} ALLOW_CONNECTIONS true`);
     return { step: 'privileges', text: `the database ${database} allows no connections`, fix };
   }
   if (facts.may_connect !== false) return null;
 
-  const fix = adviseSql(known, `GRANT CONNECT ON DATABASE ${name} TO ${quoteIdentifier(role)}`);
+  const fix = adviseSql(link, `GRANT CONNECT ON DATABASE ${name} TO ${quoteIdentifier(role)}`);
   return { step: 'privileges', text: `the role ${role} lacks the CONNECT privilege on the database ${database}`, fix };
 }

@@ -79,7 +79,8 @@ export const readServerPrerequisites: PrerequisiteReader = async (target, { snap
   // A new connection shows the certificate that the server presents now, and that a standby still accepts logins. The
   // primary's logins are tested by `inspectLeader`.
   const needsLogin = hasTls || value.inRecovery;
-  if (needsLogin && session != null) await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
+  if (needsLogin && pollingSession != null)
+    await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
   return prerequisites;
 };
 

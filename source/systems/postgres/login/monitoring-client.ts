@@ -37,7 +37,7 @@ export function openMonitoringClient(
     onShutdown,
   );
   // `client` is replaced if the preferred login fails. `loggingIn` resolves with the one that has logged in.
-  let chosen: Promise<PostgresClient> | null = null;
+  let loggingIn: Promise<PostgresClient> | null = null;
   let expiresAt = Number.POSITIVE_INFINITY;
   let isClosed = false;
 
@@ -55,8 +55,8 @@ export function openMonitoringClient(
   }
 
   function ready(): Promise<PostgresClient> {
-    chosen ??= logIn();
-    return chosen;
+    loggingIn ??= logIn();
+    return loggingIn;
   }
 
   function whenReady(use: (connected: PostgresClient) => void): void {

@@ -185,7 +185,9 @@ function openSession(
   handlesShutdown: boolean,
 ): ProbeSession {
   const shutdownTestLogin = { ...login, database: access.detour ?? login.database };
-  const shutdownWatch = handlesShutdown ? watchForShutdown(endpoint, shutdownTestLogin, () => countOwnQuery(session)) : null;
+  const shutdownWatch = handlesShutdown
+    ? watchForShutdown(endpoint, shutdownTestLogin, () => countOwnQuery(session))
+    : null;
   const client = openMonitoringClient(endpoint, login, access, shutdownWatch?.suspect);
   const session: ProbeSession = {
     ...client,

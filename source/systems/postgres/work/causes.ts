@@ -39,7 +39,8 @@ const findExhaustedSequence: Rule = (failure, table) => {
   const isOverflow = ({ type, name }: TableFacts['columns'][number]): boolean =>
     failure.text === `${type} out of range` && usesDefault(failure, table, name);
   const column = table.columns.find(
-    (column) => column.sequence !== null && (sequenceName ? column.sequence.includes(sequenceName) : isOverflow(column)),
+    (column) =>
+      column.sequence !== null && (sequenceName ? column.sequence.includes(sequenceName) : isOverflow(column)),
   );
   if (column === undefined) return undefined;
 
@@ -47,7 +48,10 @@ const findExhaustedSequence: Rule = (failure, table) => {
   const widen = `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE bigint; ${raise}`;
   return {
     text: `the sequence of ${table.name}.${column.name} (${column.type}) ${sequenceName ? 'is' : 'may be'} used up`,
-    fix: column.type === 'bigint' ? adviseToRun(failure, raise) : `This rewrites and locks the table. ${adviseToRun(failure, widen)}`,
+    fix:
+      column.type === 'bigint'
+        ? adviseToRun(failure, raise)
+        : `This rewrites and locks the table. ${adviseToRun(failure, widen)}`,
     isProof: sequenceName !== undefined,
   };
 };

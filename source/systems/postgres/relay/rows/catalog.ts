@@ -39,7 +39,11 @@ from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind in ('r', 'f') and ${isUserSchema}`;
 
 /** A use of `name` may lead to whatever `text` names. A `cascade` applies only to a deletion. */
-export type ReachLink = { readonly kind: 'function' | 'table' | 'cascade'; readonly name: string; readonly text: string };
+export type ReachLink = {
+  readonly kind: 'function' | 'table' | 'cascade';
+  readonly name: string;
+  readonly text: string;
+};
 
 export const linksSql = `select 'function' as kind, proname::text as name,
   case when prosrc = '' then pg_get_functiondef(p.oid) else prosrc end as text

@@ -19,7 +19,7 @@ import {
 } from '../../../contract/relay/rows.ts';
 import { classifyPostgresError, openPostgresClient } from '../../client.ts';
 import { type Table, TableReach } from './catalog.ts';
-import { type RowVersion, DatabaseSnapshot } from './snapshot.ts';
+import { DatabaseSnapshot, type RowVersion } from './snapshot.ts';
 
 /** A table up to this size is scanned in every reading. A larger one is scanned if a statement can reach it. */
 const smallTableBytes = 128 * 1_024;
@@ -140,8 +140,14 @@ export class PostgresRowReader implements RowReader {
   async #compare({ readable, unread }: { readable: Table[]; unread: UnreadTable[] }): Promise<RowReading> {
     const [earlier, later] = this.#snapshots;
     // A version that only the earlier snapshot sees was removed, and one that only the later one sees was added.
-    const [maybeRemoved, maybeAdded] = await Promise.all([earlier.findMaybeRemoved(readable), later.findMaybeAdded(readable, earlier)]);
-    const [gone, created] = await Promise.all([later.selectInvisible(maybeRemoved), earlier.selectInvisible(maybeAdded)]);
+    const [maybeRemoved, maybeAdded] = await Promise.all([
+      earlier.findMaybeRemoved(readable),
+      later.findMaybeAdded(readable, earlier),
+    ]);
+    const [gone, created] = await Promise.all([
+      later.selectInvisible(maybeRemoved),
+      earlier.selectInvisible(maybeAdded),
+    ]);
     const [removed, added] = await Promise.all([earlier.readRows(gone), later.readRows(created)]);
 
     const changes: RowChange[] = [];

@@ -5,7 +5,7 @@
  */
 import { maxChangedRows, type Row, readingTimeoutMs } from '../../../contract/relay/rows.ts';
 import type { PostgresClient } from '../../client.ts';
-import { type ReachLink, linksSql, type Table, tablesSql } from './catalog.ts';
+import { linksSql, type ReachLink, type Table, tablesSql } from './catalog.ts';
 
 /**
  * Begins the snapshot. The timeouts make the server end it by itself if this process is suspended. The modulo removes
