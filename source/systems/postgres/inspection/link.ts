@@ -26,8 +26,10 @@ type Facts = Partial<Catalogs> & {
   readonly rules?: readonly HbaRule[] | null;
   readonly isPasswordRight?: boolean | null;
 };
-/** `role` and `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in. */
-type Case = LinkAttempt & Readonly<Record<'member' | 'role' | 'database', string>> & { readonly facts: Facts };
+/**
+ * What each check gets. `role` and `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in.
+ */
+type ExaminedLink = LinkAttempt & Readonly<Record<'member' | 'role' | 'database', string>> & { readonly facts: Facts };
 
 const catalogsSql = `select current_setting('ssl') = 'on' as has_tls, ${mayReadHbaRulesSql} as may_read_hba,
   rolcanlogin as can_login, rolvaliduntil < now() as is_expired, datallowconn as allows_connections,
@@ -37,6 +39,7 @@ const catalogsSql = `select current_setting('ssl') = 'on' as has_tls, ${mayReadH
 
 export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck> {
   const { settings, server, error } = attempt;
+  // What the application's settings do not name may be quoted in its error.
   const role = settings.user ?? /(?:user|role) "([\w.@-]+)"/.exec(error?.text ?? '')?.[1] ?? '';
   const database = settings.database ?? /database "([\w.-]+)"/.exec(error?.text ?? '')?.[1] ?? '';
 
@@ -49,26 +52,25 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
   }
 
   const facts = await withPostgresReader(server.access, readFacts).catch(fallbackOnStackError<Facts>({}));
-  const known: Case = { ...attempt, member: server.access.member.name, role, database, facts };
-  const problem =
-    checkTls(known) ?? checkHba(known) ?? checkRole(known) ?? checkPassword(known) ?? checkDatabase(known);
+  const link: ExaminedLink = { ...attempt, member: server.access.member.name, role, database, facts };
+  const problem = checkTls(link) ?? checkHba(link) ?? checkRole(link) ?? checkPassword(link) ?? checkDatabase(link);
   return problem === null && facts.isPasswordRight == null
     ? { problem, detail: 'the password was not checked' }
     : { problem };
 }
 
 /** Tells the user how to run `sql`. docker exec needs no password, because the official image trusts its socket. */
-function adviseSql({ server: { access, details }, member }: Case, sql: string): string {
+function adviseSql({ server: { access, details }, member }: ExaminedLink, sql: string): string {
   if (details?.origin.folder === undefined) return `Run ${sql} on ${member}.`;
   const user = quoteForShell(access.postgres?.credentials.username ?? 'postgres');
   return `Run ${sql} in:\ndocker exec -it ${details.container.name} psql -U ${user} postgres`;
 }
 
 /** Returns a note if `variable` has this value already: the official image applies it only to an empty data directory. */
-const explainOldVolume = ({ server }: Case, variable: string, value: string | null): string =>
+const explainOldVolume = ({ server }: ExaminedLink, variable: string, value: string | null): string =>
   server.details?.env[variable] === value ? `; ${variable} applies only to an empty volume` : '';
 
-function checkTls({ settings, facts, member, error }: Case): LinkProblem | null {
+function checkTls({ settings, facts, member, error }: ExaminedLink): LinkProblem | null {
   const isRequired = /^(require|verify)/.test(settings.options.sslmode ?? '');
   // Some drivers require TLS by default, which only their error shows.
   if (facts.has_tls === false && (isRequired || error?.kind === 'tls')) {
@@ -81,7 +83,8 @@ function checkTls({ settings, facts, member, error }: Case): LinkProblem | null 
   return { step: 'tls', text: `it does not accept the TLS certificate of ${member}`, fix };
 }
 
-function toRemoteClient({ role, database, sourceAddress, settings, facts, error }: Case) {
+/** Describes the application as pg_hba.conf sees it. The server's own error is the best source for its address. */
+function toRemoteClient({ role, database, sourceAddress, settings, facts, error }: ExaminedLink) {
   const errorText = error?.kind === 'hba' ? error.text : '';
   const address = /host "([\da-f.:]+)"/.exec(errorText)?.[1] ?? sourceAddress ?? '';
   const isPlain =
@@ -89,9 +92,9 @@ function toRemoteClient({ role, database, sourceAddress, settings, facts, error 
   return { role, database, address, ...(isPlain && { isEncrypted: false }) };
 }
 
-function checkHba(known: Case): LinkProblem | null {
-  const { role, database, member, settings, facts, error } = known;
-  const client = toRemoteClient(known);
+function checkHba(link: ExaminedLink): LinkProblem | null {
+  const { role, database, member, settings, facts, error } = link;
+  const client = toRemoteClient(link);
   const rules = role && database ? facts.rules : null;
   const isRejected = error?.kind === 'hba' || (rules != null && findHbaRejection(rules, client) !== null);
   if (!isRejected) return null;
@@ -113,50 +116,51 @@ function checkHba(known: Case): LinkProblem | null {
   };
 }
 
-function checkRole(known: Case): LinkProblem | null {
-  const { role, member, settings, facts } = known;
+function checkRole(link: ExaminedLink): LinkProblem | null {
+  const { role, member, settings, facts } = link;
   if (role === '') return null;
   if (facts.can_login === null) {
     const sql = `CREATE ROLE ${quoteIdentifier(role)} LOGIN PASSWORD '…' (with ${nameSetting(settings, 'password')})`;
     const text = `the role ${role} (${nameSetting(settings, 'user')}) does not exist on ${member}`;
-    return { step: 'login', text: text + explainOldVolume(known, 'POSTGRES_USER', role), fix: adviseSql(known, sql) };
+    return { step: 'login', text: text + explainOldVolume(link, 'POSTGRES_USER', role), fix: adviseSql(link, sql) };
   }
   if (facts.can_login !== false) return null;
   return {
     step: 'login',
     text: `the role ${role} has NOLOGIN`,
-    fix: adviseSql(known, `ALTER ROLE ${quoteIdentifier(role)} LOGIN`),
+    fix: adviseSql(link, `ALTER ROLE ${quoteIdentifier(role)} LOGIN`),
   };
 }
 
 /** Returns the application's password or, if that is hidden in a file, paws-top's own if the server rejected it too. */
-function findRejectedPassword({ settings, server, snapshot, member }: Case): string | null {
+function findRejectedPassword({ settings, server, snapshot, member }: ExaminedLink): string | null {
   const polled = snapshot.postgres?.find(({ name }) => name === member);
   const isOwnRejected = settings.variable === null && polled?.reading.problem?.kind === 'unauthorized';
   return isOwnRejected ? (server.access.postgres?.credentials.password ?? null) : settings.password;
 }
 
-function checkPassword(known: Case): LinkProblem | null {
-  const { role, member, settings, server, facts, error } = known;
+function checkPassword(link: ExaminedLink): LinkProblem | null {
+  const { role, member, settings, server, facts, error } = link;
   const isRejected = error?.kind === 'login';
-  const isAsked = facts.rules != null && needsPassword(facts.rules, toRemoteClient(known));
-  if (role === '' || !(isRejected || isAsked)) return null;
+  const isPasswordRequired = facts.rules != null && needsPassword(facts.rules, toRemoteClient(link));
+  if (role === '' || !(isRejected || isPasswordRequired)) return null;
 
   const alter = `ALTER ROLE ${quoteIdentifier(role)}`;
   if (facts.is_expired)
     return {
       step: 'login',
       text: `the password of ${role} has expired`,
-      fix: adviseSql(known, `${alter} VALID UNTIL '…' (with a later date)`),
+      fix: adviseSql(link, `${alter} VALID UNTIL '…' (with a later date)`),
     };
+  // The stored hash decides. If it could not be compared, the application's error does.
   if (facts.isPasswordRight ?? !isRejected) return null;
 
   const setting = nameSetting(settings, 'password');
-  const own = server.access.postgres?.credentials;
-  const isOwnRole = (own?.username ?? 'postgres') === role;
-  const oldVolume = isOwnRole ? explainOldVolume(known, 'POSTGRES_PASSWORD', findRejectedPassword(known)) : '';
+  const ownLogin = server.access.postgres?.credentials;
+  const isOwnRole = (ownLogin?.username ?? 'postgres') === role;
+  const oldVolume = isOwnRole ? explainOldVolume(link, 'POSTGRES_PASSWORD', findRejectedPassword(link)) : '';
   if (oldVolume !== '') {
-    const fix = adviseSql(known, `${alter} PASSWORD '…' (with the new password)`);
+    const fix = adviseSql(link, `${alter} PASSWORD '…' (with the new password)`);
     // If paws-top cannot log in, it cannot tell a missing role from a wrong password.
     const mayBeMissing = facts.can_login === undefined && role !== 'postgres';
     const otherwise = mayBeMissing
@@ -165,9 +169,9 @@ function checkPassword(known: Case): LinkProblem | null {
     return { step: 'login', text: `${member} rejects the password of ${role}${oldVolume}`, fix: fix + otherwise };
   }
 
-  const source = (isOwnRole && nameServerPassword(server, own?.password ?? null)) || `the password of ${role}`;
+  const source = (isOwnRole && nameServerPassword(server, ownLogin?.password ?? null)) || `the password of ${role}`;
   // PostgreSQL gives a client the same error for a missing role as for a wrong password (src/backend/libpq/auth.c).
-  if (known.hasClientExited && facts.isPasswordRight == null) {
+  if (link.hasClientExited && facts.isPasswordRight == null) {
     const text = `its login as ${role} was rejected when it last ran; whether its password works now could not be checked`;
     const fix = `If the role was created or changed since, start the client again. Otherwise:\n${adviseSetting(settings, 'password', source)}.`;
     return { step: 'login', text, fix };
@@ -180,28 +184,29 @@ function checkPassword(known: Case): LinkProblem | null {
   return { step: 'login', text, fix: `${adviseSetting(settings, 'password', source)}.` };
 }
 
-function checkDatabase(known: Case): LinkProblem | null {
-  const { role, database, member, settings, facts, error } = known;
+function checkDatabase(link: ExaminedLink): LinkProblem | null {
+  const { role, database, member, settings, facts, error } = link;
   if (database === '') return null;
 
   const name = quoteIdentifier(database);
+  // The column is undefined if the catalogs could not be read, and null if they have no such database.
   const isMissing =
     facts.allows_connections === undefined ? error?.kind === 'database' : facts.allows_connections === null;
   if (isMissing) {
     const { databases = [] } = facts;
-    const oldVolume = explainOldVolume(known, 'POSTGRES_DB', database);
+    const oldVolume = explainOldVolume(link, 'POSTGRES_DB', database);
     const existing = closestMatch(database, databases) ?? (databases.length === 1 ? databases[0] : undefined);
-    const create = adviseSql(known, `CREATE DATABASE ${name}${role && ` OWNER ${quoteIdentifier(role)}`}`);
+    const create = adviseSql(link, `CREATE DATABASE ${name}${role && ` OWNER ${quoteIdentifier(role)}`}`);
     const fix =
       existing === undefined ? create : `${adviseSetting(settings, 'database', existing)}, or create it. ${create}`;
     return { step: 'database', text: `the database ${database} does not exist on ${member}${oldVolume}`, fix };
   }
   if (facts.allows_connections === false) {
-    const fix = adviseSql(known, `ALTER DATABASE ${name} ALLOW_CONNECTIONS true`);
+    const fix = adviseSql(link, `ALTER DATABASE ${name} ALLOW_CONNECTIONS true`);
     return { step: 'privileges', text: `the database ${database} allows no connections`, fix };
   }
   if (facts.may_connect !== false) return null;
 
-  const fix = adviseSql(known, `GRANT CONNECT ON DATABASE ${name} TO ${quoteIdentifier(role)}`);
+  const fix = adviseSql(link, `GRANT CONNECT ON DATABASE ${name} TO ${quoteIdentifier(role)}`);
   return { step: 'privileges', text: `the role ${role} lacks the CONNECT privilege on the database ${database}`, fix };
 }

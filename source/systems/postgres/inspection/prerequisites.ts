@@ -47,8 +47,8 @@ export const readServerPrerequisites: PrerequisiteReader = async (target, { snap
   const { status, value } = polled?.reading ?? {};
   if (status !== 'ok' || value == null || !members.includes(target) || hasKnownProblem(system, name)) return {};
 
-  const session = postgresReaders.find(access)?.connection;
-  let hasTls = session?.isEncrypted?.() === true;
+  const pollingSession = postgresReaders.find(access)?.connection;
+  let hasTls = pollingSession?.isEncrypted?.() === true;
   const prerequisites = await withPostgresReader(access, async (client): Promise<Prerequisites> => {
     const { row } = await querySections(client, 'prerequisites', sections);
     const settings = recordOrEmpty(row.settings) as Settings;
@@ -79,7 +79,8 @@ export const readServerPrerequisites: PrerequisiteReader = async (target, { snap
   // A new connection shows the certificate that the server presents now, and that a standby still accepts logins. The
   // primary's logins are tested by `inspectLeader`.
   const needsLogin = hasTls || value.inRecovery;
-  if (needsLogin && session != null) await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
+  if (needsLogin && pollingSession != null)
+    await withMonitoringClient(access, probeTimeoutMs, (client) => client.ready());
   return prerequisites;
 };
 
