@@ -1,3 +1,4 @@
+/** The controller through which the screen previews and runs actions, and follows their progress. */
 import { ignoreError } from '../base/debug.ts';
 import { StackError, toProblem } from '../base/errors.ts';
 import type { EventCode, StackEvent } from '../base/events.ts';
@@ -39,7 +40,7 @@ type StartOptions = Parameters<ActionController['start']>[1];
 /** The connection is closed after this idle time, because it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
 const outputLineCount = 5;
-/** An edit or a new image has overtaken the confirmed plan, so the user is asked again. */
+/** These errors mean that an edit or a new image has made the confirmed plan obsolete, so the dialog shows a new one. */
 const outdatedCodes: readonly string[] = ['precondition.plan-changed', 'precondition.volatile-data'];
 
 type WithDependencies = <T>(use: (dependencies: ActionDependencies) => Promise<T>) => Promise<T>;

@@ -1,3 +1,4 @@
+/** Builds the connection strings and the environment variables with which the user's own clients reach the stack. */
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Report } from '../model/report.ts';

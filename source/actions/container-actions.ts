@@ -103,7 +103,7 @@ function resumingAction(verb: ResumingVerb, pastParticiple: string): Pick<Action
   const limit = `up to ${healthyTimeoutMs / 1_000} s`;
   return {
     changes: async ({ dependencies, targets }) =>
-      (await loadOrder()).describeReturn(dependencies, verb, targets.map(targetContainerName)),
+      (await loadOrder()).describeResumeToGuard(dependencies, verb, targets.map(targetContainerName)),
     async preview({ dependencies, targets }: ActionContext) {
       const order = await (await loadOrder()).orderContainers(dependencies, targets.map(targetContainerName));
       return createActionPreview({

@@ -166,6 +166,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
     const remaining = ordered.filter((other) => !completed.includes(other));
     if (signal.aborted) throw abortedError(operation, completed, remaining);
 
+    // An interruption can also come during the switchover. Its message must say whether the target itself was touched.
     let hasBegun = false;
     const apply: ContainerOperation['apply'] = (...args) => {
       hasBegun = true;
@@ -188,6 +189,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
   return `${formatTargetNames(ordered)} ${operation.pastParticiple}`;
 }
 
+/** Switches over if that was chosen, applies the operation to one target, and waits until it is safe to go on. */
 async function runOnTarget(
   operation: ContainerOperation,
   running: ActionRunContext,

@@ -24,6 +24,7 @@ export function guardAction(action: Action): Action {
   const { changes } = action;
   if (changes === undefined) return action;
 
+  /** Returns the guard's answer for each of the choices, in their order. */
   async function askGuard(context: ActionContext, choices: readonly string[]): Promise<readonly GuardAnswer[]> {
     const { dependencies, stackState } = context;
     const planned = await Promise.all(choices.map(async (id) => (await changes?.(context, id)) ?? []));
@@ -39,6 +40,7 @@ export function guardAction(action: Action): Action {
     return planned.map((stackChanges) => guardChanges(stackChanges, stackState, storage));
   }
 
+  /** For an action that deletes a member's data on purpose, checks that the member could copy that data again. */
   async function checkCopies(context: ActionContext, choice: string): Promise<WipeCheck> {
     if (action.danger !== 'destroys') return { refusal: null, warnings: [] };
 
@@ -64,6 +66,7 @@ export function guardAction(action: Action): Action {
     async preview(context) {
       const preview = await action.preview(context);
       if (preview.refused !== null) return preview;
+      // A choice with an `input` changes nothing. It only opens the dialog again.
       const choices = preview.choices.filter(({ id, input }) => id !== cancelChoice.id && input === undefined);
       const ids = choices.map(({ id }) => id);
       const { refusal, warnings } = await checkCopies(context, ids[0] ?? '');
@@ -119,6 +122,6 @@ function addAnswers(
   if (harmful.length === 0) return warned;
   // Enter selects the first choice.
   const isCancelFirst = safe.length === 0 || preview.choices[0]?.id === cancelChoice.id;
-  const variants = preview.choices.filter(({ input }) => input !== undefined);
-  return { ...warned, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful, ...variants] };
+  const reopeningChoices = preview.choices.filter(({ input }) => input !== undefined);
+  return { ...warned, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful, ...reopeningChoices] };
 }

@@ -32,7 +32,8 @@ export async function waitUntilServing(running: ActionRunContext, target: Action
 
 /**
  * Returns the wait that follows each of several restarts. An application that does not serve may need one of the `later`
- * targets, so it gets a second chance after the last. But if a replica of it is next, that is spared, since it may still serve.
+ * targets, so it is checked again after the last restart. But if the next target is a replica of the same service, the
+ * wait fails at once, so that this replica, which may still serve, is not restarted too.
  */
 export function createRestartWait(
   running: ActionRunContext,

@@ -1,3 +1,7 @@
+/**
+ * Waits until the verdict is ok after a change. The wait can fail early on a *lasting cause*, which is a problem that more
+ * waiting will not end.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../base/errors.ts';
 import { createObstacleReporter } from '../base/wait.ts';
@@ -23,7 +27,7 @@ type Context = Pick<ActionRunContext, 'dependencies' | 'signal'> & Partial<Pick<
 export const waitForStackHealthy = (context: Context, since: number): Promise<void> =>
   waitUnlessLasting(context, (signal) => waitForOkVerdict({ ...context, signal }, since));
 
-/** For a caller that looks for lasting causes itself. @throws StackError with the causes and their fixes, on timeout */
+/** Like `waitForStackHealthy`, but does not look for lasting causes. @throws StackError with the causes, on timeout */
 export async function waitForOkVerdict(
   { dependencies, signal, log = () => {} }: Context,
   since: number,
@@ -66,7 +70,7 @@ function diagnose(dependencies: ActionDependencies): Diagnosis | null {
 
 /** Watches until the signal is aborted. @throws StackError once there is a cause that waiting will not end */
 async function failOnLastingCause(dependencies: ActionDependencies, signal: AbortSignal): Promise<never> {
-  // An inspection's findings stay in the verdict until the next one, so the first is followed by others.
+  // An inspection's findings stay in the verdict until the next inspection. So once there was one, more must follow.
   let hasInspected = false;
   const assertNoLastingCause = scheduleDiagnoses(async () => {
     // The snapshot may be older than the start of a container.

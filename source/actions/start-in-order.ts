@@ -11,7 +11,7 @@ import type { ActionDependencies, ActionRunContext } from '../systems/contract/a
 
 export type ResumingVerb = 'start' | 'unpause';
 
-/** `names` are those of the containers that return. @throws StackError */
+/** Finds the order in which the named containers must be started or unpaused. @throws StackError */
 export async function orderContainers(dependencies: ActionDependencies, names: readonly string[]): Promise<StartOrder> {
   if (dependencies.platform.openFiles === undefined) return anyOrder;
   const containers = assignReplicaNames(await dependencies.containers()).filter(({ origin }) => !origin.isOneOff);
@@ -24,8 +24,8 @@ export async function orderContainers(dependencies: ActionDependencies, names: r
   });
 }
 
-/** Tells the guard what the return of these containers would cost. */
-export async function describeReturn(
+/** Describes to the guard which data a start or an unpause of these containers would put at risk. */
+export async function describeResumeToGuard(
   dependencies: ActionDependencies,
   verb: ResumingVerb,
   names: readonly string[],
@@ -37,7 +37,10 @@ export async function describeReturn(
   return [...starts, { containers: [], dangers, doubts }];
 }
 
-/** Waits only between the stages: an etcd or Patroni member that starts alone waits for its peers. @throws StackError */
+/**
+ * Starts or unpauses the containers stage by stage. It does not wait for each container, because an etcd or Patroni member
+ * cannot become healthy without its peers. @throws StackError
+ */
 export async function startInOrder(
   context: ActionRunContext,
   verb: ResumingVerb,
@@ -45,7 +48,8 @@ export async function startInOrder(
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
   const { stages, dangers } = await orderContainers(dependencies, names);
-  // The guard has judged an earlier reading. If this one has failed, it has no stages, and all would start at once.
+  // The guard has judged an earlier order. If reading this one has failed, it has a danger and no stages, so all members
+  // would start at once.
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
 

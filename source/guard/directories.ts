@@ -76,6 +76,7 @@ function findMinioDrive(argv: readonly string[]): string | undefined {
   return args.find((arg, index) => /^\.?\//.test(arg) && !/^(-[SC]|--config|--\S+-dir)$/.test(args[index - 1] ?? ''));
 }
 
+/** The options and variables by which servers usually name their data directory. They serve for unknown programs. */
 const customaryOptions = [
   'data-dir',
   'datadir',
@@ -106,6 +107,7 @@ function findStore(startup: Startup): Store | undefined {
   return stores.find(({ program, image }) => image.test(imageName) || programs.some((name) => program.test(name)));
 }
 
+/** Returns the data rules of the system that the container runs; undefined if it runs none that stores data. */
 export function findSystemRules(startup: Startup): DataRules | undefined {
   const role = recogniseContainerRole(startup);
   return role === null || role === 'backend' ? undefined : dataRulesBySystem.get(role);

@@ -1,4 +1,7 @@
-/** Decides whether a member's files survive a change, and whether its next start would find them. Pure. */
+/**
+ * Decides the *fate* of a member's data in a change: it is kept, it is lost, or that is unknown. Data is lost if its files
+ * do not survive the change, and also if they survive but the server's next start would not find them. Pure.
+ */
 import { sanitizeLine } from '../base/format.ts';
 import type { ContainerChange, DataFate, MemberData } from '../model/guard.ts';
 import {
@@ -18,13 +21,13 @@ export function findDataFate(
   storage: ContainerStorage | null,
   disruption: Disruption,
 ): DataFate {
-  const fateOfFiles = findFateOfFiles(location.directories, storage, disruption);
+  const fateOfFiles = findFateInStorage(location.directories, storage, disruption);
   // A member that never saves loses its data even if its files survive.
   if (location.saves !== 'never' || fateOfFiles.outcome === 'lost') return fateOfFiles;
   return { outcome: 'lost', why: 'persistence is off, so its data is only in memory', keepsFiles: true };
 }
 
-function findFateOfFiles(
+function findFateInStorage(
   directories: readonly string[] | null,
   storage: ContainerStorage | null,
   disruption: Disruption,
@@ -46,13 +49,16 @@ const neverHoldsData =
   /^\/(etc|usr|sys|proc|dev|run|var\/run|tmp|docker-entrypoint[^/]*)(\/|$)|\/(certs?|tls|ssl|secrets|conf(ig)?|pg_stat_tmp)(\/|$)|\.(conf|ya?ml|json|sh|sql|pem|crt|key|acl)$/;
 const probablyHoldsData = /postgres|pg|redis|valkey|etcd|data/i;
 
-/** Whether no lasting mount could hold data. A volume at the wrong path counts: the data was meant to last. */
+/**
+ * Whether the container has no lasting mount that could hold data. A volume that is mounted at the wrong path still
+ * counts as one, because it shows that the data was meant to last.
+ */
 export const hasNoVolume = ({ areas }: ContainerStorage): boolean =>
   areas.every(
     ({ path, lostOn }) => lostOn.includes('remove') || (neverHoldsData.test(path) && !/data|\/var\/lib\//.test(path)),
   );
 
-/** Without the directory, the answer is certain only if it is the same wherever the data might be. */
+/** Judges data whose directory is unknown. Unless a mount that is lost has a telling name, all mounts must agree. */
 function guessFate(areas: readonly StorageArea[], disruption: Disruption): DataFate {
   const candidates = areas.filter(({ path }) => !neverHoldsData.test(path));
   const lost = candidates.filter(({ lostOn }) => lostOn.includes(disruption));
@@ -73,6 +79,7 @@ export function findDetachedData(
   { remounts = [], move }: Pick<ContainerChange, 'remounts' | 'move'>,
   data: MemberData | undefined,
 ): string | null {
+  /** Whether the changed mount is the one that holds a data directory, or a new one between that mount and the directory. */
   function hidesData({ path, from }: Remount): boolean {
     if (data?.places === undefined) return from !== null && isCustomaryDataPath(path);
     return data.places.some(({ directory, mount }) => isWithinFolder(directory, path) && isWithinFolder(path, mount));
@@ -87,9 +94,9 @@ export function findDetachedData(
   }
   // A new setting may only spell out the directory that the server already uses.
   if (move === undefined || data?.places?.[0]?.directory === move.to) return null;
-  const unknown = 'its default directory';
+  const unnamed = 'its default directory';
   return sanitizeLine(
-    `its replacement would look for the data in ${move.to ?? unknown}, instead of ${move.from ?? unknown}`,
+    `its replacement would look for the data in ${move.to ?? unnamed}, instead of ${move.from ?? unnamed}`,
   );
 }
 
@@ -99,22 +106,24 @@ export const describeUnreadSetup = (source: string): string =>
 /** A name with a folder is not a snapshot's, since `dbfilename` cannot be a path (Redis's src/config.c). */
 const isAppendOnlyFile = (name: string): boolean => name.includes('/');
 
-function findFateOfFile(change: ContainerChange, data: MemberData): DataFate | undefined {
+/** Judges a server whose next start would load another file than it writes now. Returns undefined for any other server. */
+function findFateOfLoadedFile(change: ContainerChange, data: MemberData): DataFate | undefined {
   const { files = [], areFilesCertain } = data;
   const { name, isCertain } = change.nextFile ?? data.nextFile ?? {};
   if (name === undefined || files.length === 0 || files.includes(name)) return undefined;
 
   // A Redis that starts with `appendonly yes` ignores its snapshot, and later overwrites it. Even a removal then counts
   // as a loss, because another tool may start the server afterwards.
-  const enablesLog = isAppendOnlyFile(name) && !files.some(isAppendOnlyFile);
-  const isLost = isCertain && areFilesCertain && (enablesLog || change.disruption !== 'remove');
+  const enablesAppendOnly = isAppendOnlyFile(name) && !files.some(isAppendOnlyFile);
+  const isLost = isCertain && areFilesCertain && (enablesAppendOnly || change.disruption !== 'remove');
   const why = sanitizeLine(`its next start ${isLost ? 'would' : 'may'} load ${name}, instead of ${files[0]}`);
-  const fix = enablesLog
+  const fix = enablesAppendOnly
     ? 'run CONFIG SET appendonly yes on the running server first, or undo the edit'
     : 'configure it to load the file that it writes now';
   return isLost ? { outcome: 'lost', why, keepsFiles: true, fix } : { outcome: 'unknown', why: `${why}; ${fix}` };
 }
 
+/** Judges whether the next start uses the same data directory, given that its configuration may have been edited. */
 function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nextStart }: MemberData): DataFate {
   // A `move` to another directory is judged by `findDetachedData`.
   if (move !== undefined || nextStart === undefined || nextStart.outcome === 'kept')
@@ -126,5 +135,5 @@ function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nex
 /** Whether a server whose files survive a change would find them afterwards. */
 export function findFateAtNextStart(change: ContainerChange, data: MemberData): DataFate {
   const fate = findFateOfDirectory(change, data);
-  return fate.outcome === 'lost' ? fate : (findFateOfFile(change, data) ?? fate);
+  return fate.outcome === 'lost' ? fate : (findFateOfLoadedFile(change, data) ?? fate);
 }

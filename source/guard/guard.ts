@@ -1,6 +1,7 @@
 /**
- * Decides whether a change would destroy data or leave two leaders. It first finds the fate of each member's data, and
- * then judges each cluster: by its quorum if it has one, else by the members that the others copy from.
+ * Decides whether a change would destroy data or leave two leaders. It first finds the *fate* of each member's data, which
+ * is kept, lost or unknown. It then judges each cluster: by its quorum if it has one, and otherwise by its *sources*, the
+ * members that the others copy from. The result is a list of dangers, which need the user's consent, and of warnings.
  */
 
 import { formatList, sanitizeLine } from '../base/format.ts';
@@ -80,6 +81,7 @@ export function guardChanges(
   };
 }
 
+/** Judges one change: first each container by itself, and then the clusters of each system that stores data. */
 function assessChange(stackChange: StackChange, state: StackState | null, storage: StackStorage): Remark[] {
   const changes = includeWholeUnits(stackChange.containers, storage);
   const remarks = changes
@@ -98,9 +100,10 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
 
   for (const [name, rules] of dataRulesBySystem) {
     // Nobody expects a cache to outlast its stack.
-    const guarded = changes.filter(({ container }) => !(endsStack && storage[container]?.data[name]?.isCache));
-    const toMember = (row: Row): Member => describeMember(row, name, { ...stackChange, containers: guarded }, storage);
-    const watched = new Set<string>();
+    const guardedChanges = changes.filter(({ container }) => !(endsStack && storage[container]?.data[name]?.isCache));
+    const toMember = (row: Row): Member =>
+      describeMember(row, name, { ...stackChange, containers: guardedChanges }, storage);
+    const polledContainers = new Set<string>();
     const clusters = state === null ? [] : clustersIn(state.report, name);
     for (const { report } of clusters) {
       const rows = report.members.map((row) => ({ ...row, container: storageKeyOf({ ...row, system: name }) }));
@@ -119,14 +122,14 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       );
       const cluster = { system: systems[name] as System, rules, report, members, stackChange };
       remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
-      for (const { container } of rows) watched.add(container);
+      for (const { container } of rows) polledContainers.add(container);
     }
 
     // These containers hold the system's data but are in no polled cluster, so no other copy is known.
-    const unwatched = Object.entries(storage)
-      .filter(([container, { data }]) => data[name] !== undefined && !watched.has(container))
+    const unpolled = Object.entries(storage)
+      .filter(([container, { data }]) => data[name] !== undefined && !polledContainers.has(container))
       .map(([container, data]) => toMember({ name: data.name, container, reading: 'failed' }));
-    remarks.push(...unwatched.filter(losesData).map(describePossiblyOnlyCopy), ...describeUnknown(unwatched));
+    remarks.push(...unpolled.filter(losesData).map(describePossiblyOnlyCopy), ...describeUnknown(unpolled));
   }
   return remarks;
 }
@@ -152,6 +155,7 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
 
     const fate = data.fates[disruption];
     const toRemark = data.isDoubtful ? warning : dataLoss;
+    // The replacement's new data directory concerns only the store that is in the old one.
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
     if (fate.outcome === 'lost') remarksByMount.set(place?.mount, describeEmptyStart(container.name, fate.why));
     else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
@@ -181,7 +185,7 @@ function assessHostname({ disruption, hostname }: ContainerChange, container: Co
   return [needsConsent ? dataLoss(text, fix) : warning(`${text}; ${fix}`)];
 }
 
-/** Adds the containers that are replaced together with the changed ones. */
+/** Adds the containers that are replaced together with the changed ones, such as the others of a Kubernetes pod. */
 function includeWholeUnits(changes: readonly ContainerChange[], storage: StackStorage): readonly ContainerChange[] {
   const replacing = changes.filter(({ disruption }) => ['restart', 'recreate', 'remove'].includes(disruption));
   const siblings = replacing.flatMap((change) =>
@@ -196,6 +200,7 @@ type Row = Pick<SystemTypes['report']['members'][number], 'name' | 'container' |
 
 const losesNothing: DataFate = { outcome: 'kept' };
 
+/** Finds what the change does to one member and to its data. */
 function describeMember(
   row: Row,
   system: SystemName,
@@ -206,6 +211,7 @@ function describeMember(
   const data = container?.data[system];
   const isResponding = row.reading === 'ok';
   const hasDurableData = container !== undefined && data?.fates.stop.outcome !== 'lost';
+  // A member that is empty now will hold data if clients write before the change, as they do in a drill.
   const isEmpty = data?.isEmpty === true && !followsWrites;
   const hasDataToLose = !isEmpty && (isResponding || hasDurableData || container?.isRunning === true);
 
@@ -255,6 +261,7 @@ function describeUnknown(members: readonly Member[]): Remark[] {
   return remarks;
 }
 
+/** Judges whether the cluster as a whole keeps its data. If it does, judges each member that loses its own copy. */
 function assessData(cluster: Cluster): Remark[] {
   const quorum = cluster.rules.quorum?.(cluster.report);
   const clusterRemarks = quorum === undefined ? assessReplication(cluster) : assessQuorum(cluster, quorum);
@@ -262,6 +269,7 @@ function assessData(cluster: Cluster): Remark[] {
   return [...clusterRemarks, ...cluster.members.filter(losesData).flatMap((member) => assessReturn(member, cluster))];
 }
 
+/** A cluster of equal members survives as long as a majority of its voters keep their data. */
 function assessQuorum({ system, members }: Cluster, quorum: ReturnType<NonNullable<ClusterRules['quorum']>>): Remark[] {
   const voters = members.filter(({ name }) => quorum.voters.includes(name));
   const losingVoters = voters.filter(losesData);
@@ -299,6 +307,7 @@ function includeFutureSources({ members, stackChange }: Cluster, sources: readon
   return members.filter((member) => sources.includes(member) || (losesData(member) && isExpectedBack(member)));
 }
 
+/** Judges a cluster in which replicas copy from a leader. */
 function assessReplication(cluster: Cluster): Remark[] {
   const sources = findSources(cluster);
   const possiblyOnlyCopies = findIndependentMembers(cluster, sources).filter(losesData);
@@ -306,7 +315,10 @@ function assessReplication(cluster: Cluster): Remark[] {
   return assessSources(cluster, includeFutureSources(cluster, sources));
 }
 
-/** A replica's copy counts only if it takes over before the leader returns and overwrites it. */
+/**
+ * Judges the loss of a source's data. A replica's copy saves the data only if that replica takes over before the source
+ * returns empty, because the replicas would otherwise copy the empty source.
+ */
 function assessSources(cluster: Cluster, sources: readonly Member[]): Remark[] {
   const { system, rules, report, members, stackChange } = cluster;
   const replicas = members.filter((member) => !sources.includes(member) && member.isResponding && !losesData(member));

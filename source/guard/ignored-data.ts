@@ -1,4 +1,7 @@
-/** Looks into the storage of a server that is not running, for data that its start would ignore and then overwrite. */
+/**
+ * Looks into the storage of a server that is not running, for data that its start would ignore and then overwrite. For
+ * example, a Redis that starts with `appendonly yes` ignores its snapshot.
+ */
 
 import { posix } from 'node:path';
 import { StackError } from '../base/errors.ts';
@@ -28,8 +31,9 @@ type Start = {
 export type StartRisks = Required<Pick<StackChange, 'dangers' | 'doubts'>>;
 
 export const maxReadBytes = 8 * 1_024 * 1_024;
-export const harmless: StartRisks = { dangers: [], doubts: [] };
+export const noRisks: StartRisks = { dangers: [], doubts: [] };
 
+/** Whether the container runs a system whose start can ignore stored data at all. */
 export const mayIgnoreData = (startup: Startup): boolean => findSystemRules(startup)?.findIgnoredData !== undefined;
 
 export const describeDoubt = (name: string, why: string): StartRisks => ({
@@ -41,17 +45,17 @@ export const describeDoubt = (name: string, why: string): StartRisks => ({
  * A loss that the files confirm is a danger, and so is a log that the engine fails to send. Unreadable files and
  * uncertain settings give a warning.
  */
-export async function checkStart(start: Start): Promise<StartRisks> {
+export async function checkForIgnoredData(start: Start): Promise<StartRisks> {
   const { name, startup, readSettings, readData } = start;
-  const find = findSystemRules(startup)?.findIgnoredData;
-  const setup = find && (await readDataSetup(startup, readSettings));
-  if (!find || !setup) return harmless;
+  const findIgnoredData = findSystemRules(startup)?.findIgnoredData;
+  const setup = findIgnoredData && (await readDataSetup(startup, readSettings));
+  if (!findIgnoredData || !setup) return noRisks;
 
   const directory = setup.directory ?? (startup.workingDirectory || '/');
   const read: ReadDataFiles = (files) => readData(files.map((file) => posix.resolve(directory, file)));
   try {
-    const ignored = await find(setup, read, start.readLastRun);
-    if (ignored === null) return harmless;
+    const ignored = await findIgnoredData(setup, read, start.readLastRun);
+    if (ignored === null) return noRisks;
     if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
 
     const { loss } = ignored;
@@ -64,8 +68,9 @@ export async function checkStart(start: Start): Promise<StartRisks> {
   }
 }
 
-export function checkContainerStart(platform: Platform, details: ContainerDetails): Promise<StartRisks> {
-  return checkStart({
+/** Checks the start of a container that exists already, by reading the files in that container. */
+export function checkContainerForIgnoredData(platform: Platform, details: ContainerDetails): Promise<StartRisks> {
+  return checkForIgnoredData({
     name: displayName(details.container),
     startup: details,
     readSettings: createRestartReader(platform, details),
@@ -86,7 +91,7 @@ export async function describeStarts(
   const started = (await dependencies.containers()).filter(({ container }) => names.includes(container.name));
   const changes = started.map(async (details): Promise<StackChange> => {
     const reads = checkReads(dependencies.platform);
-    const risks = await checkContainerStart(reads.platform, details);
+    const risks = await checkContainerForIgnoredData(reads.platform, details);
     const failure = reads.failure();
     if (failure === null) return { containers: [], ...risks };
     return { containers: [], dangers: [describeFailedRead(displayName(details.container), failure)] };

@@ -1,4 +1,7 @@
-/** Reads from a server's log how its last run stored its data, and saves that before a removal deletes the log. */
+/**
+ * Reads from a server's log how its last run stored its data, such as whether Redis wrote an append-only file.
+ * `ignored-data.ts` needs that to tell which stored file is current. A removal deletes the log, so it is saved then.
+ */
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { objectWith, validate } from '../base/validators.ts';
 import type { ContainerDetails } from '../platform/container.ts';
@@ -8,6 +11,7 @@ import { type Platform, readOrAbsent } from '../platform/platform.ts';
 import type { LastRun } from '../systems/contract/data-rules.ts';
 import { findSystemRules } from './directories.ts';
 
+/** The number of lines at the end of the log in which the shutdown is looked for. */
 const tail = 30;
 /** The time for the last lines to arrive once the container is gone. */
 const drainMs = 1_000;
@@ -47,7 +51,7 @@ export async function readLastRun(
   return toLastRun(current, lines);
 }
 
-/** Follows the logs of the servers among `containers` while `remove` runs. */
+/** Runs `remove`, and meanwhile follows the logs of the servers among `containers`, to save how each one shut down. */
 export async function rememberLastRuns<Result>(
   platform: Platform,
   containers: readonly ContainerDetails[],

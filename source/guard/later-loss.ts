@@ -9,7 +9,8 @@ export type LaterChange = {
 };
 
 /**
- * Ignores whether the server is empty, stopped or replicated now, because that may differ by the time of the change.
+ * Whether a restart or replacement, such as one by `docker compose watch`, could cost this server its data. It does not
+ * matter whether the server is empty, stopped or replicated now, because that may differ by the time of the change.
  * `storage` is undefined if the server has no container yet.
  */
 export function mayLoseDataLater(startup: Startup, storage: ContainerData | undefined, change: LaterChange): boolean {

@@ -65,6 +65,7 @@ const unknownData: MemberData = {
   isCache: false,
 };
 
+/** Reads where one container keeps data. Reads through `unchecked` are neither retried nor reported as `failedRead`. */
 async function readContainerData(
   unchecked: Platform,
   details: ContainerDetails,
@@ -121,6 +122,7 @@ async function readRole(platform: Platform, details: ContainerDetails): Promise<
   return recogniseContainerRole(withProcesses);
 }
 
+/** Finds where a server keeps its data now, and which directory and file its next start would use. */
 async function readMemberData(
   rules: DataRules,
   member: LocatedMember,
@@ -138,12 +140,13 @@ async function readMemberData(
     : await rules.readSetup(details, createRestartReader(platform, details));
   if (setup === null) return data;
 
-  const nextStart = await predictNextStart(rules, member, setup, located.isReported ? directories?.[0] : undefined);
-  const running =
+  const reportedDirectory = located.isReported ? directories?.[0] : undefined;
+  const nextStart = await predictNextStart(rules, member, setup, reportedDirectory);
+  const runningSetup =
     located.isReported && access ? await rules.askSetup?.(access).catch(fallbackOnStackError(null)) : null;
   const { source, isCertain } = setup;
   const predicted = { ...data, nextStart, nextFile: { name: setup.loads, isCertain } };
-  if (running) return { ...predicted, files: running.files, areFilesCertain: true };
+  if (runningSetup) return { ...predicted, files: runningSetup.files, areFilesCertain: true };
 
   // The configuration may have been edited since the server started, so the data files on disk are better evidence.
   const stored = await rules.findFiles?.(member, setup).catch(fallbackOnStackError(null));
@@ -169,6 +172,7 @@ async function predictNextStart(
   inUse: string | undefined,
 ): Promise<DataFate> {
   const { container, workingDirectory } = details;
+  // `source` is the file or script that sets the directory. Without one, no edit can have changed it.
   if (source === null) return { outcome: 'kept' };
   if (directory === null) return { outcome: 'unknown', why: describeUnreadSetup(source) };
 
@@ -186,10 +190,11 @@ async function predictNextStart(
   }
 
   const isSame = path === inUse || (await resolveDirectories(platform, details, [directory]))?.[0] === inUse;
-  const isRooted = posix.isAbsolute(directory) || workingDirectory !== undefined;
-  return isSame ? { outcome: 'kept' } : toFate(isCertain && isRooted, `${path}, instead of ${inUse}`);
+  const isPathKnown = posix.isAbsolute(directory) || workingDirectory !== undefined;
+  return isSame ? { outcome: 'kept' } : toFate(isCertain && isPathKnown, `${path}, instead of ${inUse}`);
 }
 
+/** Lists the directories in which a program that paws-top does not monitor, such as MySQL, seems to keep data. */
 async function readStores(
   platform: Platform,
   details: ContainerDetails,
@@ -241,8 +246,8 @@ async function resolveDirectories(
   const paths = directories.map((directory, index) => {
     const real = lines[index] ?? '';
     if (posix.isAbsolute(real)) return real;
-    const isRooted = posix.isAbsolute(directory) || workingDirectory !== undefined;
-    return isRooted ? posix.resolve(workingDirectory ?? '/', directory) : null;
+    const isPathKnown = posix.isAbsolute(directory) || workingDirectory !== undefined;
+    return isPathKnown ? posix.resolve(workingDirectory ?? '/', directory) : null;
   });
   return paths.every((path) => path !== null) ? paths : null;
 }

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { guardChanges } from '../../source/guard/guard.ts';
-import { checkContainerStart } from '../../source/guard/ignored-data.ts';
+import { checkContainerForIgnoredData } from '../../source/guard/ignored-data.ts';
 import { readStackStorage } from '../../source/guard/storage.ts';
 import type { ContainerChange } from '../../source/model/guard.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
@@ -92,6 +92,6 @@ test.each([
     argv: ['redis-server', '--appendonly', 'yes', '--dir', '/data'],
     container: { name: 'cache', state: 'exited' },
   });
-  const { dangers } = await checkContainerStart(platform, { ...details, lastStartAt: 1 });
+  const { dangers } = await checkContainerForIgnoredData(platform, { ...details, lastStartAt: 1 });
   expect(dangers.map(({ harm }) => harm)).toEqual(harms);
 });

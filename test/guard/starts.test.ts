@@ -7,7 +7,12 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { readCrashLosses } from '../../source/guard/crash-losses.ts';
 import { checkReads } from '../../source/guard/failed-reads.ts';
-import { checkContainerStart, checkStart, describeStarts, mayIgnoreData } from '../../source/guard/ignored-data.ts';
+import {
+  checkContainerForIgnoredData,
+  checkForIgnoredData,
+  describeStarts,
+  mayIgnoreData,
+} from '../../source/guard/ignored-data.ts';
 import { readLastRun, rememberLastRuns } from '../../source/guard/last-run.ts';
 import { createRestartReader, readBoundFile } from '../../source/guard/next-start.ts';
 import { describeRemoval, describeTakeDown } from '../../source/guard/removal.ts';
@@ -97,7 +102,7 @@ test.each<[string, IgnoredData | Error | null, boolean, number, number]>([
   vi.spyOn(redisDataRules, 'findIgnoredData').mockImplementation(async () =>
     found instanceof Error ? Promise.reject(found) : found,
   );
-  expect(await checkContainerStart(toPlatform({}), redis())).toMatchObject({
+  expect(await checkContainerForIgnoredData(toPlatform({}), redis())).toMatchObject({
     dangers: Array(dangerCount).fill({ harm: 'data-loss', hasFix: true }),
     doubts: Array(doubtCount).fill({ name: 'cache' }),
   });
@@ -120,7 +125,7 @@ test.each([
     readData,
     readLastRun: async () => null,
   };
-  await expect(checkStart(start)).rejects.toBe(bug);
+  await expect(checkForIgnoredData(start)).rejects.toBe(bug);
   expect(readData.mock.calls).toEqual([[[path]]]);
 });
 
@@ -129,7 +134,7 @@ test('only a server that may ignore its data is checked', async () => {
   const shipped = redis({}, { origin: { ...redis().origin, isShipped: true } });
   expect([redis(), ...others].map(mayIgnoreData)).toEqual([true, false, false]);
   for (const details of [...others, shipped])
-    expect(await checkContainerStart(toPlatform({}), details)).toEqual({ dangers: [], doubts: [] });
+    expect(await checkContainerForIgnoredData(toPlatform({}), details)).toEqual({ dangers: [], doubts: [] });
 });
 
 test.each<[string, object, object]>([
@@ -293,7 +298,7 @@ test('enough of a data file is read to judge it', async () => {
   const readEntry = vi.fn(async (_id: string, _path: string, _maxBytes: number) => null);
   const parts = { openFiles: async () => ({ readEntry }) };
   await describeMember(redis(), parts).readFiles(['/sentinel.conf']);
-  await checkContainerStart(toPlatform(parts), redis({}, { argv: ['redis-server', '--appendonly', 'yes'] }));
+  await checkContainerForIgnoredData(toPlatform(parts), redis({}, { argv: ['redis-server', '--appendonly', 'yes'] }));
   const limits = readEntry.mock.calls.map(([, , maxBytes]) => maxBytes);
   expect(new Set(limits)).toEqual(new Set([256 * 2 ** 10, 8 * 2 ** 20]));
 });

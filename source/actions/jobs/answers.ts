@@ -1,4 +1,7 @@
-/** The user's and the team's answers to the question of when a finished job runs again. */
+/**
+ * Reads and stores the answers to the question of when a finished job runs again. The user's own answers are in the state
+ * directory, and the team's are under `jobs` in the project file.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../base/debug.ts';
@@ -15,7 +18,7 @@ import { stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 import { readProjectFileIn } from '../../systems/find/project-config.ts';
 
 type Project = Pick<ComposeProject, 'name' | 'folder' | 'file'>;
-/** Unrelated projects may have the same name. */
+/** The answers are kept by the project's folder, because unrelated projects may have the same name. */
 type AnswersByFolder = Readonly<Record<string, JobAnswers>>;
 
 const version = 1;
@@ -45,9 +48,11 @@ function readStored(path: string): AnswersByFolder | null {
 }
 
 async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: Project): Promise<JobAnswers> {
-  const adjacent = await readProjectFileIn(folder, env, 'jobs');
-  const current = isSamePath(folder, process.cwd()) ? null : await readProjectFileIn(process.cwd(), env, 'jobs');
-  const answers = { ...adjacent?.jobs, ...(current?.project === name && current.jobs) };
+  const inProjectFolder = await readProjectFileIn(folder, env, 'jobs');
+  const inCurrentFolder = isSamePath(folder, process.cwd())
+    ? null
+    : await readProjectFileIn(process.cwd(), env, 'jobs');
+  const answers = { ...inProjectFolder?.jobs, ...(inCurrentFolder?.project === name && inCurrentFolder.jobs) };
   const names = file.services.map((service) => service.name);
   for (const job of Object.keys(answers).filter((key) => !names.includes(key)))
     warnOnce(
@@ -61,11 +66,11 @@ export async function readJobAnswers(env: NodeJS.ProcessEnv, project: Project): 
   return { ...readStored(pathOf(env, project))?.[project.folder], ...(await readTeamAnswers(env, project)) };
 }
 
-/** A service that the project file names under `jobs` is one, whatever its signs. @throws StackError `usage` */
+/** Lists the services under `jobs` in the project file, which always count as jobs. @throws StackError `usage` */
 export const listDeclaredJobs = async (env: NodeJS.ProcessEnv, project: Project): Promise<readonly string[]> =>
   Object.keys(await readTeamAnswers(env, project));
 
-/** @throws StackError `usage` */
+/** Marks the services of `listDeclaredJobs` as jobs. @throws StackError `usage` */
 export async function withDeclaredJobs(env: NodeJS.ProcessEnv, launch: ProjectLaunch): Promise<ProjectLaunch> {
   const declared = await listDeclaredJobs(env, launch.project);
   const services = launch.services.map((service) =>
@@ -74,7 +79,7 @@ export async function withDeclaredJobs(env: NodeJS.ProcessEnv, launch: ProjectLa
   return { ...launch, services };
 }
 
-/** A failure costs only another question, so it is a warning. */
+/** Stores the user's answers. If that fails, the user is merely asked again next time, so it only warns. */
 export async function rememberJobAnswers(
   env: NodeJS.ProcessEnv,
   project: Project,

@@ -17,7 +17,7 @@ export const describeJobQuestion = (job: string): readonly string[] => [
   'Your answer is remembered. To change it, set "jobs" in .paws-top.yaml.',
 ];
 
-/** Each choice opens the plan that follows it. `chosen` is what the dialog has collected so far. */
+/** Asks when a job should run. Each choice reopens the dialog with its answer added to `chosen`, the earlier answers. */
 export function previewJobQuestion(job: string, chosen: Partial<ProjectRequest>): ActionPreview {
   const choices = jobAnswers.map((answer) => ({
     id: `job-${answer}`,
@@ -29,7 +29,10 @@ export function previewJobQuestion(job: string, chosen: Partial<ProjectRequest>)
 
 const formatNames = (services: readonly ServiceFacts[]): string => formatFullList(services.map(({ name }) => name));
 
-/** A job that the user runs by hand is mentioned only if there is something new for it to do. */
+/**
+ * Returns the plan's sentences about the jobs that it does not run or build. A job that the user has marked `manual` is
+ * mentioned only if it has changed, may change in the build, or has failed.
+ */
 export function describeJobs({ request, selection }: Draft): readonly string[] {
   const { keptJobs, skippedJobs, offeredJobs, targets } = selection;
   const sentences: string[] = [];

@@ -62,34 +62,35 @@ export async function changeContainers(
   const listOutcomes = (after: readonly ContainerDetails[]) =>
     changes.map((planned) => findOutcome(planned, after)).filter((details) => details !== undefined);
 
-  // The new containers will not show which kept values are known to come from a shell, so that is remembered.
+  // The plan keeps some values that came from an earlier shell. A new container does not show where a value came from,
+  // so their origin is stored, except where it is unclear.
   const unclear = launch.services.flatMap(({ unclearVariables }) => unclearVariables);
   const kept = change.inputs.flatMap(({ values }) => Object.keys(values)).filter((name) => !unclear.includes(name));
   const origins: ValueOrigins = { ...Object.fromEntries(kept.map((name) => [name, 'shell'])), ...request.origins };
 
   progress.signal?.throwIfAborted();
   const isReplacing = changes.some(({ kind }) => kind === 'replace');
-  const running = { ...progress, signal: isReplacing ? delayAbort(progress.signal) : progress.signal };
+  const stepProgress = { ...progress, signal: isReplacing ? delayAbort(progress.signal) : progress.signal };
   let after = before;
   let hasFailed = false;
   try {
     for (const call of calls.filter((other) => !isImageCall(other))) {
       if ('awaits' in call && call.awaits.length > 0)
-        await waitForContainers(engine.platform, findAwaited(call, await list()), running, acceptClosedPorts);
-      await runStep(change, call, { progress: running, openDependencies, isAccepted });
+        await waitForContainers(engine.platform, findAwaited(call, await list()), stepProgress, acceptClosedPorts);
+      await runStep(change, call, { progress: stepProgress, openDependencies, isAccepted });
     }
   } catch (error) {
     hasFailed = true;
-    // Compose only says that a dependency has failed, so `assertNoneFailed` throws an error with that container's log.
     const hasRun = (details: ContainerDetails): boolean =>
       !before.some(({ lastStartAt }) => lastStartAt === details.lastStartAt);
     const outcomes = listOutcomes(await list());
-    const heldUp = outcomes
+    const neverStarted = outcomes
       .filter(({ container }) => container.state === 'created')
       .map(({ container }) => container.name);
-    if (heldUp.length > 0) progress.note(`not running now: ${formatList(heldUp)}`);
-    // A step that protects data has stopped a container itself, and has said why.
+    if (neverStarted.length > 0) progress.note(`not running now: ${formatList(neverStarted)}`);
+    // A refusal comes from a step that has stopped a container to protect its data, and already says why.
     const isRefusal = error instanceof StackError && error.kind === 'precondition';
+    // Compose only says that a dependency has failed, so `assertNoneFailed` throws an error with that container's log.
     if (!progress.signal?.aborted && !isRefusal) await assertNoneFailed(engine.platform, outcomes.filter(hasRun));
     throw error;
   } finally {
@@ -117,6 +118,7 @@ export async function changeContainers(
     }));
 }
 
+/** Returns a signal that aborts `replacementGraceMs` after the given one. */
 function delayAbort(signal: AbortSignal | undefined): AbortSignal {
   const delayed = new AbortController();
   const abortLater = () => void pause(replacementGraceMs).then(() => delayed.abort(signal?.reason));
@@ -155,6 +157,7 @@ async function runStep(change: PreparedChange, step: PlanStep, context: StepCont
   await reconnect(change.engine.platform, step.reconnections);
 }
 
+/** Runs the task between two stages of an ordered start, which waits until the next members may start. */
 async function runTask(project: string, task: StartTask, context: StepContext): Promise<void> {
   const { progress, openDependencies, isAccepted } = context;
   progress.note(`waiting until ${task.what}`);
@@ -163,6 +166,7 @@ async function runTask(project: string, task: StartTask, context: StepContext): 
   await task.run({ dependencies, log: progress.note, signal, isAccepted }).finally(close);
 }
 
+/** Runs one Compose command, and shows its progress and new warnings. @throws OutputError with its last lines */
 async function runCall(
   { engine, inputs, facts, plan }: PreparedChange,
   call: ComposeCall,

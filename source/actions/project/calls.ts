@@ -1,10 +1,12 @@
 /**
- * Writes the Compose commands for a selection. Images come first, so that the guard sees them before a container
- * changes. Then one `up` does the rest, unless it would start something that is left out. Pure.
+ * Writes the Compose commands (*calls*) for a selection of services. Images come first, so that the guard sees them before
+ * a container changes. If possible, one *plain* `up` then does the rest, and Compose decides what to replace. If that
+ * would touch a service that the selection leaves out, *explicit* calls name each service. `preview.ts` chooses. Pure.
  */
 import { exists, isAlive, isEnabled, type Selection } from './select.ts';
 import type { ComposeCall, PlanStep, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
+/** What a plan is made from: the project as it is, the user's request, and the services that were selected for it. */
 export type Draft = { readonly facts: ProjectFacts; readonly request: ProjectRequest; readonly selection: Selection };
 type Services = readonly ServiceFacts[];
 
@@ -19,6 +21,7 @@ export const isIsolated = ({ args }: ComposeCall): boolean => args.includes('--n
 
 const isResized = ({ selection }: Draft, service: ServiceFacts): boolean =>
   selection.running.has(service) && !service.isProvider && service.containers.length !== selection.scaleOf(service);
+/** Whether the plan creates, replaces or removes a container of this service. */
 export const getsContainer = (draft: Draft, service: ServiceFacts): boolean =>
   draft.selection.replaced.has(service) || isResized(draft, service);
 
@@ -28,6 +31,7 @@ export function listLoaded({ facts, selection }: Draft, call: ComposeCall): Serv
   return [...new Set([...named, ...selection.dependenciesOf(named)])];
 }
 
+/** Builds a call for these services, with every profile that they and their dependencies need. */
 export function createCall(
   { facts, selection }: Draft,
   step: ComposeCall['step'],
@@ -50,21 +54,23 @@ export function createCall(
   };
 }
 
-const policyOf = ({ pull }: ProjectRequest, { image }: ServiceFacts): string =>
+/** `--pull` overrides a service's pull policy, except for an image that is only ever built. */
+const pullPolicyOf = ({ pull }: ProjectRequest, { image }: ServiceFacts): string =>
   image.isBuilt && image.pullPolicy === 'never' ? 'never' : (pull ?? image.pullPolicy);
 /** Whether the pull policy pulls or builds even if the image exists (compose-spec, 05-services.md). */
-const isRenewing = (policy: string): boolean => !['missing', 'if_not_present', 'never'].includes(policy);
+const refreshesImage = (policy: string): boolean => !['missing', 'if_not_present', 'never'].includes(policy);
 
 /** Returns the services whose images are built, and those whose images Compose may pull or build by its own rules. */
 export function findImageWork(draft: Draft): Readonly<Record<'built' | 'fetched', Services>> {
   const { facts, request, selection } = draft;
   if (request.hasImages) return { built: [], fetched: [] };
 
-  const isUsed = (service: ServiceFacts): boolean =>
+  const needsImage = (service: ServiceFacts): boolean =>
     getsContainer(draft, service) ||
     (request.replaces !== 'none' && exists(service) && selection.scope.includes(service));
-  const users = facts.services.filter(isUsed);
+  const users = facts.services.filter(needsImage);
   const missing = users.filter(({ image }) => !image.exists).map(({ image }) => image.name);
+  // A missing image may be one that another service builds.
   const builders = facts.services.filter(({ image }) => image.isBuilt && missing.includes(image.name));
   const candidates = [...new Set([...users, ...builders])];
 
@@ -75,7 +81,7 @@ export function findImageWork(draft: Draft): Readonly<Record<'built' | 'fetched'
   const fetched = others.filter(
     (service) =>
       !service.image.exists ||
-      isRenewing(policyOf(request, service)) ||
+      refreshesImage(pullPolicyOf(request, service)) ||
       (service.image.hasVariants && getsContainer(draft, service)),
   );
   return { built, fetched };
@@ -89,6 +95,7 @@ export function listImageCalls(draft: Draft): readonly ComposeCall[] {
   const { pull, skipsCache } = draft.request;
   const { built, fetched } = findImageWork(draft);
   const pullArgs = ['up', '--no-start', '--no-recreate', '--no-deps', ...(pull ? [`--pull=${pull}`] : [])];
+  // Each service is scaled to the number of containers that it has now, so that this `up` creates none.
   const countContainers = ({ containers }: ServiceFacts): number => containers.length;
   return [
     ...splitByInput(fetched).map((group) =>
@@ -105,11 +112,12 @@ function listScaleArgs(services: Services, scaleOf: Selection['scaleOf']): reado
   return scaled.map((service) => `--scale=${service.name}=${scaleOf(service)}`);
 }
 
+/** Builds an `up` that creates containers without starting them. `toStartCall` turns it into one that starts them. */
 export function createUpCall(draft: Draft, flags: readonly string[], services: Services): ComposeCall {
   const { facts, request, selection } = draft;
   const args = ['up', '--no-start', ...flags];
   // A second pull could bring an image that the guard has not seen.
-  if (request.pull === 'never' || facts.services.some(({ image }) => isRenewing(image.pullPolicy)))
+  if (request.pull === 'never' || facts.services.some(({ image }) => refreshesImage(image.pullPolicy)))
     args.push('--pull=never');
   if (request.renewsVolumes && !flags.includes('--no-recreate')) args.push('--renew-anon-volumes');
   args.push(...listScaleArgs([...services, ...selection.dependenciesOf(services)], selection.scaleOf));
@@ -121,6 +129,7 @@ export function writePlainCall(draft: Draft): ComposeCall | null {
   const { facts, request, selection } = draft;
   const open = [...selection.open];
   const implied = selection.dependenciesOf(open);
+  // Compose includes the dependencies by itself, so a dependency is named only if it is a target too.
   const named = open.filter((service) => selection.targets.includes(service) || !implied.includes(service));
   const flags = { none: ['--no-recreate'], changed: [], all: ['--force-recreate'] }[request.replaces];
   const hasOneInput = splitByInput([...open, ...implied]).length === 1;
@@ -157,22 +166,25 @@ export function isolate(call: ComposeCall): ComposeCall {
   return { ...call, args: [...call.args.filter((arg) => !isForOther(arg)), '--no-deps'] };
 }
 
+/** Replaces `--no-start`, which `createUpCall` puts right after `up`. */
 const toStartCall = (call: ComposeCall): ComposeCall => ({
   ...call,
   step: 'start',
   args: call.args.with(1, '--detach'),
 });
 
+/** The services to unpause, start and restart, and whether the calls that create containers have anything to do. */
 export type Work = Readonly<Record<'resumed' | 'started' | 'restarted', Services> & { needsCreation: boolean }>;
 
-/** Adds the starts to the calls that create containers. */
+/** Returns all calls that change containers, in order: unpause, create, start and restart. */
 export function completeCalls(draft: Draft, creations: readonly ComposeCall[], work: Work): readonly ComposeCall[] {
   const { needsCreation, resumed, started, restarted } = work;
+  /** Whether this call could also do the starting: it covers all that must start, and would start nothing else. */
   function startsExactly(call: ComposeCall): boolean {
     const loaded = listLoaded(draft, call);
-    const runsOn = (service: ServiceFacts): boolean => !service.isJob && service.containers.every(isAlive);
+    const keepsRunning = (service: ServiceFacts): boolean => !service.isJob && service.containers.every(isAlive);
     const hasAll = started.length > 0 && started.every((service) => loaded.includes(service));
-    return hasAll && !isIsolated(call) && loaded.every((service) => started.includes(service) || runsOn(service));
+    return hasAll && !isIsolated(call) && loaded.every((service) => started.includes(service) || keepsRunning(service));
   }
 
   const isOneCommand = creations.length === 1 && creations.every(startsExactly);
@@ -192,14 +204,15 @@ export function listRestartCalls(draft: Draft, restarted: Services): readonly Co
 }
 
 /**
- * Compose orders the services of one call by itself. It cannot if the chain between two of them leads through a service
- * that the call leaves out, such as a finished migration, so the second then gets a later call.
+ * Returns the calls that start these services, and no others. Compose orders the services of one call by itself. It cannot
+ * if the chain between two of them leads through a service that the call leaves out, such as a finished migration. So
+ * each service gets a *turn*, counted from 0, and each turn has calls of its own.
  */
 export function listStartCalls(draft: Draft, starting: Services): readonly ComposeCall[] {
   const turns = new Map<ServiceFacts, number>();
   function findTurn(service: ServiceFacts): number {
     if (turns.has(service)) return turns.get(service) ?? 0;
-    // Compose rejects a cycle later, with a better message.
+    // This provisional value ends the recursion in a cycle, which Compose rejects later with a better message.
     turns.set(service, 0);
     const direct = draft.facts.services.filter(({ name }) => service.dependsOn.some((other) => other.service === name));
     const after = direct.map((dependency) => {
@@ -217,16 +230,19 @@ export function listStartCalls(draft: Draft, starting: Services): readonly Compo
   });
 }
 
-/** Lists the `depends_on` conditions to await. A skipped job's count too: its dependents usually need its database. */
+/**
+ * Lists the `depends_on` conditions that paws-top must await before a call, because it leaves those services out.
+ * The conditions of a skipped job are included, because the job's dependents usually need the same database.
+ */
 function listAwaited({ selection }: Draft, group: Services): ComposeCall['awaits'] {
   const dependencies = selection.dependenciesOf(group).filter((service) => !group.includes(service));
-  const jobs = dependencies.filter((service) => service.isJob && !selection.running.has(service));
-  const outside = dependencies.filter((service) => selection.running.has(service) && !service.isProvider);
-  return [...group, ...jobs]
+  const skippedJobs = dependencies.filter((service) => service.isJob && !selection.running.has(service));
+  const runningDependencies = dependencies.filter((service) => selection.running.has(service) && !service.isProvider);
+  return [...group, ...skippedJobs]
     .flatMap(({ dependsOn }) => dependsOn)
     .filter(
       ({ service, condition, isRequired }) =>
-        isRequired && condition !== 'started' && outside.some(({ name }) => name === service),
+        isRequired && condition !== 'started' && runningDependencies.some(({ name }) => name === service),
     )
     .map(({ service, condition }) => ({ service, condition }));
 }

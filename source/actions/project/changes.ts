@@ -1,4 +1,4 @@
-/** Lists what a plan does to each container. Compose's dry runs tell that where they can, and else it is predicted. Pure. */
+/** Lists what a plan does to each container, from Compose's dry runs or, if there are none, from our own prediction. Pure. */
 import type { ComposeSteps } from '../../platform/compose/project/dry-run.ts';
 import { type Draft, findImageWork, isIsolated, listLoaded } from './calls.ts';
 import { belongsTo, type Preview } from './preview.ts';
@@ -96,7 +96,7 @@ function findRepair(
   return reconnections.some(({ container }) => container === name) ? 'reconnect' : null;
 }
 
-/** Compose numbers new replicas after the highest, and removes the highest first. */
+/** Stands in for a dry run. Compose numbers new replicas after the highest, and removes the highest first. */
 function predictSteps(
   { facts, selection }: Draft,
   service: ServiceFacts,

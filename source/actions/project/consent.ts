@@ -2,7 +2,7 @@
 import type { PreparedChange } from './prepare.ts';
 import type { PlannedChange } from './types.ts';
 
-/** The user has already agreed to every run of a job whose answer is `always`. */
+/** Leaves out the changes to jobs whose answer is `always`, because the user has already agreed to every run of those. */
 export function withoutRoutineJobs(
   { facts }: Pick<PreparedChange, 'facts'>,
   changes: readonly PlannedChange[],

@@ -18,6 +18,10 @@ import type { Blocker, Departure, DeparturePlan, PlannedChange, ProjectPlan, Pro
 
 type Start = { readonly changes: readonly PlannedChange[]; readonly services: readonly ResolvedLaunchService[] };
 
+/**
+ * Finds the services that stay and those that depart. A departure *makes way*, and so goes before the start, if it holds a
+ * port or a container name that a starting service needs.
+ */
 export function planDepartures(
   launch: ProjectLaunch,
   request: ProjectRequest,
@@ -46,6 +50,7 @@ export function planDepartures(
   };
 }
 
+/** Returns the names of the services that are not removed. `ProjectRequest.removes` describes the rules. */
 function selectStaying(
   launch: ProjectLaunch,
   { removes, profiles = launch.profiles }: ProjectRequest,
@@ -59,9 +64,9 @@ function selectStaying(
   return all.filter((name) => {
     const service = launch.services.find(({ declared }) => declared.name === name);
     if (service === undefined || service.containers.length === 0) return enabled.includes(name);
-    const own = service.declared.profiles;
-    if (own.length === 0 || own.some((profile) => profiles.includes(profile))) return true;
-    const isSwitchedOff = own.some((profile) => removes.profiles.includes(profile));
+    const ownProfiles = service.declared.profiles;
+    if (ownProfiles.length === 0 || ownProfiles.some((profile) => profiles.includes(profile))) return true;
+    const isSwitchedOff = ownProfiles.some((profile) => removes.profiles.includes(profile));
     return !isSwitchedOff && (service.isJob || !removes.includesServers);
   });
 }
@@ -87,7 +92,7 @@ export const describeContainer = (details: ListedContainer): Omit<Departure, 'ma
 });
 
 /** Whether the current plan removes no service before the start that the confirmed plan did not remove then too. */
-export function makesNoFurtherWay(current: DeparturePlan, confirmed: DeparturePlan): boolean {
+export function removesNothingMoreBeforeStart(current: DeparturePlan, confirmed: DeparturePlan): boolean {
   const known = confirmed.departures.filter(({ makesWay }) => makesWay).map(({ service }) => service);
   return current.departures.every(({ service, makesWay }) => !makesWay || known.includes(service));
 }
@@ -101,7 +106,7 @@ export const selectDeparting = (
     ({ container, origin }) => !origin.isOneOff && departures.some(({ service }) => service === container.service),
   );
 
-/** A synchronous replica goes after the other members of its system, so that commits do not stall twice. */
+/** Sorts by `order`. A synchronous replica goes after the other members of its system, so that commits do not stall twice. */
 export function sortInRemovalOrder<Item extends Pick<Departure, 'name' | 'role'>>(
   containers: readonly Item[],
   isSynchronous: (container: Item) => boolean = () => false,

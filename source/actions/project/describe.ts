@@ -20,6 +20,7 @@ type Draft = CallDraft &
     readonly explained: readonly ServiceFacts[];
   };
 
+/** `effects` has every sentence. `losses` and `table.sentences` repeat some, so that the screen can arrange them. */
 export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losses' | 'table'> {
   const { facts, changes, possibleChanges, previews } = draft;
   const changed = facts.services.filter(({ name }) =>
@@ -30,7 +31,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
   const losses = [...(facts.order?.losses ?? []), ...describeLosses(draft)];
   const tabulated = [
     ...describeChanges(changes),
-    ...describeFollowers(draft),
+    ...describeIndirectReplacements(draft),
     ...describePossibleChanges(possibleChanges),
   ];
   const sentences = [
@@ -45,7 +46,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...tabulated,
     ...describeExceptions(draft),
     ...describeJobs(draft),
-    ...describeWhatIsLeft(draft),
+    ...describeUntouched(draft),
     ...describeFiles(changed),
   ];
   const table = { rows: listRows(draft), sentences: tabulated.map(sanitizeLine) };
@@ -70,6 +71,7 @@ function listRows(draft: Draft): PlanTable['rows'] {
   });
 }
 
+/** Returns the reason that the table gives for a change. */
 function explainChange({ kind, service, differences }: PlannedChange, names: string, draft: Draft): string {
   if (kind === 'replace' && differences.length > 0) return describeDifferences(differences);
   const replace = isForced(service, draft) ? 'as requested' : 'a dependency or a network changes';
@@ -88,18 +90,21 @@ function explainChange({ kind, service, differences }: PlannedChange, names: str
 const formatNames = (services: readonly ServiceFacts[]): string => formatFullList(services.map(({ name }) => name));
 const formatUnique = (names: readonly string[]): string => formatFullList([...new Set(names)].sort());
 
-/** An unset variable matters only where it is about to be used. */
+/**
+ * Returns Compose's warnings, and our own about variables. Compose warns of every unset variable in the files. One that
+ * belongs to a service is mentioned only if that service is about to be created or built.
+ */
 function describeWarnings(draft: Draft): readonly string[] {
   const { facts, previews, created, explained } = draft;
   const { built, fetched } = findImageWork(draft);
-  const attributed = facts.services.flatMap(({ blankVariables }) => [
+  const unsetInServices = facts.services.flatMap(({ blankVariables }) => [
     ...blankVariables.container,
     ...blankVariables.build,
   ]);
   const warnings = new Set([...facts.warnings, ...previews.flatMap(({ steps }) => steps?.warnings ?? [])]);
   // Compose repeats in every run that it ignores `version` (compose-go, loader/loader.go).
   const general = [...warnings].filter(
-    (text) => !attributed.includes(findUnsetVariable(text) ?? '') && !text.includes('`version` is obsolete'),
+    (text) => !unsetInServices.includes(findUnsetVariable(text) ?? '') && !text.includes('`version` is obsolete'),
   );
   const blank = [
     ...created.flatMap(({ blankVariables }) => blankVariables.container),
@@ -187,11 +192,12 @@ function describeChanges(changes: readonly PlannedChange[]): readonly string[] {
     .map((group) => describeChange(group[0] as PlannedChange, formatFullList(group.map(({ container }) => container))));
 }
 
+/** Whether the user has asked to replace the service even if it is unchanged. */
 const isForced = (service: string, { request, selection }: Draft): boolean =>
   (request.replaces === 'all' || request.renewsVolumes === true) &&
   selection.targets.some(({ name }) => name === service);
 
-function describeFollowers(draft: Draft): readonly string[] {
+function describeIndirectReplacements(draft: Draft): readonly string[] {
   const unedited = draft.changes.filter(({ kind, differences }) => kind === 'replace' && differences.length === 0);
   const names = unedited.map(({ service }) => service).filter((name) => !isForced(name, draft));
   return names.length === 0 ? [] : [`Compose replaces ${formatUnique(names)} because of a dependency or a network.`];
@@ -260,6 +266,7 @@ function describeDifference(difference: Exclude<Difference, { kind: 'variable' }
   }
 }
 
+/** Lists what the new containers will lack, compared with the old ones: values, settings, files and volumes. */
 function describeLosses({ request, selection, created }: Draft): readonly string[] {
   const sentences: string[] = [];
   const lostVariables = created.flatMap((service) => service.lostVariables);
@@ -308,7 +315,8 @@ function describeExceptions({ facts, request, selection, created, explained }: D
       `Keeps ${service.name} at ${plural(selection.scaleOf(service), 'container')}, although the file says ${service.declaredScale}.`,
     );
 
-  // Compose too would leave the existing containers of such a profile alone.
+  // A profile that was switched on by hand is mentioned only if it gets a new container. For existing containers, Compose
+  // would do the same, and leave them alone.
   const byHand = facts.profilesByHand.filter((name) => created.some(({ profiles }) => profiles.includes(name)));
   if (request.services === null && byHand.length > 0)
     sentences.push(`Keeps the profile ${formatFullList(byHand)} on. To switch it off, use profile --remove.`);
@@ -330,7 +338,8 @@ function describeExceptions({ facts, request, selection, created, explained }: D
   return sentences;
 }
 
-function describeWhatIsLeft(draft: Draft): readonly string[] {
+/** Names the containers that the plan leaves alone, although the user may expect it to change them. */
+function describeUntouched(draft: Draft): readonly string[] {
   const { facts, request, selection, created } = draft;
   const sentences: string[] = [];
   const held = [...selection.running].filter(({ isHeld }) => isHeld);
@@ -343,7 +352,7 @@ function describeWhatIsLeft(draft: Draft): readonly string[] {
   );
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
-  // What is left over surprises only beside a new container, which may be its successor.
+  // Leftover containers are mentioned only if the whole project starts and gains a service, which may be their successor.
   if (request.services !== null || created.every(exists)) return sentences;
   if (facts.droppedProfiles.length > 0)
     sentences.push(

@@ -1,4 +1,7 @@
-/** Asks the verdict about a failed start: whether the project accepts it, and what `status` would say. */
+/**
+ * Explains a start that is slow or has failed, with the causes and fixes that `status` would show. It also tells a wait
+ * whether the project file accepts a service that does not serve.
+ */
 
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
@@ -52,7 +55,10 @@ export async function diagnoseProject(
 /** A diagnosis reads logs, which takes CPU time from a slow start, so it is rare unless something is suspect. */
 const diagnosisIntervalMs = { suspect: 3_000, otherwise: 20_000 };
 
-/** Returns a function that diagnoses the stack if that is due, and throws if waiting cannot help. */
+/**
+ * Returns a function for a wait to call in each round. It diagnoses the stack if that is due, and throws if waiting cannot
+ * help. `isSuspect` says that the verdict already hints at such a cause.
+ */
 export function scheduleDiagnoses(
   diagnose: (() => Promise<Diagnosis | null>) | undefined,
 ): (isSuspect?: boolean) => Promise<void> {
@@ -81,6 +87,7 @@ export const describeCause = (cause: Finding): readonly string[] => [
 
 export const lastingSummary = 'the stack is not healthy, and waiting will not change that';
 
+/** The check tells whether the project file lists `containers.not-serving` under `accept`. */
 export const createAcceptanceCheck =
   (project: string, openDependencies: ActionDependenciesOpener): AcceptanceCheck =>
   async () => {
@@ -88,7 +95,7 @@ export const createAcceptanceCheck =
     return state?.snapshot.accepted?.includes('containers.not-serving') === true;
   };
 
-/** Returns the error to throw. The end of the log stays only if the diagnosis has found nothing better. */
+/** Returns the error with its causes and fixes added. They replace the end of a service's log if each has evidence. */
 export async function addDiagnosis(
   error: unknown,
   project: string,
@@ -106,9 +113,10 @@ export async function addDiagnosis(
   if (causes.length === 0) return error;
 
   const { code, summary, output } = error;
-  const isSaid = ({ text, member = '' }: Finding): boolean =>
+  const isInSummary = ({ text, member = '' }: Finding): boolean =>
     causes.length === 1 && summary.includes(member) && summary.endsWith(text.slice(member.length));
-  const lines = causes.flatMap((cause) => describeCause(cause).slice(isSaid(cause) ? 1 : 0));
-  const isComplete = code === 'rejected.service-failed' && causes.every(({ evidence }) => evidence !== undefined);
-  return new OutputError(code, summary, isComplete ? lines : [...output, ...lines]);
+  // The first line of a cause is its text, which is left out if the summary already says the same.
+  const lines = causes.flatMap((cause) => describeCause(cause).slice(isInSummary(cause) ? 1 : 0));
+  const replacesLog = code === 'rejected.service-failed' && causes.every(({ evidence }) => evidence !== undefined);
+  return new OutputError(code, summary, replacesLog ? lines : [...output, ...lines]);
 }

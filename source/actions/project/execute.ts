@@ -12,7 +12,7 @@ import { waitUnlessLasting } from '../stack-healthy.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
 import { isCovered } from './changes.ts';
-import { makesNoFurtherWay } from './departures.ts';
+import { removesNothingMoreBeforeStart } from './departures.ts';
 import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
@@ -40,11 +40,14 @@ export type Execution = {
   isAccepted?(danger: Danger): boolean;
   /** Nobody can be asked, so a new warning of the guard is only printed. */
   readonly isUnattended?: boolean;
-  /** Has a plan confirmed that differs from the confirmed one, and returns it, or throws. By default, it is refused. */
+  /** Asks the user to confirm a plan that has changed, and returns it or throws. Without this, such a plan is refused. */
   readonly confirmAgain?: ((change: PreparedChange) => Promise<PreparedChange>) | undefined;
   /** Moves leaders away from the members that go down, if it can. */
   readonly mover?: Pick<LeadershipMover, 'move'>;
-  /** Instead of `mover`: runs the change of this index within a switchover that the user has chosen or declined. */
+  /**
+   * An alternative to `mover`, for a dialog in which the user decides on the switchover (`isChosen`). `around` must call
+   * `apply`, which applies the change at this index, and may switch over before it and wait after it.
+   */
   readonly handover?: {
     readonly isChosen: boolean;
     around(index: number, apply: () => Promise<void>): Promise<unknown>;
@@ -98,14 +101,17 @@ export const createOutdatedError = (): StackError =>
     'the plan is out of date and was not applied; try again to get a new plan',
   );
 
-/** Returns the plan to apply now, which is guarded, and which the user has agreed to. */
+/**
+ * Returns the plan to apply now that the images exist. If it goes beyond the confirmed plan, or if the guard has a new
+ * warning, the user must confirm again. @throws StackError
+ */
 async function recheck(confirmed: PreparedChange, execution: Execution): Promise<PreparedChange> {
   const { plan, engine } = confirmed;
   const isEdited = haveFilesChanged(confirmed.launch.fileTimes);
   const current = await updatePlan(confirmed, isEdited);
   const isAsConfirmed =
     isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
-    makesNoFurtherWay(current.plan, plan) &&
+    removesNothingMoreBeforeStart(current.plan, plan) &&
     hasSameDefinitions(current, confirmed);
   if (isAsConfirmed && (await passesGuard(current, confirmed, execution))) return current;
   if (execution.confirmAgain === undefined) throw createOutdatedError();
@@ -143,14 +149,16 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
   const earlier = await ask(confirmed);
   const shown = listRemarks(earlier);
   const unseen = listRemarks({ dangers, warnings }).filter((text) => !shown.includes(text));
-  // A build may only give another reason for a doubt that was shown, and a new plan could not show that one either.
-  const known = [...(earlier.doubtedMembers?.values() ?? [])];
-  const isKnownDoubt = (text: string): boolean => known.some((name) => name === doubtedMembers?.get(text));
+  // The user was told that it is unknown whether these members keep their data. After a build, the same doubt may come
+  // with another reason. That is no cause to ask again, because a new plan, made before its build, could not show it.
+  const doubtedEarlier = [...(earlier.doubtedMembers?.values() ?? [])];
+  const isKnownDoubt = (text: string): boolean => doubtedEarlier.some((name) => name === doubtedMembers?.get(text));
   if (!isUnattended && !unseen.every(isKnownDoubt)) return false;
   for (const text of unseen) progress.note(text);
   return true;
 }
 
+/** Whether the Compose files still define each changed service, and the volumes, as they did at the confirmation. */
 function hasSameDefinitions(current: PreparedChange, confirmed: PreparedChange): boolean {
   function identify({ services }: PreparedChange, name: string): string {
     const service = services.find(({ declared }) => declared.name === name);
@@ -164,7 +172,7 @@ async function reloadProject({ launch: { project }, engine }: PreparedChange): P
   return { ...project, file, variables };
 }
 
-/** An image, or a file whose path has a variable, can change unnoticed. */
+/** An older plan is always made again, because an image, or a file whose path has a variable, can change unnoticed. */
 const trustedAgeMs = 10_000;
 
 function hasSameContainers({ launch }: PreparedChange, all: readonly ContainerDetails[]): boolean {

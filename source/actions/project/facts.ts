@@ -87,13 +87,17 @@ const toContainerFacts = ({ container, origin }: ListedContainer): ContainerFact
   exitCode: 'exitCode' in container ? container.exitCode : null,
 });
 
+/** Lists the services whose namespaces (`service:NAME`) or volumes (`NAME:ro`) this service shares. */
 function listAttachments({ network_mode, ipc, pid, volumes_from = [] }: ResolvedService): readonly string[] {
   const namespaces = [network_mode, ipc, pid].map((mode) => /^service:(.*)/.exec(mode ?? '')?.[1]);
   const volumes = volumes_from.map((entry) => entry.replace(/:.*/, ''));
   return [...namespaces.filter((name) => name !== undefined), ...volumes];
 }
 
-/** Nothing records `--scale`, so the containers are counted. A gap in their numbers is a replica that was removed. */
+/**
+ * Finds how many containers the service should keep. Compose does not record `--scale`, so the containers are counted. A
+ * replica that is missing, as a gap in their numbers or the last start shows, is restored, but only up to the file's scale.
+ */
 function findScale({
   resolved,
   containers,
@@ -109,10 +113,16 @@ function findScale({
   }
 
   const numbers = listReplicaNumbers(containers);
-  const scale = Math.max(numbers.length, Math.min(declaredScale, Math.max(...numbers, remembered?.scale ?? 0)));
+  const earlierScale = Math.max(...numbers, remembered?.scale ?? 0);
+  const scale = Math.max(numbers.length, Math.min(declaredScale, earlierScale));
   return { scale, editedScale: isEdited ? declaredScale : null, declaredScale };
 }
 
+/**
+ * Decides which differences from the files are a reason to replace the container, and what becomes of the values that it
+ * got from a shell. A *hidden* variable is one that the service uses, that is unset now, and whose earlier value cannot be
+ * read back from the container.
+ */
 function explainDifferences(
   service: ResolvedLaunchService,
   { engine, request, differences }: Context,
@@ -122,21 +132,24 @@ function explainDifferences(
 > {
   const { input, containers, remembered, resolved, usedVariables, buildVariables } = service;
   const hiddenVariables = service.hiddenVariables.filter((name) => usedVariables.includes(name));
+  // The kind `settings` means that Compose's hash of the service differs, but the comparison cannot say in what.
   const hasUnnamedDifference = differences.some(({ kind }) => kind === 'settings');
-  // With `volumes_from`, the hash includes container ids that `config` cannot be given.
+  // Such a difference may be due to this shell's variables. With `volumes_from`, it proves nothing, because the hash then
+  // includes container ids that `docker compose config` cannot be given.
   const followsThisShell =
     request.values === 'update' && hiddenVariables.length === 0 && resolved.volumes_from === undefined;
   const hasUnexplainedSetting =
     hasUnnamedDifference && request.values !== 'reset' && !followsThisShell && !service.hasNewerFiles;
 
-  const forgotten = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
+  const goneWithContainer = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
   // While the hash is unchanged, so are the values that do not show in the container.
   const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
   const isRebuilt = request.builds === true && containers.length > 0;
   const buildArguments = isRebuilt ? service.hiddenVariables.filter((name) => buildVariables.includes(name)) : [];
-  const unset = remembered?.createdAt === containers[0]?.createdAt ? (remembered?.unsetVariables ?? []) : [];
-  const suspects = [...(isEdited ? hiddenVariables : forgotten), ...buildArguments].filter(
-    (name) => !unset.includes(name),
+  // These were unset already when paws-top created the container, so they have no value to lose.
+  const neverSet = remembered?.createdAt === containers[0]?.createdAt ? (remembered?.unsetVariables ?? []) : [];
+  const possiblyLost = [...(isEdited ? hiddenVariables : goneWithContainer), ...buildArguments].filter(
+    (name) => !neverSet.includes(name),
   );
   const kept = [...usedVariables, ...buildVariables].filter(
     (name) => name in input.values && input.values[name] !== engine.env[name],
@@ -146,28 +159,30 @@ function explainDifferences(
     hasUnexplainedSetting,
     keptVariables: kept.filter((name) => !service.unclearVariables.includes(name)),
     unclearVariables: service.unclearVariables.filter((name) => name in input.values),
-    lostVariables: suspects.filter((name) => !(name in input.values) && engine.env[name] === undefined),
+    lostVariables: possiblyLost.filter((name) => !(name in input.values) && engine.env[name] === undefined),
   };
 }
 
+/** Lists the variables that a new container would lack. `ServiceFacts` explains the three kinds. */
 function findUnsetVariables(
   service: ResolvedLaunchService,
   { unclear }: Context,
 ): Pick<ServiceFacts, 'withheldVariables' | 'missingVariables' | 'blankVariables'> {
   const { resolved, config, input, project, usedVariables, buildVariables } = service;
-  // Since 2.37.3, Compose reads these only at the start, when the old container is gone (pkg/compose/secrets.go).
+  // A secret or a config may come from a variable. Since 2.37.3, Compose reads that only at the start, when the old
+  // container is gone (pkg/compose/secrets.go).
   const sources = (['secrets', 'configs'] as const).flatMap((kind) =>
     (resolved[kind] ?? []).map(({ source }) => config[kind]?.[source]?.environment),
   );
   const isUnset = (name: string): boolean => (input.values[name] ?? project.variables[name]) === undefined;
   const unsetSources = sources.filter((name) => name !== undefined).filter(isUnset);
-  const isBorrowed = (name: string): boolean => unclear.includes(name) && !(name in service.shellValues);
+  const isUnclearElsewhere = (name: string): boolean => unclear.includes(name) && !(name in service.shellValues);
   const isWithheld = (name: string): boolean =>
     unclear.includes(name) && !(name in input.values) && !service.visibleVariables.includes(name);
   const blank = (config.warnings ?? []).map(findUnsetVariable);
   return {
     withheldVariables: [...usedVariables, ...buildVariables].filter(isWithheld),
-    missingVariables: [...unsetSources, ...service.missingVariables.filter(isBorrowed)],
+    missingVariables: [...unsetSources, ...service.missingVariables.filter(isUnclearElsewhere)],
     blankVariables: {
       container: usedVariables.filter((name) => blank.includes(name)),
       build: buildVariables.filter((name) => blank.includes(name)),

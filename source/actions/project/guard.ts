@@ -61,10 +61,10 @@ export async function describeToGuard({
   for (const change of plan.changes) {
     const { container, kind, service: name } = change;
     const service = services.find(({ declared }) => declared.name === name);
-    const renewal = { ...request, awaitsBuild: builtImages.includes(service?.imageName ?? '') };
+    const nextOptions = { ...request, awaitsBuild: builtImages.includes(service?.imageName ?? '') };
     const reads = checkReads(engine.platform);
     if (service) {
-      const answer = await checkPlannedStart(reads.platform, service, change, renewal);
+      const answer = await checkPlannedStart(reads.platform, service, change, nextOptions);
       dangers.push(...answer.dangers);
       doubts.push(...answer.doubts);
     }
@@ -72,7 +72,7 @@ export async function describeToGuard({
     const current = service?.containers.find((details) => details.container.name === container);
     const replacement =
       kind === 'replace' && service && current
-        ? await describeReplacement(reads.platform, service, current, renewal)
+        ? await describeReplacement(reads.platform, service, current, nextOptions)
         : {};
     if (kind === 'replace' || kind === 'restart' || kind === 'remove')
       containers.push({ container, disruption: disruptions[kind], ...replacement });
@@ -83,7 +83,10 @@ export async function describeToGuard({
   return { containers, dangers, doubts };
 }
 
-/** The members are polled for their roles only if one of them would lose its data. */
+/**
+ * Gathers the guard's input, and asks it. Each step is taken only if the one before shows a need, because they are slow:
+ * discovery runs only if a member is changed, and the members are polled for their roles only if one would lose its data.
+ */
 async function askGuard(
   { platform, project, omitsUninspected }: Omit<Removal, 'select'>,
   describe: (containers: readonly ContainerDetails[]) => StackChange,
@@ -116,7 +119,7 @@ async function askGuard(
   return guardChanges([change], state, storage);
 }
 
-/** Recognises members without a discovery, which would make a rebuild wait for Compose and for logins. */
+/** Whether a changed container runs a member. A discovery would make a rebuild wait for Compose and for logins. */
 async function includesMember(
   platform: Platform,
   all: readonly ContainerDetails[],

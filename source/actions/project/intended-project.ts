@@ -97,21 +97,27 @@ async function selectFolderProject(
   // Compose would take over the containers and the volumes of a worktree whose project has the same name.
   if (otherFolder !== null) {
     const hint = `to change that one, add --project ${name}`;
+    // Only `down` sets `volumes`, and it has no use for the advice on starting a second copy.
     if (volumes !== undefined) throw refuse(hint);
     const choice = await readComposeChoice(folder, env, readComposeFlags(env)).catch(fallbackOnStackError(null));
     throw refuse(hint, await adviseSecondCopy(choice?.files ?? null, env));
   }
 
-  // A project that was started from a nearby folder is refused, because Compose would not find it from this one.
-  const isNearby = start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
-  const isBelow = isWithin(start?.folder ?? folder, folder);
-  const isDoubtful = !isBelow || (volumes && composeFiles !== null);
-  if (isNearby && isDoubtful && explicit.path === undefined)
+  // Compose finds only a project in this folder or above it, so one that was started elsewhere needs `--project`. A
+  // project in a subfolder is accepted, unless volumes are to be deleted and this folder has Compose files of its own.
+  const isStartedElsewhere =
+    start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
+  const isInSubfolder = isWithin(start?.folder ?? folder, folder);
+  const isDoubtful = !isInSubfolder || (volumes && composeFiles !== null);
+  if (isStartedElsewhere && isDoubtful && explicit.path === undefined)
     throw refuse(`if you mean that project, add --project ${name}`);
   return name;
 }
 
-/** Returns a line for a user who may have meant the project of the current folder, or ''. */
+/**
+ * Returns a hint for a user who may have meant the folder's project, or ''. There are two cases: the command means the
+ * included stack although the folder has Compose files, or `up --compose-file` leaves out the folder's override file.
+ */
 export async function suggestFolder(command: 'up' | 'down', selection: ProjectSelection): Promise<string> {
   if (!meansIncludedStack(selection) && (selection.composeFile === null || command === 'down')) return '';
   const given = selection.composeFile === null ? null : resolve(selection.composeFile);

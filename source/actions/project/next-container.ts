@@ -1,4 +1,7 @@
-/** Predicts where the container that Compose creates for a service will look for its data. */
+/**
+ * Predicts the container that Compose will create for a service: its command, its files, and where it will look for its
+ * data. The guard needs that before the old container is gone, to tell whether the new one would still find the data.
+ */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { findDataDirectory, readDataSetup, type Startup } from '../../guard/directories.ts';
@@ -24,8 +27,8 @@ import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
 import { imageEntrypointPath } from '../../systems/find/start-script.ts';
 import type { ProjectRequest } from './types.ts';
 
-/** `awaitsBuild`: the plan builds the image first, so its files are not known yet. */
-export type Renewal = Pick<ProjectRequest, 'renewsVolumes'> & { readonly awaitsBuild?: boolean };
+/** `renewsVolumes`: it gets new anonymous volumes. `awaitsBuild`: its image is built first, so its files are not known yet. */
+export type NextContainerOptions = Pick<ProjectRequest, 'renewsVolumes'> & { readonly awaitsBuild?: boolean };
 
 /** Returns the part of a container's `argv` that a new command, which begins with `first`, does not replace. */
 function guessEntrypoint(argv: readonly string[], first: string | undefined): readonly string[] {
@@ -36,7 +39,7 @@ function guessEntrypoint(argv: readonly string[], first: string | undefined): re
   return isOption ? argv : argv.slice(0, 1);
 }
 
-/** Until the image is pulled, the `current` container supplies its defaults. */
+/** Predicts the new container's command and variables. Until its image is pulled, `current` stands in for the image. */
 export function predictStartup(
   { resolved, declared, image, imageName }: ResolvedLaunchService,
   current?: ContainerDetails,
@@ -74,6 +77,7 @@ export function createNextReader(
 ): ReadContainerFile {
   const { resolved, config, image } = service;
 
+  /** Whether the current container has the same file at this path: from the same image, or from the same mount. */
   function isInCurrent(path: string, place: Place | null, details: ContainerDetails): boolean {
     const currentPlace = findPlace(path, listMounts(details));
     const isInImage = place === null && currentPlace === null;
@@ -87,30 +91,35 @@ export function createNextReader(
     return entry?.kind === 'file' && entry.isWhole ? entry.head.toString() : null;
   }
 
-  async function readInherited(path: string, place: Place | null): Promise<string | null> {
+  /** Reads a file that is in a volume or in the image. */
+  async function readFromVolumeOrImage(path: string, place: Place | null): Promise<string | null> {
     if (current && isInCurrent(path, place, current)) return createRestartReader(platform, current)(path);
     if (path !== imageEntrypointPath || place !== null) return readThroughHelper(place ?? path);
 
     // Unless it is built here, an image is taken to have its predecessor's entry point, or else the official one.
     const isBuilt = resolved.build !== undefined;
-    const own = isBuilt ? await readThroughHelper(path) : null;
-    if (current) return own ?? createRestartReader(platform, current)(path);
-    return isBuilt ? own : '';
+    const builtEntrypoint = isBuilt ? await readThroughHelper(path) : null;
+    if (current) return builtEntrypoint ?? createRestartReader(platform, current)(path);
+    return isBuilt ? builtEntrypoint : '';
   }
 
   return async (name) => {
     const path = posix.resolve(predictStartup(service, current).workingDirectory || '/', name);
+    // One of Compose's `configs` may be mounted at this path. It comes from inline content, a variable or a file.
     const entry = resolved.configs?.find(({ source, target }) => posix.resolve('/', target ?? source) === path);
     const { content, file, environment } = config.configs?.[entry?.source ?? ''] ?? {};
     if (content !== undefined) return unescapeDollars(content);
     if (environment !== undefined) return null;
 
     const place = file ? { type: 'bind', source: file, subpath: '', target: path } : findPlace(path, mounts);
-    return (await readBoundFile(platform, place)) ?? readInherited(path, place);
+    return (await readBoundFile(platform, place)) ?? readFromVolumeOrImage(path, place);
   };
 }
 
-/** Where the files leave a doubt, only the options and variables are compared. */
+/**
+ * Finds the data directory of the current container (`from`) and of the next (`to`). If their configuration files do not
+ * show these for certain, it returns the directories that their options and variables declare.
+ */
 async function compareDirectories(
   platform: Platform,
   current: ContainerDetails,
@@ -130,35 +139,42 @@ async function compareDirectories(
   // A file that no option names, such as postgresql.conf, may only be out of reach.
   const isOutOfReach = after === null && (await readNext(source)) === null;
   if (isCertain && !isOutOfReach) return { from, to, nextFile };
-  return from === to && to !== null ? declared : { ...declared, doubt: describeUnreadSetup(source) };
+  const seemsUnchanged = from === to && to !== null;
+  return seemsUnchanged ? declared : { ...declared, doubt: describeUnreadSetup(source) };
 }
 
-/** A container that shares another's network, or the host's namespaces, takes that host name. */
+/**
+ * Returns null if the engine will generate the host name. Returns undefined, for unknown, if the container takes it from
+ * the host or from another container, whose namespace it shares.
+ */
 function predictHostname({ resolved }: ResolvedLaunchService): ContainerChange['hostname'] {
   const isInherited = resolved.uts === 'host' || /^(host$|service:|container:)/.test(resolved.network_mode ?? '');
   return resolved.hostname ?? (isInherited ? undefined : null);
 }
 
+/** Describes to the guard how the next container differs from `current`: in its mounts, data directory and host name. */
 export async function describeReplacement(
   platform: Platform,
   service: ResolvedLaunchService,
   current: ContainerDetails,
-  { renewsVolumes = false, awaitsBuild }: Renewal,
+  { renewsVolumes = false, awaitsBuild }: NextContainerOptions,
 ): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt' | 'nextFile' | 'hostname'>> {
   const mounts = listMounts(current);
   const imageVolumes = service.image?.volumes ?? null;
   const nextMounts = listNextMounts(service.resolved, service.config, mounts, { imageVolumes, renewsVolumes });
   const remounts = current.mounts === undefined ? [] : listRemounts(mounts, nextMounts);
 
-  const known = awaitsBuild ? { ...service, image: null } : service;
-  const readNext = createNextReader(platform, known, nextMounts, current, { mayUseHelper: mayIgnoreData(current) });
-  const { from, to, ...loading } = await compareDirectories(
+  const serviceWithKnownImage = awaitsBuild ? { ...service, image: null } : service;
+  const readNext = createNextReader(platform, serviceWithKnownImage, nextMounts, current, {
+    mayUseHelper: mayIgnoreData(current),
+  });
+  const { from, to, ...nextLoad } = await compareDirectories(
     platform,
     current,
     predictStartup(service, current),
     readNext,
   );
-  const next = { ...loading, remounts, hostname: predictHostname(service) };
+  const next = { ...nextLoad, remounts, hostname: predictHostname(service) };
   if (from === to) return next;
 
   const place = findPlace(from, mounts);

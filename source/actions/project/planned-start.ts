@@ -1,41 +1,49 @@
-/** Shows the guard the files that a server will see when a plan starts it. */
+/**
+ * Checks whether a server that a plan starts would ignore its stored data and then overwrite it, as a Redis does with its
+ * snapshot once `appendonly` is switched on. `guard/ignored-data.ts` decides that from the server's files. This file
+ * predicts which files the server will see, because its container may not exist yet.
+ */
 import {
-  checkContainerStart,
-  checkStart,
+  checkContainerForIgnoredData,
+  checkForIgnoredData,
   describeDoubt,
-  harmless,
   maxReadBytes,
   mayIgnoreData,
+  noRisks,
   type StartRisks,
 } from '../../guard/ignored-data.ts';
 import { readLastRun } from '../../guard/last-run.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import { findPlace, listMounts, listNextMounts } from '../../platform/compose/project/mounts.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { createNextReader, predictStartup, type Renewal } from './next-container.ts';
+import { createNextReader, type NextContainerOptions, predictStartup } from './next-container.ts';
 import { isAlive } from './select.ts';
 import type { PlannedChange } from './types.ts';
 
+/** Returns the dangers and doubts of one planned change. There are none unless it starts a server that is down now. */
 export async function checkPlannedStart(
   platform: Platform,
   service: ResolvedLaunchService,
   { container, kind, outcome }: Pick<PlannedChange, 'container' | 'kind' | 'outcome'>,
-  { renewsVolumes = false, awaitsBuild }: Renewal = {},
+  { renewsVolumes = false, awaitsBuild }: NextContainerOptions = {},
 ): Promise<StartRisks> {
   const { resolved, config, image, project, containers, declared } = service;
   const current = containers.find((details) => details.container.name === container);
-  if (project.isShipped || outcome !== 'runs' || (current && isAlive(current.container))) return harmless;
+  // The user does not edit the included stack's files. A server that still runs is judged by `describeReplacement`.
+  if (project.isShipped || outcome !== 'runs' || (current && isAlive(current.container))) return noRisks;
 
+  // A new container's files are read through its image. If that is missing or about to be built, the check is put off:
   // `executeChanges` asks again once the images are built and pulled, before it changes a container.
-  if (current === undefined && image === null) return harmless;
+  if (current === undefined && image === null) return noRisks;
   const startup = predictStartup(service, current);
   if (awaitsBuild && mayIgnoreData(startup)) return describeDoubt(declared.name, 'that is checked after the build');
-  if (current && kind !== 'replace') return checkContainerStart(platform, current);
-  if (image === null) return harmless;
+  const keepsContainer = current !== undefined && kind !== 'replace';
+  if (keepsContainer) return checkContainerForIgnoredData(platform, current);
+  if (image === null) return noRisks;
 
-  const inherited = current ? listMounts(current) : new Map();
-  const mounts = listNextMounts(resolved, config, inherited, { imageVolumes: image.volumes, renewsVolumes });
-  return checkStart({
+  const currentMounts = current ? listMounts(current) : new Map();
+  const mounts = listNextMounts(resolved, config, currentMounts, { imageVolumes: image.volumes, renewsVolumes });
+  return checkForIgnoredData({
     name: declared.name,
     startup,
     readSettings: createNextReader(platform, service, mounts, current, { mayUseHelper: true }),
@@ -46,7 +54,8 @@ export async function checkPlannedStart(
       const mounted = places.filter((place) => place !== null);
       const files = mounted.length > 0 ? await platform.openFiles?.() : undefined;
       const entries = await files?.readInStorage(image, mounted, maxReadBytes);
-      return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
+      // `entries` has one entry for each of `mounted`, and the result needs one for each of `paths`.
+      return places.map((place) => (place === null ? null : (entries?.[mounted.indexOf(place)] ?? null)));
     },
   });
 }

@@ -39,7 +39,7 @@ import { findTakenPorts } from './taken-ports.ts';
 import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
 import { describeOmitted, findUninspectedBlockers, listChangedServices } from './uninspected.ts';
 
-/** A plan with what it takes to apply it. Unlike the plan, it holds secrets. */
+/** A plan, together with everything that is needed to apply it. Unlike the plan, it holds secrets. */
 export type PreparedChange = {
   readonly plan: PrintablePlan;
   readonly request: ProjectRequest;
@@ -56,6 +56,7 @@ export type PreparedChange = {
 /** The answers of `docker compose config`, which depend on nothing but the files. */
 type Readings = Map<string, Promise<SubprocessResult>>;
 
+/** Returns an engine that runs each Compose command only once. Dry runs are not cached, as they depend on the containers. */
 const reuseReadings = (engine: ProjectEngine, readings: Readings): ProjectEngine => ({
   ...engine,
   run(argv, options) {
@@ -68,8 +69,8 @@ const reuseReadings = (engine: ProjectEngine, readings: Readings): ProjectEngine
 });
 
 /**
- * `listed` saves a request if the caller has just listed the engine's containers, and `readings` saves Compose's work if
- * no file has changed since an earlier plan. @throws StackError
+ * Plans a request. Pass `listed` if you have just listed the engine's containers, and the `readings` of an earlier plan if
+ * no file has changed since. Both only save time. @throws StackError
  */
 export async function prepareChange(
   engine: ProjectEngine,
@@ -119,22 +120,23 @@ export async function prepareChange(
     ),
     planProjectChange(toFacts(new Map()), request, dryRun),
   ]);
+  // The order of a start depends on which members start, so the plan is made once without it, and then again with it.
   const unordered = await planProjectChange(toFacts(differences), request, dryRun);
   const order = await orderPlannedStart({ engine, services, containers: all, plan: unordered }, request);
   const facts = { ...toFacts(differences), order };
   const plan = await planProjectChange(facts, request, dryRun);
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
-  const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
-  const names = await findTakenNames(plan, services, all);
+  const dataInUse = await findDataInUse(engine.platform, starting, all, launch.orphans);
+  const takenNames = await findTakenNames(plan, services, all);
   const start = { ...plan, services, containers: all, networks: recovery.networks };
   const leaving = planDepartures(launch, request, start);
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
     ...findTakenSubnets(start),
-    ...names.blockers,
+    ...takenNames.blockers,
     ...plan.blockers,
-    ...sharing.blockers,
+    ...dataInUse.blockers,
     ...findTakenAddresses(start),
     ...(await findTakenPorts(engine, plan, services, all)),
     ...leaving.blockers,
@@ -145,16 +147,16 @@ export async function prepareChange(
       ...plan,
       ...leaving,
       effects: [
-        ...names.warnings,
-        ...sharing.doubts,
+        ...takenNames.warnings,
+        ...dataInUse.doubts,
         ...plan.effects,
         ...leaving.effects,
         ...describeOmitted(engine.platform),
       ],
       blockers,
       commands,
-      sharesNetwork: names.warnings.length > 0,
-      mayShareData: sharing.doubts.length > 0,
+      sharesNetwork: takenNames.warnings.length > 0,
+      mayShareData: dataInUse.doubts.length > 0,
     },
     request,
     facts,
@@ -200,7 +202,7 @@ function describeProject(
   };
 }
 
-/** @throws StackError `usage` for a name that no file defines */
+/** Returns a profile that enables each of the named services. @throws StackError `usage` for a name that no file defines */
 function listProfilesOfServices({ project, services }: ProjectLaunch, names: readonly string[]): readonly string[] {
   const declared = services.map((service) => service.declared);
   return names.flatMap((name) => {
@@ -214,6 +216,7 @@ function listProfilesOfServices({ project, services }: ProjectLaunch, names: rea
   });
 }
 
+/** Returns a function that runs a call with `--dry-run`, and caches the answer. */
 export function createDryRun(engine: ProjectEngine, inputs: readonly ComposeInput[]): DryRun {
   const answers = new Map<string, Promise<DryRunAnswer>>();
   const ask: DryRun = async (call) => {

@@ -1,4 +1,7 @@
-/** Asks Compose's dry run what commands would do, to find the plainest that respect the exceptions in select.ts. */
+/**
+ * Chooses the Compose commands that create a plan's containers. It tries them with `--dry-run`, the simplest first, and
+ * takes those that change no service which `select.ts` leaves out.
+ */
 import { formatList } from '../../base/format.ts';
 import { type ComposeSteps, parseComposeSteps } from '../../platform/compose/project/dry-run.ts';
 import {
@@ -18,7 +21,7 @@ import type { Blocker, ComposeCall, ProjectFacts, ServiceFacts } from './types.t
 export type DryRunAnswer = { readonly hasSucceeded: boolean; readonly output: string };
 export type DryRun = (call: ComposeCall) => Promise<DryRunAnswer>;
 
-/** `steps` is null if Compose cannot say. */
+/** A call with the result of its dry run. `steps` is what Compose would do; null if no dry run could tell. */
 export type Preview = {
   readonly call: ComposeCall;
   readonly steps: ComposeSteps | null;
@@ -26,7 +29,7 @@ export type Preview = {
 };
 
 /** Before 2.18, there is no dry run. Until 2.37.3, it fails to copy a secret or a config (pkg/api/dryrunclient.go). */
-const defectPattern = /unknown flag: --dry-run|Could not find the file \/ in container/;
+const dryRunDefectPattern = /unknown flag: --dry-run|Could not find the file \/ in container/;
 /** Since 2.35.1, a dry run may need the new image, and then answers only after the pull. */
 const missingImagePattern = /no such image/i;
 
@@ -39,7 +42,7 @@ async function previewCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Pro
   const { hasSucceeded, output } = await dryRun(call);
   const steps = parseComposeSteps(output);
   const problem = findSideEffect(draft, steps);
-  const cannotSay = defectPattern.test(output) || (!draft.request.hasImages && missingImagePattern.test(output));
+  const cannotSay = dryRunDefectPattern.test(output) || (!draft.request.hasImages && missingImagePattern.test(output));
   if (!hasSucceeded && cannotSay) return { call, steps: null, blocker: null };
   if (problem !== null) return { call, steps, blocker: { code: 'precondition.side-effect', message: problem } };
   if (hasSucceeded) return { call, steps, blocker: null };
@@ -48,11 +51,12 @@ async function previewCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Pro
   return { call, steps, blocker: { code: 'rejected.command-failed', message } };
 }
 
+/** Tries one plain `up`, then calls that name each service, and last those calls with `--no-deps`. */
 export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<readonly Preview[]> {
   const { facts, request, selection } = draft;
   const plainCall = writePlainCall(draft);
   let plain = plainCall && (await previewCall(draft, plainCall, dryRun));
-  // Compose moves only the containers of its call to a network that it replaces, so that must have them all.
+  // If Compose replaces a network, it connects only the call's services to the new one. The call must then name them all.
   if (plain?.steps?.deletedResources.length && request.services === null && request.replaces === 'changed') {
     const all = facts.services.filter((service) => exists(service) || selection.open.has(service));
     plain = await previewCall(draft, createUpCall(draft, [], all), dryRun);
@@ -65,24 +69,28 @@ export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<re
     const isSafe = preview.blocker === null && !others.some((service) => mayChange(draft, service, preview));
     return isSafe || isIsolated(call) ? preview : previewCall(draft, isolate(call), dryRun);
   });
-  // Any `up` would meet a changed network or an invalid project.
-  const isHopeless =
+  // A changed network or an invalid project would block any `up`, so it is reported even if no explicit call is needed.
+  const blocksAnyUp =
     plain?.blocker && (plain.blocker.code !== 'precondition.side-effect' || plain.steps?.deletedResources.length);
-  return plain && isHopeless && previews.length === 0 ? [plain] : Promise.all(previews);
+  return plain && blocksAnyUp && previews.length === 0 ? [plain] : Promise.all(previews);
 }
 
-/** Whether the plain call replaces all that it must. Without a dry run, it passes only if another follows the pull. */
+/**
+ * Whether the plain call replaces every container that it must. If its dry run could not tell, the call is accepted only
+ * if images are fetched first, because the plan is then made and checked again.
+ */
 function isComplete(draft: Draft, { steps }: Preview): boolean {
   if (steps === null) return listImageCalls(draft).length > 0;
 
-  // Compose decides by its hashes, except that `--no-recreate` skips a job, and versions before 2.32 a renamed volume.
+  // Compose's own decision is trusted, except in two cases: with `--no-recreate` it does not replace a changed job, and
+  // before 2.32 it overlooks a renamed volume.
   const isRequired = ({ differences }: ServiceFacts): boolean =>
     draft.request.replaces === 'none' || differences.some(({ kind }) => kind === 'mount');
   const required = [...draft.selection.replaced].filter(isRequired);
   return required.every(({ containers }) => containers.some(({ name }) => steps.replaced.includes(name)));
 }
 
-/** Whether a call changes a dependency that it does not name. */
+/** Whether a call may change this dependency, which it does not name. Without a dry run, any doubt counts. */
 function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, { call, steps }: Preview): boolean {
   if (steps !== null) {
     const changed = [...steps.created, ...steps.replaced, ...steps.removed];
@@ -150,7 +158,7 @@ function findSideEffect(draft: Draft, steps: ComposeSteps): string | null {
   return `Compose would also change ${formatList(unplanned)}; apply all changes of the files, or run docker compose yourself`;
 }
 
-/** With COMPOSE_COMPATIBILITY, the parts of a name are joined by underscores. */
+/** Whether a container, existing or new, is the service's. COMPOSE_COMPATIBILITY joins a name's parts with underscores. */
 export function belongsTo(facts: ProjectFacts, service: ServiceFacts, container: string): boolean {
   if (container === service.containerName || service.containers.some(({ name }) => name === container)) return true;
   const stem = container.replace(/[-_]\d+$/, '');

@@ -40,8 +40,8 @@ const settleMs = { first: 1_000, afterCrash: 5_000 };
 const maxRestarts = 7;
 /** Twice the default interval of a health check, and the longest delay of a restart policy. */
 const recoveryMs = 65_000;
-/** A program that has only logged an error may be trying again. */
-const closedPortMs = { explained: 1_000, afterError: 15_000 };
+/** How long a service may fail to serve. It gets longer if it has only logged an error, because it may be trying again. */
+const closedPortMs = { withKnownCause: 1_000, afterError: 15_000 };
 const logLineCount = 8;
 
 /** The role is left out, because a job may use a server's image, and must not be judged as that server. */
@@ -52,6 +52,7 @@ function toService(details: ContainerDetails, isJob = false): ObservedService {
 
 const findProblem = ({ remarks }: ServiceJudgement) => remarks.find(({ level }) => level !== 'ok');
 
+/** Whether the container is an unhealthy member that this wait ignores, because the cluster's verdict will judge it. */
 const isLeftToCluster = ({ container }: JudgedService, awaited: AwaitedContainer | undefined): boolean =>
   awaited?.isJudgedByCluster === true && container.state === 'running' && container.health === 'unhealthy';
 
@@ -63,14 +64,15 @@ function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
   if (container.state === 'exited') return true;
   if (state !== 'failing') return false;
   if (problem.code === 'containers.not-serving')
-    return failingMs >= (isExplained(service) ? closedPortMs.explained : closedPortMs.afterError);
+    return failingMs >= (hasKnownCause(service) ? closedPortMs.withKnownCause : closedPortMs.afterError);
   if (container.state === 'restarting') return container.restarts >= maxRestarts || failingMs > recoveryMs;
   if (container.state !== 'running' || container.health === 'unhealthy') return true;
   // The present run of a crash loop may be the one that lasts, so a slow loop is given up just after a crash.
   return failingMs > recoveryMs && (observed?.uptimeMs ?? 0) < settleMs.afterCrash;
 }
 
-const isExplained = (service: JudgedService): boolean =>
+/** Whether the failure has a known fix, or the log shows a crash. The program is then not expected to recover. */
+const hasKnownCause = (service: JudgedService): boolean =>
   findProblem(service)?.fix !== undefined || service.observed?.log?.phase === 'crashed';
 
 function isReady({ container, state }: JudgedService, now: number): boolean {
@@ -105,14 +107,18 @@ export async function assertNoneFailed(platform: Platform, containers: readonly 
   }
 }
 
+/** Judges the awaited containers in each round of one wait, and remembers since when each has been failing. */
 class ReadinessCheck {
   readonly #platform: Platform;
   readonly #observer = new ServiceObserver();
   readonly #startedAt = performance.now();
+  /** By container id, in monotonic ms. */
   readonly #failingSince = new Map<string, number>();
   readonly #acceptsClosedPorts: AcceptanceCheck;
-  #isAccepting = false;
+  /** The project accepts services that do not serve, so their ports and logs are no longer observed. */
+  #areClosedPortsAccepted = false;
   #sampler: UsageSampler | undefined;
+  /** The containers that were still starting in the last round, and whose CPU usage the next round samples. */
   #startingIds: readonly string[] = [];
 
   constructor(platform: Platform, acceptsClosedPorts: AcceptanceCheck) {
@@ -120,7 +126,10 @@ class ReadinessCheck {
     this.#platform = platform;
   }
 
-  /** Returns the services in the given order. @throws StackError if one has failed or disappeared */
+  /**
+   * Returns the services in the given order. The scope `all` observes each one afresh, and `due` only those that may
+   * have changed. @throws StackError if one has failed or disappeared
+   */
   async judge(awaited: readonly AwaitedContainer[], scope: 'all' | 'due'): Promise<readonly JudgedService[]> {
     const services = await this.#addUsage(await Promise.all(awaited.map((container) => this.#inspect(container))));
     // Running members are left out, because their system's probe checks them.
@@ -128,7 +137,7 @@ class ReadinessCheck {
       ({ container, details }) =>
         container.state !== 'running' || isApplication({ role: recogniseContainerRole(details) }),
     );
-    await this.#observer.observe(this.#platform, this.#isAccepting ? [] : observable, scope);
+    await this.#observer.observe(this.#platform, this.#areClosedPortsAccepted ? [] : observable, scope);
     const observations = new Map(this.#observer.list().map((observed) => [observed.id, observed]));
     const judged = services
       .map((service) => ({ ...service, observed: observations.get(service.container.id) }))
@@ -144,8 +153,8 @@ class ReadinessCheck {
     );
     if (failed === undefined) return judged;
     if (findProblem(failed)?.code === 'containers.not-serving') {
-      this.#isAccepting = await this.#acceptsClosedPorts();
-      if (this.#isAccepting) return this.judge(awaited, scope);
+      this.#areClosedPortsAccepted = await this.#acceptsClosedPorts();
+      if (this.#areClosedPortsAccepted) return this.judge(awaited, scope);
     }
     throw await createFailure(this.#platform, failed);
   }
@@ -178,6 +187,7 @@ class ReadinessCheck {
     });
   }
 
+  /** Updates the time since which the service has been failing, and returns whether to give up on it. */
   #hasFailed(
     service: JudgedService,
     { mayRecover, isAnyStarting }: Readonly<Record<'mayRecover' | 'isAnyStarting', boolean>>,
@@ -185,12 +195,13 @@ class ReadinessCheck {
     const { id, state } = service.container;
     const now = performance.now();
     const since = this.#failingSince.get(id) ?? now;
+    // A service that does not serve may be waiting for one that is still starting, so that time does not count.
     const mayBeWaiting =
-      isAnyStarting && findProblem(service)?.code === 'containers.not-serving' && !isExplained(service);
+      isAnyStarting && findProblem(service)?.code === 'containers.not-serving' && !hasKnownCause(service);
     if (service.state === 'failing' && !mayBeWaiting) this.#failingSince.set(id, since);
     else this.#failingSince.delete(id);
 
-    const isRetried = state !== 'exited' && !isExplained(service);
+    const isRetried = state !== 'exited' && !hasKnownCause(service);
     if (mayRecover && isRetried && now - this.#startedAt < recoveryMs) return false;
     return hasFailedForGood(service, now - since);
   }
@@ -208,12 +219,14 @@ export async function waitForContainers(
   const { ms: skewMs } = await platform.skew();
   const check = new ReadinessCheck(platform, acceptsClosedPorts);
 
+  // A round judges only the `pending` containers. The wait ends when a round over all of `awaited` finds them ready.
   for (let pending = awaited; ; ) {
-    const judged = await check.judge(pending, pending === awaited ? 'all' : 'due');
-    const own = judged.filter((service, index) => !isLeftToCluster(service, pending[index]));
-    const unready = own.filter((service) => !isReady(service, Date.now() + skewMs));
-    if (unready.length === 0 && pending === awaited) {
-      for (const text of check.listNotes(own)) note(text);
+    const isFullRound = pending === awaited;
+    const judged = await check.judge(pending, isFullRound ? 'all' : 'due');
+    const judgedHere = judged.filter((service, index) => !isLeftToCluster(service, pending[index]));
+    const unready = judgedHere.filter((service) => !isReady(service, Date.now() + skewMs));
+    if (unready.length === 0 && isFullRound) {
+      for (const text of check.listNotes(judgedHere)) note(text);
       return;
     }
     if (unready.length === 0) {

@@ -22,7 +22,7 @@ import { describeToGuard } from './guard.ts';
 import type { PreparedChange } from './prepare.ts';
 import { waitForContainers } from './readiness.ts';
 import { createPlanStore, prepareForTargets, toExecution } from './run-action.ts';
-import { findQuestion, listVariants } from './variants.ts';
+import { findQuestion, listOptionChoices } from './variants.ts';
 
 type Replacements = ReadonlyMap<ActionTarget, PreparedChange>;
 
@@ -83,7 +83,7 @@ export async function previewReplacement(context: ActionContext, builds: boolean
   const choices = preview.choices.map((choice) =>
     builds ? { ...choice, label: choice.label.replace('recreate', 'rebuild') } : choice,
   );
-  choices.push(...listVariants([...replacements.values()], context.input));
+  choices.push(...listOptionChoices([...replacements.values()], context.input));
 
   // A switchover cannot help members that all go down together, so Enter does not confirm that.
   const replacesSeveralMembers = planned.some(
@@ -106,6 +106,8 @@ export async function runReplacement(running: ActionRunContext, builds: boolean)
   const replacements = await plans.get(running, builds);
   const targets = await orderForShutdown({ ...running, targets: [...replacements.keys()] });
   const execution = toExecution(running);
+  // `executeChanges` makes all images first. Each replacement then runs as a container operation, which adds the
+  // switchover before it and the wait for the member after it.
   const around = (index: number, apply: () => Promise<void>): Promise<string> =>
     runContainerOperation(toOperation(replacements, builds, apply), {
       ...running,

@@ -1,3 +1,4 @@
+/** Previews and runs the screen's actions that apply one Compose plan, such as "Start service" and "Apply changes". */
 import { formatList } from '../../base/format.ts';
 import type { StackChange } from '../../model/guard.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
@@ -12,13 +13,14 @@ import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
 import type { ProjectRequest } from './types.ts';
-import { findQuestion, listVariants, parseVariant } from './variants.ts';
+import { findQuestion, listOptionChoices, parseChosenOptions } from './variants.ts';
 
 type Request = Omit<ProjectRequest, 'services'>;
 
 /**
- * Returns a store for the plan of each dialog, which its array of targets identifies. The guard and the run then get
- * the very plan that the last preview showed, and Compose is asked only once.
+ * Returns a store for the plan of each open dialog. A preview calls `renew`, which makes a new plan. The guard and the run
+ * call `get`, so they see the very plan that the last preview showed, and Compose is asked only once. A dialog is
+ * identified by its array of targets, which is the same object in all these calls.
  */
 export function createPlanStore<Argument, Plan>(
   makePlan: (context: ActionContext, argument: Argument) => Promise<Plan>,
@@ -47,7 +49,7 @@ export async function prepareForTargets(
   const change = await prepareChange(
     dependencies.engine,
     project,
-    { ...request, ...parseVariant(input), services, files },
+    { ...request, ...parseChosenOptions(input), services, files },
     containers,
   );
   const blockers = [...findUnpreparedStack(change), ...change.plan.blockers];
@@ -63,13 +65,11 @@ export async function previewChange(context: ActionContext, request: Request, la
   if (question !== null) return question;
   if (blockers[0] !== undefined) return refusedPreview(blockers[0].message);
 
-  const variants = listVariants([change], context.input);
+  const optionChoices = listOptionChoices([change], context.input);
   if (calls.length === 0) {
-    const first =
-      (change.request.origins ?? change.request.jobs) === undefined
-        ? { ...cancelChoice, label: 'close' }
-        : { id: 'go', label: 'remember the answer' };
-    const choices = [first, ...variants];
+    const hasAnswer = (change.request.origins ?? change.request.jobs) !== undefined;
+    const first = hasAnswer ? { id: 'go', label: 'remember the answer' } : { ...cancelChoice, label: 'close' };
+    const choices = [first, ...optionChoices];
     return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
   }
   return createActionPreview({
@@ -77,7 +77,7 @@ export async function previewChange(context: ActionContext, request: Request, la
     losses,
     table,
     commands: change.plan.commands,
-    choices: [{ id: 'go', label }, ...variants],
+    choices: [{ id: 'go', label }, ...optionChoices],
   });
 }
 

@@ -48,6 +48,7 @@ export const isUp = ({ containers }: ServiceFacts): boolean => containers.some(i
 export const exists = ({ containers }: ServiceFacts): boolean => containers.length > 0;
 export const isEnabled = ({ profiles }: ServiceFacts, active: readonly string[]): boolean =>
   profiles.length === 0 || profiles.some((profile) => active.includes(profile));
+/** A job has *ended* if all its containers have exited, and has *finished* if they all did so with status 0. */
 const hasEnded = (service: ServiceFacts): boolean =>
   service.isJob && exists(service) && service.containers.every(({ state }) => state === 'exited');
 const runsAlways = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'always';
@@ -59,6 +60,7 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const targets = facts.services.filter(
     (service) => request.services?.includes(service.name) ?? isInProject(facts, service),
   );
+  // Compose alone would not include a service whose profile is off, even if it has a container.
   const isComposeTarget = (service: ServiceFacts): boolean =>
     request.services?.includes(service.name) ?? isEnabled(service, facts.profiles);
   const isRepeated = (service: ServiceFacts): boolean =>
@@ -69,18 +71,18 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
 
   const wanted = targets.filter((service) => !isDone(service));
-  const awaited = dependenciesOf(wanted);
+  const dependencies = dependenciesOf(wanted);
+  // A job that is done is not run again, unless it has failed and a wanted service waits for it.
   const isKept = (service: ServiceFacts): boolean =>
-    isDone(service) && (hasFinished(service) || !awaited.includes(service));
-  const scope = [...new Set([...targets, ...awaited.filter((service) => service.isJob || !isUp(service))])];
-  const replaced = selectReplaced(
-    facts,
-    request,
-    targets,
-    scope.filter((service) => !isKept(service) || (awaited.includes(service) && !isDeclined(service))),
+    isDone(service) && (hasFinished(service) || !dependencies.includes(service));
+  const scope = [...new Set([...targets, ...dependencies.filter((service) => service.isJob || !isUp(service))])];
+  // A finished job is replaced, and so runs again, only if a service waits for it and the user has not declined that.
+  const replaceable = scope.filter(
+    (service) => !isKept(service) || (dependencies.includes(service) && !isDeclined(service)),
   );
+  const replaced = selectReplaced(facts, request, targets, replaceable);
 
-  const awaitedJobs = awaited.filter(isKept);
+  const awaitedJobs = dependencies.filter(isKept);
   // A job runs again after a job that it depends on, which may undo its work, as a reset does with a seed's.
   const followsJob = (job: ServiceFacts): boolean =>
     dependenciesOf([job]).some(
@@ -144,20 +146,26 @@ function createDependencyFinder({ services, profiles }: ProjectFacts): Selection
   };
 }
 
+/**
+ * Whether a stopped service starts with `starts: 'new'`, which otherwise leaves it stopped. It does if it is new, if it is a
+ * job that always runs, or if a replacement may cure the crash that has stopped it or has kept it from ever starting.
+ */
 function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
+  // A status of 128 or more means that a signal has ended the container, as after `docker stop`.
   const hasCrashed = ({ containers }: ServiceFacts): boolean =>
     containers.some(({ exitCode }) => exitCode !== null && exitCode > 0 && exitCode < 128);
   const isHeldUp = service.containers.some(({ state }) => state === 'created') && [...replaced].some(hasCrashed);
   return service.isNew || runsAlways(service) || isHeldUp || (replaced.has(service) && hasCrashed(service));
 }
 
+/** Returns the `candidates` that are forced or outdated, and the services that must be replaced along with those. */
 function selectReplaced(
   facts: ProjectFacts,
   { replaces, renewsVolumes }: ProjectRequest,
   targets: readonly ServiceFacts[],
   candidates: readonly ServiceFacts[],
 ): Services {
-  // The versions that replace dependents are also those in which `--renew-anon-volumes` replaces nothing by itself.
+  // In the versions of Compose that replace dependents, `--renew-anon-volumes` replaces nothing by itself.
   const forces = replaces === 'all' || (renewsVolumes === true && !facts.replacesDependents);
   const isForced = (service: ServiceFacts): boolean => forces && targets.includes(service);
   // A changed job that has ended is replaced even with `replaces: 'none'`, so that new code meets no old migration.

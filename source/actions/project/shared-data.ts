@@ -33,6 +33,7 @@ import { createNextReader, predictStartup } from './next-container.ts';
 import { isAlive } from './select.ts';
 import type { Blocker } from './types.ts';
 
+/** A container, running or planned, and where it keeps its data. A *holder* is one that is running now. */
 type DataUser = {
   readonly name: string;
   readonly mounts: Mounts;
@@ -47,6 +48,7 @@ type DataUser = {
 
 function toDataUser(name: string, startup: Startup, mounts: Mounts, setup: DataSetup | null): DataUser {
   const declared = needsOwnDirectory(startup) ? findDataDirectory(startup) : null;
+  // Some servers, such as Redis, can share a directory as long as they write different files.
   const mayShare = setup !== null && findSystemRules(startup)?.askSetup !== undefined;
   const directory = setup?.isCertain || mayShare ? (setup.directory ?? declared) : declared;
   // A path with a variable, such as $HOSTNAME, may be another directory in each container, so it has no known place.
@@ -65,7 +67,10 @@ async function predictDataUser(platform: Platform, service: ResolvedLaunchServic
   return toDataUser(declared.name, startup, mounts, setup);
 }
 
-/** The file of a running server may have been edited, so the server is asked, but only within the user's `project`. */
+/**
+ * Finds where a running server keeps its data. Its configuration file may have been edited since it started, so the server
+ * itself is asked, but only if it belongs to the user's `project`.
+ */
 async function readRunningSetup(
   platform: Platform,
   details: ContainerDetails,
@@ -99,6 +104,7 @@ function listPossiblePlaces({ place, files, mounts }: DataUser): readonly Place[
 /** Whether one server is known to write what the other loads. */
 function haveSameData({ place, files }: DataUser, other: DataUser): boolean {
   if (!isSamePlace(place, other.place) || files === 'unknown' || other.files === 'unknown') return false;
+  // Without `files`, a server needs the whole directory. Otherwise the first file is the one that it loads.
   if (files === undefined || other.files === undefined) return files === other.files;
   return files.includes(other.files[0] ?? '') || other.files.includes(files[0] ?? '');
 }
@@ -106,6 +112,7 @@ function haveSameData({ place, files }: DataUser, other: DataUser): boolean {
 /** A replica saves the same keys as its master. Any replica counts, as it may reach `other` under an alias. */
 const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.isReplica || other.isReplica);
 
+/** Returns a warning if two servers can reach the same mount, and the files of at least one of them are unknown. */
 function describeDoubt(user: DataUser, other: DataUser): string | null {
   const files = [user.files, other.files];
   if (!files.includes('unknown') || !files.every((names) => names?.length)) return null;
@@ -192,8 +199,9 @@ async function readHolders(
 }
 
 /**
- * `all` has the containers of every project, and `orphans` those of this one that its files no longer define. `doubts`
- * are sentences for the plan.
+ * Compares the data of each `starting` service with that of the running containers, of the other starting services, and of
+ * its own replicas. `all` has the containers of every project, and `orphans` those of this one that its files no longer
+ * define. `doubts` are sentences for the plan.
  */
 export async function findDataInUse(
   platform: Platform,
@@ -224,6 +232,7 @@ export async function findDataInUse(
       });
     }
     const addsReplicas = service.declared.scale > Math.max(1, service.containers.length);
+    // Comparing the service with itself tells whether two of its replicas would write the same files.
     if (addsReplicas && user.place !== null && haveSameData(user, user)) {
       const problem = `replicas of ${user.name}: all keep their data in ${formatPlace(user.place)}`;
       conflicts.push({ problem, hint: 'make each a service with its own volume', isTolerated: user.isReplica });

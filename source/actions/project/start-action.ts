@@ -13,7 +13,7 @@ import { openEngineInstaller } from '../../platform/providers.ts';
 import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
-import { describeReturn, orderContainers, startInOrder } from '../start-in-order.ts';
+import { describeResumeToGuard, orderContainers, startInOrder } from '../start-in-order.ts';
 import { defaultIncludedProfile } from './included/checks.ts';
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore, listStackChanges, previewChange, runChange } from './run-action.ts';
@@ -26,6 +26,7 @@ type Start =
   | { readonly kind: 'included'; readonly project: ComposeProject }
   | { readonly kind: 'containers'; readonly rows: readonly ContainerRow[]; readonly reason: string };
 
+/** Decides, once for each dialog, which of the three kinds of start applies. */
 const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Promise<Start> => {
   const existing = stackState.report.containers.filter(({ state }) => state !== 'missing');
   const stopped = existing.filter(({ state }) => ['exited', 'created', 'dead'].includes(state));
@@ -43,6 +44,7 @@ const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Pr
   }
 });
 
+/** Begins the id of a choice that only selects another Compose file. The file's path follows. */
 const fileChoicePrefix = 'file:';
 /** A limit is needed, because the dialog's choices do not scroll. */
 const maxOfferedFiles = 6;
@@ -51,7 +53,7 @@ const maxOfferedFiles = 6;
 export async function listStartChanges(context: ActionContext, choice: string): Promise<readonly StackChange[]> {
   if (choice.startsWith(fileChoicePrefix)) return [];
   const start = await starts.get(context, null);
-  if (start.kind === 'containers') return describeReturn(context.dependencies, 'start', listNames(start.rows));
+  if (start.kind === 'containers') return describeResumeToGuard(context.dependencies, 'start', listNames(start.rows));
   return start.kind === 'project' ? listStackChanges(context, request) : [];
 }
 

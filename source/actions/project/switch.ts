@@ -53,7 +53,10 @@ export async function executeSwitch(
   }
 }
 
-/** Call it before and after a removal, because a watcher must know that a profile is off before its containers go. */
+/**
+ * Stores which profiles are active. Call it both before and after a removal, because a screen that watches the stack must
+ * know that a profile is off before its containers disappear.
+ */
 export async function rememberProfiles(
   engine: ProjectEngine,
   project: ComposeProject,
@@ -103,7 +106,7 @@ function keepShellValues({ engine, launch }: PreparedChange, removed: readonly D
   };
 }
 
-/** Removes what the plan has created, and only the new profiles have. */
+/** Removes the services that the failed plan has created, and that the previous profiles do not have. */
 async function removeAddedServices({ engine, launch, plan }: PreparedChange, execution: Execution): Promise<void> {
   const { platform } = engine;
   const { project, profiles } = launch;

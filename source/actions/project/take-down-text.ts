@@ -8,7 +8,7 @@ import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { splitForSentences } from './describe.ts';
 
-/** The engine's order varies, and a changed preview needs another confirmation. */
+/** Sorts the names, because the engine's order varies, and a changed preview would need another confirmation. */
 export const listNames = (containers: readonly ContainerSummary[]): readonly string[] =>
   containers.map(({ container }) => container.name).sort();
 
@@ -45,7 +45,7 @@ export function tabulateContainers(
   return { rows, sentences: describeContainers(containers, orphans) };
 }
 
-/** A worktree's project may have the same name. */
+/** Says from which folder the containers were started, because a project in another Git worktree may have the same name. */
 export function describeFolders(containers: readonly ContainerDetails[]): readonly string[] {
   const byFolder = Map.groupBy(containers, ({ origin }) => origin.folder);
   if (byFolder.size > 1) return [...byFolder].map(([path, group]) => `${formatNames(group)} came from ${path}.`).sort();

@@ -1,6 +1,7 @@
 /**
- * Which volumes does a name stand for if the files cannot be used? Compose then deletes all that have the project's
- * label (pkg/compose/down.go). So does paws-top, except for those that some evidence speaks against.
+ * Chooses the volumes that `down --volumes` deletes if the Compose files are broken or gone. Compose then deletes all that
+ * have the project's label (pkg/compose/down.go). So does paws-top, but it spares those that seem to be external, or to
+ * belong to another project of the same name.
  */
 
 import { fallbackOnStackError } from '../../base/errors.ts';
@@ -12,7 +13,7 @@ import { selectProject } from '../../platform/compose/project/select.ts';
 import { openEngineInventory } from '../../platform/providers.ts';
 import { nameIncludedVolumes, type Stack } from './included/take-down.ts';
 
-/** Selects the volumes of a project without containers. The others seem to be a namesake's. @throws StackError */
+/** For a project without containers, picks the volumes of its last start, or of the included stack. @throws StackError */
 export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]): Promise<readonly string[]> {
   const lastStart = readLastStart(stack.engine.env, stack.name);
   if (lastStart !== null)
@@ -26,8 +27,9 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 /** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
 const networksSection = /^networks:.*(?:[\r\n]+[ \t#].*)*/m;
+/** The word `external` outside a comment. Within the section of volumes, any such use counts. */
 const externalWord = /^[^#\n]*\bexternal\b(?!-)/m;
-/** Outside the volumes, the word in a value or a longer name is no key. */
+/** `external` where it looks like a key. In the rest of the file, the word does not count in a value or a longer name. */
 const externalKey = /^(?:[^#\n]*[{,])?[ \t"'-]*external\b(?!-)|^[^#\n]*(?<![\w/-])external["']?(?:\s*[:=]|\s+true)/m;
 
 /** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
@@ -38,6 +40,7 @@ function readDeclarations(text: string): readonly (readonly [string, unknown])[]
   // A wrongly indented `external: true` is valid YAML, and an anchor may be defined outside the section.
   const isDeclaration = ([key, volume]: [string, unknown]): boolean => key !== 'external' && isRecord(volume ?? {});
   const isLegible = entries.length > 0 && entries.every(isDeclaration) && !/^external\s*:/m.test(text);
+  // An external network does not matter, unless its section has an anchor or has swallowed the volumes.
   const relevant = text.replace(networksSection, (networks) => (/&|\bvolumes:/.test(networks) ? networks : ''));
   const mayHaveExternal = externalKey.test(relevant) || externalWord.test(volumesSection.exec(text)?.[0] ?? '');
   return isLegible || !mayHaveExternal ? entries : null;

@@ -65,23 +65,28 @@ type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   readonly allowDataLoss?: boolean;
 };
 
-/** How Compose is run, and what it then makes of the files. */
-type Model = { readonly input: ComposeInput; readonly profiles: readonly string[]; readonly config: ResolvedConfig };
+/** The files, variables and profiles with which Compose is run, and the configuration that it resolves from them. */
+type ComposeSetup = {
+  readonly input: ComposeInput;
+  readonly profiles: readonly string[];
+  readonly config: ResolvedConfig;
+};
 
-type Subject = Stack & {
+/** The project that is taken down, as it was found. */
+type TakeDownSubject = Stack & {
   readonly remover: ResourceRemover;
   /** The containers whose inspection failed. They are removed too, which only `allowDataLoss` permits. */
   readonly uninspected: readonly UninspectedContainer[];
   /** The services of another folder's project that has the same name. They stay. */
   readonly strangers: readonly ListedContainer[];
-  /** How the project was started; null if its files cannot be used. `model` is then null too. */
+  /** How the project was started; null if its files cannot be used. `setup` is then null too. */
   readonly launch: ProjectLaunch | null;
-  readonly model: Model | null;
+  readonly setup: ComposeSetup | null;
   /** Any container or network with the project's label is removed, whether or not Compose would. */
   readonly ownsLabel: boolean;
 };
 
-export type TakeDownPlan = Subject & {
+export type TakeDownPlan = TakeDownSubject & {
   readonly args: readonly string[];
   /** The named volumes that are deleted. */
   readonly volumes: readonly string[];
@@ -95,7 +100,7 @@ export type TakeDownPlan = Subject & {
   readonly warnings: readonly string[];
 };
 
-/** @throws StackError */
+/** Decides what is removed, and words that for the user. It changes nothing. @throws StackError */
 export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
   const all = await retryOnce(() => listAllContainersOn(engine.platform, query.project));
   const failed = selectUninspected(all, query.project);
@@ -111,7 +116,7 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
   const subject = await readSubject(engine, query, all);
   const { containers, uninspected, strangers, launch, name, ownsLabel } = subject;
   const services = containers.filter(({ origin }) => !origin.isOneOff);
-  if (query.services?.length) return planRemoval(subject, services, query.services);
+  if (query.services?.length) return planServiceRemoval(subject, services, query.services);
 
   // Leadership does not matter if the data is being deleted.
   const successors =
@@ -142,7 +147,7 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
     args: [
       'down',
       ...(strangers.length === 0 ? ['--remove-orphans'] : []),
-      ...(data?.leavesToCompose ? ['--volumes'] : []),
+      ...(data?.composeDeletesVolumes ? ['--volumes'] : []),
     ],
     volumes: data?.volumes ?? [],
     successors,
@@ -162,7 +167,7 @@ const describeUninspected = (containers: readonly UninspectedContainer[]): reado
     .map(({ container, failure }) => `Its data may be lost: ${describeFailedInspection(container.name, failure)}.`)
     .sort();
 
-const listRemoved = ({ containers, uninspected }: Subject): readonly ListedContainer[] => [
+const listRemoved = ({ containers, uninspected }: TakeDownSubject): readonly ListedContainer[] => [
   ...containers,
   ...uninspected,
 ];
@@ -185,7 +190,7 @@ async function readSubject(
   engine: ProjectEngine,
   query: TakeDownQuery,
   all: readonly ListedContainer[],
-): Promise<Subject> {
+): Promise<TakeDownSubject> {
   const { env, mayFetch, platform, cli } = engine;
   const listed = all.filter(({ container }) => container.project === query.project);
   const containers = listed.filter(isInspected);
@@ -209,13 +214,13 @@ async function readSubject(
     strangers,
     remover: await openResourceRemover(platform, cli),
     launch,
-    model: launch && (await readIfUsable(() => readModel(engine, launch), query)),
+    setup: launch && (await readIfUsable(() => readComposeSetup(engine, launch), query)),
     ownsLabel,
   };
 }
 
 /** Compose ignores a disabled profile and its volumes, so a profile is enabled for each service with a container. */
-async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model> {
+async function readComposeSetup(engine: ProjectEngine, launch: ProjectLaunch): Promise<ComposeSetup> {
   const input = toRemovalInput(launch);
   const profiles = [...launch.profiles];
   for (const { declared } of launch.services.filter(({ containers }) => containers.length > 0)) {
@@ -229,21 +234,21 @@ async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<
  * it, and a volume that became external keeps it.
  */
 async function planDeletion(
-  subject: Subject,
+  subject: TakeDownSubject,
   query: TakeDownQuery,
-): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'> & { readonly leavesToCompose: boolean }> {
-  const { remover, name, containers, model, ownsLabel } = subject;
+): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'> & { readonly composeDeletesVolumes: boolean }> {
+  const { remover, name, containers, setup, ownsLabel } = subject;
   const labelled = (await remover.list(name)).volumes.toSorted();
   const mounted = containers.flatMap(({ mounts = [] }) => mounts.map((mount) => mount.name ?? ''));
 
   async function select(): Promise<readonly string[]> {
-    const declared = Object.values(model?.config.volumes ?? {}).filter(({ external }) => !external);
+    const declared = Object.values(setup?.config.volumes ?? {}).filter(({ external }) => !external);
     const declaredNames = declared.map((volume) => volume.name ?? '');
     if (ownsLabel) {
       const own = [...(await nameIncludedVolumes(subject)).all, ...declaredNames];
       return labelled.filter((volume) => own.includes(volume));
     }
-    if (model !== null) return remover.findVolumes(declaredNames);
+    if (setup !== null) return remover.findVolumes(declaredNames);
     // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
     if (!hasOnlyProjectName(query) && labelled.length > 0)
       throw new StackError(
@@ -254,31 +259,38 @@ async function planDeletion(
     return query.allowDataLoss ? labelled : selectOwnVolumes(subject, labelled);
   }
   const candidates = await select();
-  const selected = model === null && !ownsLabel ? await omitExternalVolumes(subject, candidates) : candidates;
+  const selected = setup === null && !ownsLabel ? await omitExternalVolumes(subject, candidates) : candidates;
   // Files that were only inferred from a name must not reach a volume that another project has created.
   const volumes = hasOnlyProjectName(query) ? selected.filter((volume) => labelled.includes(volume)) : selected;
-  const leavesToCompose = volumes.length === selected.length;
+  // Compose's `--volumes` would delete all of `selected`, so it is not passed if one of them must stay.
+  const composeDeletesVolumes = volumes.length === selected.length;
   const effects = volumes.length === 0 ? [] : [`Deletes the data in ${formatFullList(volumes)}.`];
-  if (model !== null && leavesToCompose && mounted.some(isAnonymousVolume))
+  if (setup !== null && composeDeletesVolumes && mounted.some(isAnonymousVolume))
     effects.push("Deletes the services' anonymous volumes.");
   if (effects.length === 0 && containers.length > 0) effects.push('Deletes the data inside the containers.');
 
   const kept = labelled.filter((volume) => !volumes.includes(volume));
   const why =
-    model === null
+    setup === null
       ? "which may be external or another project's; Compose cannot read the files that would tell"
       : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
-  return { volumes, effects, leavesToCompose, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
+  return { volumes, effects, composeDeletesVolumes, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
 }
 
-/** @throws StackError `usage` for an unknown service */
-async function planRemoval(project: Subject, all: Containers, names: readonly string[]): Promise<TakeDownPlan> {
+/** Plans the removal of only the named services. @throws StackError `usage` for an unknown service */
+async function planServiceRemoval(
+  project: TakeDownSubject,
+  all: Containers,
+  names: readonly string[],
+): Promise<TakeDownPlan> {
   const declared = project.launch?.services.map((service) => service.declared) ?? [];
   const existing = [...all, ...project.uninspected].map(({ container }) => container.service ?? '');
-  const unknown = names.find((name) => !existing.includes(name) && !declared.some((service) => service.name === name));
-  if (unknown !== undefined && all.length > 0)
-    throw new StackError('usage.unknown-service', `"${project.name}" has no service "${unknown}"`);
+  const unknownName = names.find(
+    (name) => !existing.includes(name) && !declared.some((service) => service.name === name),
+  );
+  if (unknownName !== undefined && all.length > 0)
+    throw new StackError('usage.unknown-service', `"${project.name}" has no service "${unknownName}"`);
 
   const containers = all.filter(({ container }) => names.includes(container.service ?? ''));
   const uninspected = project.uninspected.filter(({ container }) => names.includes(container.service ?? ''));
@@ -302,7 +314,7 @@ async function planRemoval(project: Subject, all: Containers, names: readonly st
     ...project,
     containers,
     uninspected,
-    model: names.every((name) => project.model?.config.services[name] !== undefined) ? project.model : null,
+    setup: names.every((name) => project.setup?.config.services[name] !== undefined) ? project.setup : null,
     args: [...removalArgs, ...names],
     volumes: [],
     successors,
@@ -320,6 +332,7 @@ async function listPeers(leaving: Containers, all: Containers): Promise<Containe
   return all.filter((details) => systems.some((system) => system === recogniseContainerRole(details)));
 }
 
+/** Lists the members that run in every profile, and that can take over from a member that runs only in some. */
 async function findSuccessors(project: ComposeProject, containers: Containers): Promise<readonly string[]> {
   const core = servicesInEveryProfile(project);
   const members = await listPeers(nonCoreContainers(containers, core), containers);
@@ -327,9 +340,9 @@ async function findSuccessors(project: ComposeProject, containers: Containers): 
 }
 
 export function formatCommands(plan: TakeDownPlan): readonly string[] {
-  const { model, args, volumes } = plan;
+  const { setup, args, volumes } = plan;
   const format = (...words: readonly string[]): string => sanitizeLine(['docker', ...words].join(' '));
-  if (model !== null) return [formatComposeCommand(model.input.project, model.profiles, args)];
+  if (setup !== null) return [formatComposeCommand(setup.input.project, setup.profiles, args)];
 
   const names = listNames(listRemoved(plan));
   const commands = names.length === 0 ? [] : [format('stop', ...names), format('rm', ...names)];
@@ -359,13 +372,16 @@ async function removeEverything(plan: TakeDownPlan, options: TakeDownOptions): P
   const hasWork = before.containers.length + before.networks.length + plan.volumes.length > 0;
   if (hasWork) await removeProject(plan, before, options);
   const after = hasWork ? await listResources(plan) : before;
-  // A namesake's volume does not need the included stack's passwords.
+  // The stored passwords go once no volume needs them. A volume of another project with the same name does not.
   const remaining = after.volumes.filter((volume) => !plan.ownsLabel || plan.volumes.includes(volume));
   if (options.volumes && remaining.length === 0) await forgetStack(plan);
   return summariseRemoval(before, after);
 }
 
-/** A `docker run` container inherits the label from an image that Compose has built, so only planned containers count. */
+/**
+ * Lists the project's containers, networks and volumes that exist now. In a user's project, only the planned containers
+ * count, because a `docker run` container inherits the project's label from an image that Compose has built.
+ */
 async function listResources(plan: TakeDownPlan): Promise<ProjectResources> {
   const labelled = await plan.remover.list(plan.name);
   if (plan.ownsLabel) return labelled;
@@ -390,6 +406,7 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
 
   options.signal?.throwIfAborted();
   options.progress.step('down');
+  // The engine removes what Compose has left, but not a network or volume that Compose has spared in a user's project.
   const hasComposeDecided = (await runCompose(plan, options)) && !ownsLabel;
   const left = await listResources(plan);
   const networks = hasComposeDecided ? [] : left.networks;
@@ -426,11 +443,11 @@ async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Pro
  * @throws StackError if it fails, as it does to keep the data when a hook has failed
  */
 async function runCompose(
-  { engine, name, model, args }: TakeDownPlan,
+  { engine, name, setup, args }: TakeDownPlan,
   { progress, signal }: RemovalOptions,
 ): Promise<boolean> {
-  if (model === null) return false;
-  const redact = createInputRedactor(model.input);
+  if (setup === null) return false;
+  const redact = createInputRedactor(setup.input);
   const shown = new Set<string>();
 
   function onLine(line: string): void {
@@ -444,7 +461,7 @@ async function runCompose(
     progress.note(`warning: ${redact(warning)}`);
   }
 
-  const compose = createInputRunner(engine, model.input, model.profiles);
+  const compose = createInputRunner(engine, setup.input, setup.profiles);
   const result = await compose(args, { signal, onLine });
   if (result.exitCode === 0) return true;
   const hint = 'what it has not removed stays; correct the cause, and try again';

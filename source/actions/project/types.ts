@@ -33,7 +33,7 @@ export type ProjectRequest = {
   readonly renewsVolumes?: boolean;
   /** A finished job among `services` runs again. */
   readonly repeatsJobs?: boolean;
-  /** The jobs that the services wait for run again, even if they are unchanged. */
+  /** The jobs that the services wait for run again, even if they are unchanged. `unless-manual` spares the `manual` ones. */
   readonly runsJobs?: boolean | 'unless-manual';
   /** The answers that the user has just given. They are remembered when the plan is applied. */
   readonly jobs?: JobAnswers | undefined;
@@ -44,7 +44,9 @@ export type ProjectRequest = {
    * `includesServers`, the other services outside `profiles` go too, except jobs. By default, none is removed.
    */
   readonly removes?: 'all' | { readonly profiles: readonly string[]; readonly includesServers: boolean };
+  /** What becomes of the values that containers got from an earlier shell. */
   readonly values?: ValueChoice;
+  /** The user's answers on whether a variable's value came from a shell or from the files. */
   readonly origins?: ValueOrigins | undefined;
   readonly files?: FileChoice;
   /** The member that has the newest data, according to the user. */
@@ -137,7 +139,9 @@ export type ProjectFacts = {
   readonly profiles: readonly string[];
   readonly services: readonly ServiceFacts[];
   readonly orphans: readonly string[];
+  /** The active profiles that COMPOSE_PROFILES does not name. */
   readonly profilesByHand: readonly string[];
+  /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */
   readonly droppedProfiles: readonly string[];
   /** What the user should read first: how the files were chosen, and Compose's warnings about them. */
   readonly notices: readonly string[];
@@ -183,6 +187,7 @@ export type ComposeCall = {
   readonly awaits: readonly Pick<ServiceDependency, 'service' | 'condition'>[];
 };
 
+/** `settle` waits between two stages of an ordered start. */
 export type PlanStep =
   | ComposeCall
   | { readonly step: 'reconnect'; readonly reconnections: readonly Reconnection[] }

@@ -1,4 +1,7 @@
-/** The choices of a dialog that lead to another plan. They are what the flags and the questions of `up` are. Pure. */
+/**
+ * Builds the choices of a dialog that run nothing, but reopen it with another plan, such as "build without the cache".
+ * They are the screen's counterpart of the flags and the questions of `paws-top up`. Pure.
+ */
 
 import { formatList } from '../../base/format.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
@@ -10,25 +13,26 @@ import { describeUnclearValue } from './describe.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProjectRequest } from './types.ts';
 
-type Variant = Pick<
+type ChosenOptions = Pick<
   ProjectRequest,
   'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins' | 'leader' | 'jobs'
 >;
 
-/** A dialog's input holds what has been chosen so far. */
-export const parseVariant = (input: string): Variant => JSON.parse(input || '{}');
+/** A dialog's input holds the options and answers that the user has chosen so far, as JSON. */
+export const parseChosenOptions = (input: string): ChosenOptions => JSON.parse(input || '{}');
 
-const createChoice = (id: string, label: string, variant: Variant): ActionChoice => ({
+const createChoice = (id: string, label: string, options: ChosenOptions): ActionChoice => ({
   id,
   label,
-  input: JSON.stringify(variant),
+  input: JSON.stringify(options),
 });
 
-export function listVariants(changes: readonly PreparedChange[], input: string): readonly ActionChoice[] {
+/** Lists the options that would make a difference to these plans. */
+export function listOptionChoices(changes: readonly PreparedChange[], input: string): readonly ActionChoice[] {
   const [first] = changes;
   if (first === undefined) return [];
   const leaders = (first.facts.order?.candidates ?? []).map((leader) =>
-    createChoice(`leader-${leader}`, `keep the data of ${leader} …`, { ...parseVariant(input), leader }),
+    createChoice(`leader-${leader}`, `keep the data of ${leader} …`, { ...parseChosenOptions(input), leader }),
   );
   if (!traitsOf(first.launch.project).hasUserFiles) return leaders;
 
@@ -42,8 +46,8 @@ export function listVariants(changes: readonly PreparedChange[], input: string):
   const hasAnonymousVolume = mounts.some(({ name }) => isAnonymousVolume(name ?? ''));
 
   const choices = [...leaders];
-  const offer = (id: string, label: string, added: Variant) =>
-    choices.push(createChoice(id, label, { ...parseVariant(input), ...added }));
+  const offer = (id: string, label: string, added: ChosenOptions) =>
+    choices.push(createChoice(id, label, { ...parseChosenOptions(input), ...added }));
   if (jobs.length > 0) offer('run-jobs', `also run ${formatList(jobs)} (J) …`, { runsJobs: true });
   if (builds && !skipsCache) offer('no-cache', 'build without the cache …', { skipsCache: true });
   if (replaces !== 'none' && hasRegistryImage && !pull) offer('pull', 'pull newer images …', { pull: 'always' });
@@ -55,20 +59,20 @@ export function listVariants(changes: readonly PreparedChange[], input: string):
 /** Returns the question that must be answered before there is a plan; null if there is none. */
 export function findQuestion(changes: readonly PreparedChange[], input: string): ActionPreview | null {
   const change = changes.find(({ plan }) => plan.unclearVariables.length > 0);
-  const name = change?.plan.unclearVariables[0];
-  const chosen = parseVariant(input);
+  const variable = change?.plan.unclearVariables[0];
+  const chosen = parseChosenOptions(input);
   const [job] = changes.flatMap(({ plan }) => plan.unansweredJobs);
-  if (change === undefined || name === undefined) return job === undefined ? null : previewJobQuestion(job, chosen);
+  if (change === undefined || variable === undefined) return job === undefined ? null : previewJobQuestion(job, chosen);
 
   const answer = (origin: 'shell' | 'file', label: string): ActionChoice =>
-    createChoice(`from-${origin}`, label, { ...chosen, origins: { ...chosen.origins, [name]: origin } });
+    createChoice(`from-${origin}`, label, { ...chosen, origins: { ...chosen.origins, [variable]: origin } });
   return createActionPreview({
-    effects: [describeUnclearValue(change.facts, name)],
+    effects: [describeUnclearValue(change.facts, variable)],
     isQuestion: true,
     commands: [],
     choices: [
-      answer('shell', `keep the container's value of ${name} …`),
-      answer('file', `use the files' value of ${name} …`),
+      answer('shell', `keep the container's value of ${variable} …`),
+      answer('file', `use the files' value of ${variable} …`),
     ],
   });
 }

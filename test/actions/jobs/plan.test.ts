@@ -4,7 +4,7 @@ import { isHarmlessStart } from '../../../source/actions/project/consent.ts';
 import { planProjectChange } from '../../../source/actions/project/plan.ts';
 import type { PreparedChange } from '../../../source/actions/project/prepare.ts';
 import type { ProjectRequest, ServiceFacts } from '../../../source/actions/project/types.ts';
-import { findQuestion, parseVariant } from '../../../source/actions/project/variants.ts';
+import { findQuestion, parseChosenOptions } from '../../../source/actions/project/variants.ts';
 import { projectWith, serviceWith } from '../project/facts.ts';
 
 type Facts = Partial<ServiceFacts>;
@@ -92,8 +92,8 @@ test('a job that always runs needs no consent, unlike one that is repeated on re
 test("the dialog asks about one job at a time, offers Compose's way first, and keeps the earlier choices", async () => {
   const question = findQuestion([await prepare(shop({}))], JSON.stringify({ skipsCache: true }));
   const [first] = question?.choices ?? [];
-  const { choices } = previewJobQuestion('seed', parseVariant(first?.input ?? ''));
-  expect(choices.map(({ input = '' }) => parseVariant(input))).toEqual([
+  const { choices } = previewJobQuestion('seed', parseChosenOptions(first?.input ?? ''));
+  expect(choices.map(({ input = '' }) => parseChosenOptions(input))).toEqual([
     { skipsCache: true, jobs: { migrate: 'always', seed: 'always' } },
     { skipsCache: true, jobs: { migrate: 'always', seed: 'manual' } },
   ]);

@@ -19,11 +19,14 @@ export type Stack = {
   readonly containers: readonly ContainerDetails[];
 };
 
-/** The included files also stand in for a name that nothing knows, and then say nothing about that project. */
+/** Whether `project` is only the fallback: a name without any known files gets the included stack's, which may be wrong. */
 export const isStandIn = ({ engine, name, containers }: Stack, project: ComposeProject): boolean =>
   project.isShipped && containers.length === 0 && !existsSync(secretsFilePath(engine.env, name));
 
-/** The containers and networks with the included stack's label are its own, also what only an earlier release declared. */
+/**
+ * Whether everything with the project's label may be removed. That is so for the included stack, where it covers the
+ * containers and networks that only an earlier release declared.
+ */
 export const ownsAllLabelled = ({ containers }: Stack, project: ComposeProject | undefined): boolean =>
   project?.isShipped ?? containers.some(({ origin }) => origin.isShipped);
 
@@ -39,6 +42,7 @@ export async function nameIncludedVolumes({ engine, name }: Stack): Promise<Reco
   };
 }
 
+/** The *observers* are the monitoring containers of `up --observe`, which form a Compose project of their own. */
 export function describeObservers(all: readonly ContainerSummary[], stack: string): readonly string[] {
   const observers = all.filter(
     (details) => details.container.project === observabilityProjectName(stack) && isObservabilityContainer(details),

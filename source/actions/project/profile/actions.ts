@@ -1,3 +1,4 @@
+/** Builds the screen's actions that change the active Compose profiles. There is at least one for each profile. */
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
 import { describeRemoval } from '../../../guard/removal.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
@@ -8,7 +9,7 @@ import type { Action, ActionDependencies, ActionPreview } from '../../../systems
 import { guardAction } from '../../guarded.ts';
 import { selectDeparting } from '../departures.ts';
 import { createPlanStore } from '../run-action.ts';
-import { findQuestion, parseVariant } from '../variants.ts';
+import { findQuestion, parseChosenOptions } from '../variants.ts';
 import { type ProfilePlan, prepareProfileChange } from './plan.ts';
 import { runProfileChange } from './run.ts';
 import type { ProfileRequest } from './selection.ts';
@@ -19,7 +20,7 @@ export function profileActions(project: Pick<ComposeProject, 'file' | 'isShipped
   const names = listComposeProfiles(file);
   if (traitsOf(project).hasOneProfile) return names.map((name) => guardAction(switchAction(file, name)));
 
-  // Profiles that share a service may be alternatives too.
+  // Profiles that share a service may be meant as alternatives, so each also gets an action that switches to it alone.
   const alternatives = names.filter((name) =>
     file.services.some(({ profiles }) => profiles.length > 1 && profiles.includes(name)),
   );
@@ -31,6 +32,7 @@ export function profileActions(project: Pick<ComposeProject, 'file' | 'isShipped
   return [...names.map((name) => toggleAction(file, name)), ...switches].map(guardAction);
 }
 
+/** The action that makes this profile the active one, and removes the services of the others. */
 function switchAction(file: ComposeFile, name: string): Action {
   const services = servicesInProfile(file, name).map((service) => service.name);
   return {
@@ -41,17 +43,21 @@ function switchAction(file: ComposeFile, name: string): Action {
       const states = new Map(report.containers.map(({ service, state }) => [service, state]));
       if (![...states.values()].includes('running')) return 'the stack is not running; start or resume it first';
       const isComplete = services.every((service) => states.get(service) === 'running');
-      return report.profile === name && isComplete && states.size === services.length ? 'already active' : null;
+      const hasNoOtherService = states.size === services.length;
+      return report.profile === name && isComplete && hasNoOtherService ? 'already active' : null;
     },
   };
 }
 
+/** The action that switches this profile on if it is off, and off if it is on. */
 function toggleAction(file: ComposeFile, name: string): Action {
   const services = file.services.filter(({ profiles }) => profiles.includes(name)).map((service) => service.name);
   async function toggle({ engine, compose }: ActionDependencies): Promise<ProfileRequest> {
     const { project, containers, files } = await compose();
     const { profiles, droppedProfiles } = await readLaunch(engine, project, containers, files);
-    return [...profiles, ...droppedProfiles].includes(name) ? { add: [], remove: [name] } : { add: [name], remove: [] };
+    // A dropped profile is no longer in COMPOSE_PROFILES, but still has containers.
+    const isOn = [...profiles, ...droppedProfiles].includes(name);
+    return isOn ? { add: [], remove: [name] } : { add: [name], remove: [] };
   }
 
   return {
@@ -62,19 +68,22 @@ function toggleAction(file: ComposeFile, name: string): Action {
   };
 }
 
+/** Builds what both kinds of action share. `findRequest` is called for each preview, as a toggle's direction may change. */
 function createProfileAction(
   name: string,
   findRequest: (dependencies: ActionDependencies) => Promise<ProfileRequest>,
 ): Omit<Action, 'description' | 'unavailable'> {
-  // An action runs only if a new preview equals the confirmed one, so a dialog keeps its first memory figures.
-  const estimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
+  // An action runs only if a new preview equals the confirmed one. Memory figures change all the time, so a dialog keeps
+  // those of its first plan.
+  const firstMemoryEstimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
   const plans = createPlanStore(async ({ dependencies, input }, _: null) => {
     const request = await findRequest(dependencies);
-    const change = await prepareProfileChange(dependencies, request, parseVariant(input));
-    if (typeof request === 'string')
-      return { ...change, label: 'change the profile', result: `switched to profile ${name}` };
-    const position = request.add.length > 0 ? 'on' : 'off';
-    return { ...change, label: `switch ${name} ${position}`, result: `switched ${name} ${position}` };
+    const change = await prepareProfileChange(dependencies, request, parseChosenOptions(input));
+    // A switch is requested by the profile's name, and a toggle by the lists `add` and `remove`.
+    const isSwitch = typeof request === 'string';
+    if (isSwitch) return { ...change, label: 'change the profile', result: `switched to profile ${name}` };
+    const onOrOff = request.add.length > 0 ? 'on' : 'off';
+    return { ...change, label: `switch ${name} ${onOrOff}`, result: `switched ${name} ${onOrOff}` };
   });
 
   return {
@@ -91,9 +100,10 @@ function createProfileAction(
     },
     async preview(context) {
       const { plan, start, label } = await plans.renew(context, null);
+      // Starting services may need an answer first, such as whether to repeat a job.
       const question = start && findQuestion([start], context.input);
       if (question !== null) return question;
-      const memory = await estimates.get(context, plan);
+      const memory = await firstMemoryEstimates.get(context, plan);
       return toPreview({ ...plan, memory }, label);
     },
     async run(running) {
@@ -114,7 +124,7 @@ function createProfileAction(
 
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function toPreview(
-  { steps, effects, dialog, unknown, missing, memory, changesMembers }: ProfilePlan,
+  { steps, effects, dialog, unknown: unpredictableEffects, missing: blockers, memory, changesMembers }: ProfilePlan,
   label: string,
 ): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
@@ -125,13 +135,15 @@ function toPreview(
   if (needsBytes > 0) memoryEffects.push(`needs ${qualifier}${formatBytes(needsBytes)} of memory${available}`);
   if (freesBytes > 0) memoryEffects.push(`frees ${formatBytes(freesBytes)} of memory`);
 
+  // These are about leaders and data, so they matter only if members start or stop.
+  const warnings = changesMembers ? unpredictableEffects : [];
   return {
-    effects: [...effects, ...memoryEffects, ...(changesMembers ? unknown : [])],
+    effects: [...effects, ...memoryEffects, ...warnings],
     ...dialog,
-    losses: [...(dialog?.losses ?? []), ...(changesMembers ? unknown : [])],
+    losses: [...(dialog?.losses ?? []), ...warnings],
     commands: steps.map(({ literal }) => literal).filter((literal) => literal !== ''),
     diff: [],
     choices: [{ id: 'go', label }],
-    refused: missing[0] ?? null,
+    refused: blockers[0] ?? null,
   };
 }

@@ -1,3 +1,4 @@
+/** Reads everything that `plan.ts` needs to plan a change of profiles, so that the planning itself can be pure. */
 import { ignoreError } from '../../../base/debug.ts';
 import type { UnknownRecord } from '../../../base/fields.ts';
 import type { SystemName } from '../../../base/topology.ts';
@@ -135,6 +136,7 @@ async function planPorts(
   return { choices, conflicts: await findPortConflicts({ ...check, services }) };
 }
 
+/** Whether the plan has a warning, a question or a notice that the user should read before the start. */
 const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
   Boolean(plan.sharesNetwork || plan.mayShareData) || plan.unclearVariables.length + facts.notices.length > 0;
 

@@ -61,8 +61,10 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
       ? { moves: [], blockers: [] }
       : planLeadershipMoves(systems, stackState, staying, settings);
   const departing = orderDepartures(input, moves);
+  // The services that hold a port or a name of a new one are removed before the start, and all others after it.
   const early = departing.filter(({ makesWay }) => makesWay);
   const moveSteps = moves.flatMap(({ system, steps }) => steps(settings[system] ?? {}));
+  // Leadership normally moves after the start, but it must move before any member is removed.
   const movesFirst = early.some(({ role }) => role !== null);
   const steps: readonly ProfileChangeStep[] = [
     ...(movesFirst ? moveSteps : []),
@@ -117,7 +119,7 @@ function involvesMembers({ project, containers, departures }: ProfilePlanInput, 
   return traitsOf(project).hasOneProfile || changed.some(isMember);
 }
 
-/** The former leader precedes the synchronous replicas, so commits stall only once. */
+/** Sorts the departures for removal. The former leader goes before the synchronous replicas, so commits stall only once. */
 function orderDepartures(
   { systems, stackState, departures }: ProfilePlanInput,
   moves: readonly PlannedSwitchover[],

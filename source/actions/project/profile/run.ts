@@ -1,3 +1,4 @@
+/** Runs a confirmed change of profiles: starts the new services, moves leaders, removes the old services, and waits. */
 import { StackError } from '../../../base/errors.ts';
 import { serverProblemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';
@@ -46,10 +47,10 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   if (plan.missing.length > 0) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));
   const { engine } = dependencies;
   const [{ project }, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
-  const rememberChoice = () => rememberProfiles(engine, project, plan.profiles.after);
-  // An answer may have left nothing to start.
+  const rememberNewProfiles = () => rememberProfiles(engine, project, plan.profiles.after);
+  // The answers about jobs are stored here, because an answer such as `manual` may have left the plan without steps.
   if (start !== null) await rememberJobAnswers(engine.env, start.launch.project, start.request.jobs);
-  if (plan.steps.length === 0) return rememberChoice();
+  if (plan.steps.length === 0) return rememberNewProfiles();
 
   // Later plans estimate from these figures how much memory the services need.
   const recordMemoryUsage = async () =>
@@ -61,26 +62,27 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
     if (containers.length > 0) {
       if (plan.changesMembers) await moveLeaders(options);
       await recordMemoryUsage();
-      await rememberChoice();
+      // A screen that watches the stack must know that a profile is off before its containers disappear.
+      await rememberNewProfiles();
       const onRemove = (service: string): void => reportStep(options, 'remove', service);
       await removeServiceContainers({ engine, project, containers, onRemove, signal }).catch(async (error: unknown) => {
-        // A profile stays on while its containers do, as they do after a failed stop hook.
+        // The removal has failed, for example in a stop hook. The old profiles still have containers, so they stay on.
         const profiles = new Set([...plan.profiles.before, ...plan.profiles.after]);
         if (!signal.aborted) await rememberProfiles(engine, project, [...profiles]);
         throw error;
       });
     }
-    await rememberChoice();
+    await rememberNewProfiles();
 
     // Some members, such as Sentinels, keep lists of their peers and must be told to forget the removed ones.
-    const forgetters = systems.flatMap(({ scaleDown }) => scaleDown?.forget ?? []);
-    for (const forget of forgetters.filter(({ kind }) => plan.steps.some((step) => step.kind === kind))) {
+    const forgetSteps = systems.flatMap(({ scaleDown }) => scaleDown?.forget ?? []);
+    for (const forget of forgetSteps.filter(({ kind }) => plan.steps.some((step) => step.kind === kind))) {
       reportStep(options, forget.kind);
       await forget.run(dependencies, { log, signal });
     }
 
     reportStep(options, 'await');
-    if (changesCluster(options, project)) await waitForCluster(options, forgetters);
+    if (changesCluster(options, project)) await waitForCluster(options, forgetSteps);
     for (const applied of started) await waitForChange(applied, toExecution(options));
     await recordMemoryUsage();
   } finally {
@@ -88,7 +90,10 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   }
 }
 
-/** A container that was to make way remains if it has stopped since the plan, because its port was then free. */
+/**
+ * Lists the containers that must still be removed after the start. That includes one which was to go before the start, if
+ * it still exists: it may have stopped since the plan was made, and was then no longer in the way.
+ */
 async function listRemainingDepartures({
   dependencies,
   departures,
@@ -97,6 +102,7 @@ async function listRemainingDepartures({
   return departures.filter((departure) => !departure.makesWay || selectDeparting([departure], existing).length > 0);
 }
 
+/** Whether members change in a stack that has a cluster. Such a change waits for the verdict, and is not undone. */
 function changesCluster({ dependencies, plan }: ProfileChangeOptions, project: ComposeProject): boolean {
   const hasCluster = systemNames.some((system) => (dependencies.stackState()?.snapshot[system]?.length ?? 0) > 1);
   return traitsOf(project).hasOneProfile || (plan.changesMembers && hasCluster);
@@ -114,7 +120,8 @@ async function runStartStep(options: ProfileChangeOptions, start: PreparedChange
   const { dependencies, plan, departures, portChoices, log, signal, onReverted = log } = options;
   const { engine, launch, request } = start;
   const isReversible = !changesCluster(options, launch.project);
-  // The old services stay until the new ones work. Only members may need the later steps for that.
+  // The old services stay until the new ones work, so the wait normally comes now. It comes last if members change and
+  // services are still to be removed, because the new members may not work until then.
   const waitsNow = isReversible && !(plan.changesMembers && departures.some(({ makesWay }) => !makesWay));
   if (!departures.some(({ makesWay }) => makesWay)) reportStep(options, 'start');
 
@@ -148,15 +155,18 @@ function moveLeaders(options: ProfileChangeOptions): Promise<unknown> {
   return moveLeadership({ ...options, staying, onStep: (kind) => reportStep(options, kind) });
 }
 
-/** Only a switchover can be missing from the plan. */
+/** Reports that a step of the plan begins. A step that the plan lacks can only be a switchover. */
 function reportStep({ plan, onStep }: ProfileChangeOptions, kind: string, service?: string): void {
   const planned = plan.steps.find((step) => step.kind === kind && (!service || step.names.includes(service)));
   const text = 'switch over, because the leader has changed since the plan was made';
   onStep(planned ?? { kind, names: [], text, literal: '' });
 }
 
-/** Waits for an ok verdict. If the stack only misses members that an interrupted change has removed, it forgets them. */
-async function waitForCluster(options: ProfileChangeOptions, forgetters: readonly ForgetMembersStep[]): Promise<void> {
+/**
+ * Waits for an ok verdict. If the only problem is that members still list peers which an interrupted change has removed,
+ * they are told to forget those peers.
+ */
+async function waitForCluster(options: ProfileChangeOptions, forgetSteps: readonly ForgetMembersStep[]): Promise<void> {
   const { dependencies, log, signal } = options;
   const since = Date.now();
   await dependencies.refresh();
@@ -166,7 +176,7 @@ async function waitForCluster(options: ProfileChangeOptions, forgetters: readonl
     .catch(async (error: unknown) => {
       if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
       const reasons = dependencies.stackState()?.report.verdict.reasons ?? [];
-      for (const forget of forgetters.filter(({ resolves }) => reasons.length > 0 && resolves(reasons) !== null)) {
+      for (const forget of forgetSteps.filter(({ resolves }) => reasons.length > 0 && resolves(reasons) !== null)) {
         log(`${reasons[0]?.text}: ${forget.resolves(reasons)}`);
         await forget.run(dependencies, { log, signal });
       }

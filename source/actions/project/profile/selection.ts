@@ -18,6 +18,7 @@ export type ProfileSelection = {
   readonly effects: readonly string[];
 };
 
+/** Works out which profiles are active after the request, which services must then run, and which are removed. */
 export function selectProfiles(
   { project, profiles: active, services }: ProjectLaunch,
   request: ProfileRequest,
@@ -31,6 +32,7 @@ export function selectProfiles(
   const profiles = [...new Set([...kept, ...added])];
 
   const isDown = services.every(({ containers }) => containers.length === 0);
+  // Adding a profile starts only its own services, unless the whole project is down.
   const startsAll = isSwitch || (isDown && added.length > 0);
   const wanted = servicesInAnyProfile(project.file, profiles).filter(
     (service) => startsAll || service.profiles.some((name) => added.includes(name)),

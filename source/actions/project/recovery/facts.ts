@@ -1,4 +1,4 @@
-/** Reads what keeps a project's existing containers from simply starting again. */
+/** Reads what keeps a project's existing containers from simply starting again: lost networks, and a drill's faults. */
 import { type ResolvedLaunchService, readDifferences } from '../../../platform/compose/project/compare.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { EngineNetwork } from '../../../platform/networks.ts';
@@ -20,6 +20,7 @@ export async function readRecoveryFacts(
 ): Promise<RecoveryFacts> {
   const list = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
     service.containers.flatMap((details) => listReconnections(service, details, networks, isEdited));
+  // A first pass needs no request. The networks and the edits are read only if it finds that something may be missing.
   const suspects = services.filter((service) => list(service, null, false).length > 0);
   // Only a stopped container has the id of its network, which may have been removed since.
   const attachments = services.flatMap(({ containers }) => containers).flatMap(({ networks }) => networks);

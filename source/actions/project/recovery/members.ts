@@ -1,4 +1,7 @@
-/** Asks the systems in which order a plan must start their members. It describes each, even one without a container. */
+/**
+ * Finds the order in which a plan must start a cluster's members, so that one with older data does not overwrite the
+ * newest. The systems decide that. This file describes each member to them, even one that has only its volumes left.
+ */
 import { StackError } from '../../../base/errors.ts';
 import {
   describeStoredMember,
@@ -30,7 +33,7 @@ type Project = {
   readonly plan: ProjectPlan;
 };
 
-/** @throws StackError */
+/** Returns `anyOrder` if the order does not matter, or cannot be read yet. @throws StackError */
 export async function orderPlannedStart(project: Project, request: ProjectRequest): Promise<StartOrder> {
   const leader = request.leader ?? null;
   const { engine, plan, containers } = project;
@@ -120,7 +123,7 @@ function findStateAtStart({ state }: StoredMember, change: PlannedChange | undef
 const listDeclaredNames = ({ declared }: ResolvedLaunchService): readonly string[] =>
   [declared.name, ...declared.aliases].map((name) => name.toLowerCase());
 
-/** Returns null for a service that has never been started, and is not started now. */
+/** Describes a member that has no container. Returns null if it has never been started, and is not started now. */
 function describeAbsentMember(
   { platform }: MemberSource,
   service: ResolvedLaunchService,
@@ -145,7 +148,8 @@ function describeAbsentMember(
     if (mounted.length === 0) return paths.map(() => null);
     if (image === null) throw new StackError('precondition.missing-image', `the image of ${declared.name} is missing`);
     const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
-    return places.map((place) => (place && entries?.[mounted.indexOf(place)]) ?? null);
+    // `entries` has one entry for each of `mounted`, and the result needs one for each of `paths`.
+    return places.map((place) => (place === null ? null : (entries?.[mounted.indexOf(place)] ?? null)));
   };
   async function hasMountedFiles(): Promise<boolean> {
     const readOnly = (resolved.volumes ?? []).filter((volume) => volume.read_only).map(({ target }) => target);

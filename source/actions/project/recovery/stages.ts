@@ -19,6 +19,10 @@ export type Recovery = Work & {
   readonly reconnections: readonly Reconnection[];
 };
 
+/**
+ * Returns the steps stage by stage. Stage 0 creates all containers and networks. Each stage unpauses, reconnects and starts
+ * its services, and then waits for its task. One more stage at the end starts the services that depend on a later member.
+ */
 export function listStagedSteps(
   draft: Draft,
   creations: readonly ComposeCall[],
@@ -65,7 +69,10 @@ export function listStagedSteps(
   return [...all.flat(), ...listRestartCalls(draft, restarted)];
 }
 
-/** Any `up` fails if it loads a paused container, even with `--no-start` (docker/compose, pkg/compose/convergence.go). */
+/**
+ * Narrows a call so that it leaves out the `deferred` services that are paused. Any `up` fails if it loads a paused
+ * container, even with `--no-start` (docker/compose, pkg/compose/convergence.go).
+ */
 function sparePaused(draft: Draft, call: ComposeCall, deferred: Services): readonly ComposeCall[] {
   const paused = deferred.filter(({ containers }) => containers.some(({ state }) => state === 'paused'));
   const loaded = call.args.includes('--no-deps')

@@ -32,7 +32,7 @@ export type BringUpContext = UpContext &
     readonly profile: string;
     readonly mover: LeadershipMover;
     readonly request: Partial<ProjectRequest>;
-    /** Has a plan confirmed. By default, it is only announced. */
+    /** Asks the user to confirm a plan, and returns the confirmed one. Without this, the plan is only printed. */
     readonly review?: ((change: PreparedChange) => Promise<PreparedChange>) | undefined;
   };
 
@@ -57,7 +57,7 @@ function requestProfile({ project, profile, request }: ProfileStart) {
 const listServices = (context: ProfileStart): readonly ComposeService[] =>
   servicesInAnyProfile(context.project.file, requestProfile(context).profiles);
 
-/** Returns the project with its final addresses. @throws StackError, also if it does not become healthy */
+/** Starts the profile. Returns the project with its final addresses. @throws StackError, also if it stays unhealthy */
 export async function bringUp(given: BringUpContext): Promise<UpContext['project']> {
   const { setup, profile } = given;
   const { project, cleanUp } = await prepareStart(given, listServices(given));
@@ -120,7 +120,7 @@ export function planProfileStart(
   return prepareChange(toProjectEngine(context), context.project, { ...requestProfile(context), services });
 }
 
-/** Returns the plan that was confirmed. */
+/** Plans the start of these services, has it confirmed or guarded, and runs it. Returns the plan that was confirmed. */
 async function startServices(context: BringUpContext, services: readonly string[]): Promise<PrintablePlan> {
   const { project, progress, signal, review } = context;
   const planned = await planProfileStart(context, services);

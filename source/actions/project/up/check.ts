@@ -3,7 +3,7 @@ import { assertUnblocked } from '../apply.ts';
 import type { UpContext } from './context.ts';
 
 /** Returns the project with its final addresses. @throws StackError `precondition` if the machine cannot run these services */
-export async function checkStart(
+export async function checkMachineCanRun(
   { project, profile, progress, setup }: UpContext,
   services: readonly ComposeService[],
   { willBuild = false, summary = 'no problems found' } = {},

@@ -4,7 +4,7 @@ import { describeInterruptions } from '../members.ts';
 import type { PreparedChange } from '../prepare.ts';
 import type { AwaitedContainer } from '../readiness.ts';
 import type { ProjectRequest } from '../types.ts';
-import { checkStart } from './check.ts';
+import { checkMachineCanRun } from './check.ts';
 import type { UpContext } from './context.ts';
 
 /** Builds the request to start the named services, or the whole project if there are no names. */
@@ -30,7 +30,7 @@ export async function checkAddedServices(context: UpContext, change: PreparedCha
     change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
   // The plan has been printed, and may have warned of something.
-  if (added.length > 0) await checkStart(context, added, { summary: 'nothing blocks the start' });
+  if (added.length > 0) await checkMachineCanRun(context, added, { summary: 'nothing blocks the start' });
 }
 
 /** Lists the requested containers that run already and do not change. `up` checks them too before it reports success. */

@@ -25,7 +25,7 @@ export async function waitForStack(context: Context): Promise<void> {
   // Without `ready`, the wait is for healthy containers and not for the verdict.
   const mayDiagnose = context.ready !== undefined && !isFaultHeld;
   const diagnose = mayDiagnose ? () => diagnoseProject(project.name, context.openDependencies) : undefined;
-  // Its members may exit until their peers are up, and its health checks cover their ports.
+  // The included stack needs no more: its members may exit until their peers are up, and its health checks cover the ports.
   if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, diagnose });
 
   const isAwaited = ({ container }: ContainerDetails): boolean =>
@@ -41,7 +41,7 @@ export async function waitForStack(context: Context): Promise<void> {
     await waitForHealthyServices({ ...context, platform, assertMayRecover, diagnose });
 
     const containers = (await readServiceContainers(platform, project.name)).filter(isAwaited);
-    // The verdict has judged the others, and the project may accept their state.
+    // Only healthy and completed containers are awaited. The verdict has passed the others, which the project may accept.
     const started = containers.filter(({ container: { state, health, exitCode } }) =>
       state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,
     );
@@ -57,5 +57,5 @@ export async function waitForStack(context: Context): Promise<void> {
   }
 }
 
-/** An application may crash until its cluster has elected a leader. */
+/** Crashes in this first part of the wait are tolerated, because an application may crash until there is a leader. */
 const restartPatienceMs = 45_000;
