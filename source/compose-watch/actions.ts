@@ -11,11 +11,12 @@ import type { WatchSession } from './session.ts';
 
 export type WatchSwitch = {
   isOn(): boolean;
-  /** Whether a service declares `develop.watch`. An action's own state lacks that while the project has no containers. */
+  /** Whether a service declares `develop.watch`. An action's `stackState` cannot tell while the project has no containers. */
   isDeclared(): boolean;
-  /** Resolves once the watch has caught up, or has found nothing to watch. @throws StackError */
+  /** Resolves once the earlier edits are applied and the watch runs, or if there is nothing to watch. @throws StackError */
   start(project: string, log: (text: string) => void, signal: AbortSignal): Promise<WatchSession>;
   stop(signal: AbortSignal): Promise<void>;
+  /** Pauses the watch, if it is on, while `change` runs. */
   yieldTo<T>(change: () => Promise<T>, signal: AbortSignal): Promise<T>;
 };
 
@@ -23,6 +24,7 @@ const onStack = { scope: 'stack', system: null, acceptsMultiple: false, prompt: 
 const nothingToWatch = 'no service that declares develop.watch has a container; start the project first';
 const startAndWatchChoice = { id: 'watch', label: 'start, and watch the files' };
 
+/** Makes every action pause the watch while it runs, and adds the actions that switch watching on and off. */
 export function extendActions(actions: readonly Action[], watch: WatchSwitch): readonly Action[] {
   const yielding = actions.map(
     (action): Action => ({ ...action, run: (running) => watch.yieldTo(() => action.run(running), running.signal) }),
@@ -57,7 +59,7 @@ export function extendActions(actions: readonly Action[], watch: WatchSwitch): r
   ];
 }
 
-/** Adds "start, and watch" after the plain start, which stays the default. A start that loses data lacks it. */
+/** Adds "start, and watch" after the plain start, which stays the default. It is not offered if the start would lose data. */
 function offerWatching(start: Action, watch: WatchSwitch): Action {
   return {
     ...start,

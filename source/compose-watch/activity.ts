@@ -21,10 +21,11 @@ export class ActivityLog {
   readonly #onChange: (change: ActivityChange) => void;
   readonly #now: () => number;
   readonly #services = new Map<string, ServiceWatch>();
-  /** By service. A sync does not repair an image, so only the next build ends any failure other than a sync's. */
+  /** By service. A new build clears any failure. A sync clears only a failed sync, because it does not repair an image. */
   readonly #failures = new Map<string, WatchFailure>();
   /** The services that Compose last said it was syncing or building. Its failure messages name no service. */
   #announced: readonly string[] = [];
+  /** Compose's last lines since that announcement, which are shown with a failure. */
   #output: readonly string[] = [];
 
   constructor(onChange: (change: ActivityChange) => void, now: () => number) {
@@ -73,6 +74,7 @@ export class ActivityLog {
     const { activity } = cause;
     for (const service of services) {
       const failure = { ...cause, service };
+      // A failed sync does not replace an earlier failure, which the next sync would then clear.
       if (activity !== 'sync-failed' || !this.#failures.has(service)) this.#failures.set(service, failure);
       this.#services.set(service, { service, activity, since: this.#now() });
       this.#onChange({ service, activity, failure });
@@ -106,17 +108,22 @@ export class ActivityLog {
     }
   }
 
+  /** Records the restart that follows a sync under a `sync+restart` rule. `step` is `Restarting` or `Started`. */
   #followRestart(step: string | null): void {
     if (step === null) return;
     for (const service of this.#announced) {
       const entry = this.#services.get(service);
-      if (entry?.activity !== 'synced' || (step === 'Started' && entry.restart === undefined)) continue;
+      if (entry?.activity !== 'synced') continue;
+      // `Started` ends a restart only if `Restarting` came before it.
+      if (step === 'Started' && entry.restart === undefined) continue;
+
       const restart = { endedAt: step === 'Started' ? this.#now() : null };
       this.#services.set(service, { ...entry, restart });
       this.#onChange({ service, activity: entry.activity, restart });
     }
   }
 
+  /** Compose has failed to handle a batch of saved files. Each service's last activity shows which step has failed. */
   #failBatch(error: string): void {
     for (const service of this.#announced) {
       const activity = this.#services.get(service)?.activity === 'synced' ? 'sync-failed' : 'start-failed';

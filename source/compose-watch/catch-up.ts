@@ -17,11 +17,12 @@ type CatchUpContext = {
 };
 
 /**
- * The build takes no lock, so that it holds up no other change. A failed build or start is only recorded in
- * `activities`, because the next save may repair it. The replaced services are left as `replacing`.
+ * Builds the watched services, and replaces those whose image has changed. These stay marked as `replacing`, because the
+ * session waits for them. The build takes no lock, so that it holds up no other change. A failed build or start is only
+ * recorded in `activities`, because the next save may repair it.
  * @throws StackError `precondition.busy`, the guard's refusal, or the signal's reason
  */
-export async function catchUp(change: PreparedChange, context: CatchUpContext): Promise<void> {
+export async function applyEarlierEdits(change: PreparedChange, context: CatchUpContext): Promise<void> {
   const { activities, openDependencies, lock, signal } = context;
   const { engine, launch, request } = change;
   const services = request.services ?? [];
@@ -40,12 +41,13 @@ export async function catchUp(change: PreparedChange, context: CatchUpContext): 
     const isReplaced = (name: string): boolean =>
       changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
     for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
-    // A job that runs every time has nothing to do if the build has changed nothing.
-    if (changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes')) return;
+    // The plan also repeats the jobs that run every time. They have nothing to do if the build has changed nothing.
+    const onlyRepeatsJobs = changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes');
+    if (onlyRepeatsJobs) return;
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
-    // At the next save, Compose would make the replacement that the guard has just refused.
+    // The guard's refusal ends the watch. Otherwise Compose would make the refused replacement at the next save.
     if (Object.values<string>(harmCodes).includes(error.code)) throw error;
     const { summary, output } = error instanceof OutputError ? error : { summary: error.message, output: [] };
     activities.fail(services, { activity: failedActivity, error: summary, output });

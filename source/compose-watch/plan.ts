@@ -69,6 +69,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   const readings: PreparedChange['readings'] = new Map();
   const prepare = (request: Omit<ProjectRequest, 'starts'>): Promise<PreparedChange> =>
     prepareChange(engine, project, { ...request, starts: 'new', files }, containers, readings);
+  // This plan is never applied. It shows which edits of the Compose files the containers do not have yet.
   const pending = await prepare({ services: null, replaces: 'changed' });
   const declaring = pending.facts.services
     .filter((service) => exists(service) && (query.services?.includes(service.name) ?? true))
@@ -106,6 +107,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
     (service) => exists(service) && (rebuilt.includes(service) || behaviour.mayBeReplaced(service)),
   );
   const built = watched.filter(({ image }) => image.isBuilt);
+  // `rebuild` is made only for the guard to judge: it replaces everything that a save could replace.
   const [rebuild, catchUp] = await Promise.all([
     replaced.length === 0 ? null : prepare({ services: listNames(replaced), replaces: 'all' }),
     built.length === 0 ? null : prepare({ services: listNames(built), replaces: 'changed', builds: true }),
@@ -133,6 +135,7 @@ function listActions({ services }: PreparedChange, name: string): readonly strin
   return rules.map(({ action }) => action);
 }
 
+/** Describes what this version of Compose does to each service when a file is saved. */
 function describeBehaviour(pending: PreparedChange, version: string, deprecated: DeprecatedActions): WatchBehaviour {
   const stopping = pending.plan.changes.filter(({ kind }) => kind === 'replace' || kind === 'restart');
   return {
@@ -145,7 +148,10 @@ function describeBehaviour(pending: PreparedChange, version: string, deprecated:
   };
 }
 
-/** One Compose process has one set of files and values, and takes no `--scale`. @throws StackError `precondition` */
+/**
+ * Refuses if a rebuild could not recreate the services as they were started: one `docker compose watch` has one set of
+ * files and values, and takes no `--scale`. @throws StackError `precondition`
+ */
 function assertReproducible(converged: Services, watched: Services): void {
   const others = converged.filter((service) => exists(service) && service.input !== watched[0]?.input);
   if (others.length > 0) {
@@ -184,6 +190,10 @@ async function assertGuardAccepts(
   throw new StackError(harmCodes['data-loss'], message);
 }
 
+/**
+ * `declaring`: the services with watch rules. `supported`: those of them that this Compose can watch. `watched`: those of
+ * them that are safe to watch. `converged`: the services that a rebuild brings in line with the files.
+ */
 type ServiceGroups = Readonly<Record<'declaring' | 'supported' | 'watched' | 'converged', Services>>;
 
 function listNotices({ declaring, supported, watched, converged }: ServiceGroups): readonly string[] {

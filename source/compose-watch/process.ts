@@ -72,6 +72,7 @@ export async function startWatchProcess(
     onLine(line);
   });
 
+  // Signal 0 only tests whether the group still exists. A suspended process handles SIGTERM only after SIGCONT.
   const send = (name: NodeJS.Signals | 0): boolean => signalProcessGroup(child.pid, name);
   const watch: WatchProcess = {
     assertRunning() {

@@ -31,6 +31,7 @@ const policiesKeepingImage = ['missing', 'if_not_present', 'never', 'build'];
 const pullsAgain = ({ image }: ServiceFacts): boolean =>
   !policiesKeepingImage.includes(image.pullPolicy) && !image.name.includes('@');
 
+/** Lists those of the `loaded` services that a save can restart or replace, each with its cause. */
 export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBehaviour): readonly Reach[] {
   const { listActions, mayBeReplaced, isEdited, replacesDependents } = behaviour;
   const rebuilt = loaded.filter((service) => listActions(service).includes('rebuild'));

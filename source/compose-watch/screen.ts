@@ -19,16 +19,18 @@ const otherWatchIntervalMs = 2_000;
 
 export class ScreenWatch implements WatchSwitch {
   readonly #options: ScreenWatchOptions;
-  readonly #timer = setInterval(() => this.#look(), otherWatchIntervalMs).unref();
+  readonly #timer = setInterval(() => this.#lookForOtherWatch(), otherWatchIntervalMs).unref();
   #session: WatchSession | null = null;
   /** Why the last session has ended by itself. */
   #failure: string | null = null;
+  /** The process of a `docker compose watch` that this screen did not start. */
   #otherPid: number | null = null;
+  /** The status that the monitor last received, as JSON, so that an unchanged one is not sent again. */
   #published = '';
 
   constructor(options: ScreenWatchOptions) {
     this.#options = options;
-    this.#look();
+    this.#lookForOtherWatch();
   }
 
   isOn(): boolean {
@@ -49,6 +51,7 @@ export class ScreenWatch implements WatchSwitch {
   }
 
   async start(project: string, log: (text: string) => void, signal: AbortSignal): Promise<WatchSession> {
+    // Messages go to the action's panel until the watch has started, and to the timeline afterwards.
     let report = log;
     const session = new WatchSession({
       ...this.#options,
@@ -107,7 +110,7 @@ export class ScreenWatch implements WatchSwitch {
     this.#options.monitor.addEvent({ ...event, at: Date.now(), text });
   }
 
-  #look(): void {
+  #lookForOtherWatch(): void {
     const { env, monitor } = this.#options;
     if (this.#session !== null) return;
     findWatchLockHolder(monitor.store.get()?.snapshot.stack ?? '', env)

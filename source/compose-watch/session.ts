@@ -1,8 +1,10 @@
 /**
  * Keeps one `docker compose watch` running for a project, and pauses it while an action or a drill changes the stack.
  *
- * Compose is suspended for the pause, and afterwards handles the saves that have queued up. If containers were replaced,
- * they have lost their synced files, and Compose's copy of the project is out of date. The watch then begins anew.
+ * Compose replaces a container whenever a file is saved, which would disturb such a change. So the session *yields*: it
+ * suspends Compose, which afterwards handles the saves that have queued up. If containers were replaced meanwhile, they
+ * have lost their synced files, and Compose's copy of the project is out of date. The watch then *begins anew*, with a
+ * new plan and a new Compose process. In turn, the session holds the stack's lock while Compose replaces a container.
  */
 import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
@@ -17,7 +19,7 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { type ActivityChange, ActivityLog } from './activity.ts';
-import { catchUp } from './catch-up.ts';
+import { applyEarlierEdits } from './catch-up.ts';
 import type { WatchLine } from './output.ts';
 import { planWatch, type WatchPlan } from './plan.ts';
 import { startWatchProcess, type WatchProcess } from './process.ts';
@@ -42,7 +44,10 @@ export type WatchState = 'starting' | 'watching' | 'paused' | 'ended';
 const tickMs = 200;
 /** A sync may still be copying for this long. Suspending it would keep the engine's lock on the container. */
 const syncMs = 2_000;
-/** A new container may wait for a slow job or an unhealthy dependency, which must not block the repair. */
+/**
+ * The longest time for which a replacement holds the stack's lock. The new container may be waiting for a slow job or an
+ * unhealthy dependency, and the lock would refuse the very action with which the user repairs that.
+ */
 const maxLockMs = 30_000;
 /** Ctrl+C must take effect within a second. Compose ends with this process in any case. */
 const exitWaitMs = 700;
@@ -54,10 +59,14 @@ export class WatchSession {
   state: WatchState = 'starting';
 
   readonly #options: WatchSessionOptions;
-  readonly #stop = new AbortController();
-  #wake = new AbortController();
-  #ownChangeCount = 0;
-  #isLocking = false;
+  readonly #stopping = new AbortController();
+  /** Aborted to end the pause between two rounds of `#superviseCompose` early. Each round has a new one. */
+  #tickInterrupter = new AbortController();
+  /** The number of actions and drills of this process that are inside `yieldTo`. */
+  #localChangeCount = 0;
+  /** Whether this session holds the stack's lock, or is just taking or releasing it. */
+  #hasLock = false;
+  /** Compose has begun a build, and `#isBuildOutdated` has not looked at the containers since. */
   #hasUncheckedBuild = false;
   /** The IDs of the project's containers when the watch last knew them to be current. Others mean an outside change. */
   #knownIds: readonly string[] = [];
@@ -69,14 +78,14 @@ export class WatchSession {
   }
 
   stop(): void {
-    this.#stop.abort(new StackError('precondition.interrupted', 'interrupted'));
-    this.#wake.abort();
+    this.#stopping.abort(new StackError('precondition.interrupted', 'interrupted'));
+    this.#tickInterrupter.abort();
   }
 
   /** Does not wait for a replacement, and returns a warning if it has interrupted one. */
   async stopForExit(): Promise<string | null> {
     const replacing = this.activities.listServices('replacing');
-    const isInterrupted = this.#isLocking && replacing.length > 0;
+    const isInterrupted = this.#hasLock && replacing.length > 0;
     this.stop();
     await withTimeout(this.ended.catch(fallbackOnStackError(null)), exitWaitMs, () => null);
     if (!isInterrupted) return null;
@@ -85,8 +94,8 @@ export class WatchSession {
 
   /** Runs a change of this process once the watch has paused. Other processes' changes are noticed by their lock. */
   async yieldTo<T>(change: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    this.#ownChangeCount += 1;
-    this.#wake.abort();
+    this.#localChangeCount += 1;
+    this.#tickInterrupter.abort();
     try {
       const hasYielded = (): boolean => this.state === 'paused' || this.state === 'ended';
       await waitUntil(hasYielded, { timeoutMs: 2 * maxLockMs, intervalMs: 20, signal });
@@ -94,7 +103,7 @@ export class WatchSession {
       if (!hasYielded()) throw new StackError('precondition.busy', 'a watched service is being replaced; try again');
       return await change();
     } finally {
-      this.#ownChangeCount -= 1;
+      this.#localChangeCount -= 1;
     }
   }
 
@@ -104,21 +113,23 @@ export class WatchSession {
     this.#options.onState(state);
   }
 
+  /** Plans and runs one Compose process after another, until the session is stopped or nothing is left to watch. */
   async #run(): Promise<void> {
     const platform = await this.#options.connect();
     const { env } = this.#options;
     const engine = openProjectEngine(platform, { env, mayFetch: true, startsServer: startsStatefulServer });
     try {
       for (;;) {
-        await this.#waitForTurn();
+        await this.#waitUntilNoOtherChange();
         const plan = await this.#plan(engine);
         if (plan === null) return;
-        await this.#watch(engine, plan).catch((error: unknown) => {
-          if (!(error instanceof StackError) || error.code !== 'precondition.busy') throw error;
+        await this.#runCompose(engine, plan).catch((error: unknown) => {
+          const hasYielded = error instanceof StackError && error.code === 'precondition.busy';
+          if (!hasYielded) throw error;
         });
       }
     } catch (error) {
-      if (error !== this.#stop.signal.reason) throw error;
+      if (error !== this.#stopping.signal.reason) throw error;
     } finally {
       platform.close();
     }
@@ -137,57 +148,60 @@ export class WatchSession {
   }
 
   /** Runs one Compose process. It returns, or throws `precondition.busy`, if the watch must begin anew. */
-  async #watch(engine: ProjectEngine, plan: WatchPlan): Promise<void> {
+  async #runCompose(engine: ProjectEngine, plan: WatchPlan): Promise<void> {
     const onLine = (line: WatchLine): void => {
       this.activities.follow(line);
       if (line.kind === 'warning') this.#options.onNotice(`Compose warns: ${line.text}`);
       if (line.kind === 'building') this.#hasUncheckedBuild = true;
-      if (line.kind === 'building' || line.kind === 'built') this.#wake.abort();
+      if (line.kind === 'building' || line.kind === 'built') this.#tickInterrupter.abort();
     };
     this.activities.reset(plan.call.services);
-    const watch = await this.#untilOtherChange((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
+    const watch = await this.#runUntilYield((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
 
     try {
       // Compose may have read an edit that the guard has not seen.
       if (haveFilesChanged(plan.fileTimes)) return;
-      // Compose has started first, so that it gets the saves that come too late for this build.
+      // Compose is already running, so it will get the saves that come too late for the following build.
       watch.suspend();
-      await this.#catchUp(engine, plan);
+      await this.#applyEarlierEdits(engine, plan);
       watch.resume();
-      await this.#follow(engine, watch);
+      await this.#superviseCompose(engine, watch);
     } finally {
       await watch.stop();
     }
   }
 
-  async #catchUp(engine: ProjectEngine, { catchUp: change }: WatchPlan): Promise<void> {
+  async #applyEarlierEdits(engine: ProjectEngine, { catchUp: change }: WatchPlan): Promise<void> {
     if (change === null) return;
     const { openDependencies } = this.#options;
     const context = { activities: this.activities, openDependencies, lock: () => this.#lock() };
-    await this.#untilOtherChange((signal) => catchUp(change, { ...context, signal }));
+    await this.#runUntilYield((signal) => applyEarlierEdits(change, { ...context, signal }));
+    // If services are being replaced, `#followReplacement` still needs the old IDs, and updates them afterwards.
     if (this.activities.listServices('replacing').length === 0)
       this.#knownIds = listIds(await this.#listContainers(engine));
   }
 
-  async #follow(engine: ProjectEngine, watch: WatchProcess): Promise<void> {
+  /** Follows Compose's replacements, and suspends it during other changes. Returns when the watch must begin anew. */
+  async #superviseCompose(engine: ProjectEngine, watch: WatchProcess): Promise<void> {
     for (;;) {
-      this.#wake = new AbortController();
+      this.#tickInterrupter = new AbortController();
       this.#setState('watching');
-      this.#stop.signal.throwIfAborted();
+      this.#stopping.signal.throwIfAborted();
       watch.assertRunning();
       if (await this.#isBuildOutdated(engine)) return;
       if (this.activities.listServices('replacing').length > 0) await this.#followReplacement(engine, watch);
 
       if (await this.#hasOtherChange()) {
-        const isWorking = this.activities.listServices('building').length > 0;
-        if (isWorking || this.activities.hasSyncedWithin(syncMs)) return;
+        // A build or a sync in progress is ended instead of suspended. The new watch builds the services again.
+        const isBuilding = this.activities.listServices('building').length > 0;
+        if (isBuilding || this.activities.hasSyncedWithin(syncMs)) return;
         watch.suspend();
-        await this.#waitForTurn();
+        await this.#waitUntilNoOtherChange();
         if (await this.#haveContainersChanged(engine)) return;
         watch.resume();
         continue;
       }
-      await pause(tickMs, this.#wake.signal);
+      await pause(tickMs, this.#tickInterrupter.signal);
     }
   }
 
@@ -195,7 +209,10 @@ export class WatchSession {
     return listIds(await this.#listContainers(engine)).join() !== this.#knownIds.join();
   }
 
-  /** Whether another program, such as `docker compose up`, has replaced containers. The new build would undo that. */
+  /**
+   * Checks, once for each build that Compose begins, whether another program such as `docker compose up` has replaced
+   * containers. Compose's rebuild would undo that change, because it uses the files as they were when the watch began.
+   */
   async #isBuildOutdated(engine: ProjectEngine): Promise<boolean> {
     if (!this.#hasUncheckedBuild) return false;
     this.#hasUncheckedBuild = false;
@@ -205,8 +222,9 @@ export class WatchSession {
   }
 
   /**
-   * Compose does not report the end of a rebuild, so the engine is asked. Until the new containers have started, the
-   * stack is locked, because an interruption would leave the service down.
+   * Waits until the services that Compose is replacing are ready, and marks them as `rebuilt`. Compose does not report
+   * the end of a rebuild, so the engine is asked. Until the new containers have started, the stack is locked, because an
+   * interruption would leave the service down.
    */
   async #followReplacement(engine: ProjectEngine, watch: WatchProcess): Promise<void> {
     const unlock = await this.#lock();
@@ -216,18 +234,18 @@ export class WatchSession {
       do {
         containers = await this.#listContainers(engine);
         const pending = this.activities.listServices('replacing');
-        const stages = pending.map((service) => findStage(service, containers, this.#knownIds));
-        // This also lets the screen's monitor see what was just listed.
-        await pause(tickMs, this.#stop.signal);
-        this.#stop.signal.throwIfAborted();
+        const stages = pending.map((service) => findReplacementStage(service, containers, this.#knownIds));
+        // The pause comes before a service is marked, so that the screen's monitor has seen its new container by then.
+        await pause(tickMs, this.#stopping.signal);
+        this.#stopping.signal.throwIfAborted();
         watch.assertRunning();
 
         const haveStarted = !stages.includes('replacing');
         if (haveStarted || performance.now() > deadline) await unlock();
-        const mustYield = !this.#isLocking && (await this.#hasOtherChange());
+        const mustYield = !this.#hasLock && (await this.#hasOtherChange());
         if (mustYield && !haveStarted) throw createYieldError();
 
-        // Another change does not wait for the health checks.
+        // If another change is waiting, a service that has started counts as rebuilt before its health check passes.
         const done = pending.filter((_, index) => mustYield || stages[index] === 'ready');
         const stillPending = this.activities.listServices('replacing');
         this.activities.set(
@@ -241,48 +259,50 @@ export class WatchSession {
     }
   }
 
-  /** The returned function may be called twice. @throws StackError `precondition.busy` */
+  /** Takes the stack's lock. The returned release may be called twice. @throws StackError `precondition.busy` */
   async #lock(): Promise<() => Promise<void>> {
-    this.#isLocking = true;
+    this.#hasLock = true;
     const lock = await lockStack(this.#options.env, this.#options.project, this).catch((error: unknown) => {
-      this.#isLocking = false;
+      this.#hasLock = false;
       throw error;
     });
     let released: Promise<void> | undefined;
     return () => {
       released ??= lock.release().finally(() => {
-        this.#isLocking = false;
+        this.#hasLock = false;
       });
       return released;
     };
   }
 
+  /** Whether an action or a drill, of this process or another, is changing the stack or waiting to do so. */
   async #hasOtherChange(): Promise<boolean> {
-    if (this.#ownChangeCount > 0) return true;
-    if (this.#isLocking) return false;
+    if (this.#localChangeCount > 0) return true;
+    if (this.#hasLock) return false;
     const holder = await findLockHolder(lockFolderOf(this.#options.env, this.#options.project));
-    return this.#ownChangeCount > 0 || (holder !== null && !this.#isLocking);
+    // Both fields are read again, because they may have changed during the `await`.
+    return this.#localChangeCount > 0 || (holder !== null && !this.#hasLock);
   }
 
-  async #waitForTurn(): Promise<void> {
-    while (!this.#stop.signal.aborted && (await this.#hasOtherChange())) {
+  async #waitUntilNoOtherChange(): Promise<void> {
+    while (!this.#stopping.signal.aborted && (await this.#hasOtherChange())) {
       this.#setState('paused');
-      await pause(tickMs, this.#stop.signal);
+      await pause(tickMs, this.#stopping.signal);
     }
-    this.#stop.signal.throwIfAborted();
+    this.#stopping.signal.throwIfAborted();
     this.#setState('starting');
   }
 
   /** Runs `work` with a signal that aborts when the session stops, or has to yield. */
-  async #untilOtherChange<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #runUntilYield<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const interruption = new AbortController();
     const done = new AbortController();
-    const look = async (): Promise<void> => {
+    const throwOnOtherChange = async (): Promise<void> => {
       while (!done.signal.aborted && !(await this.#hasOtherChange())) await pause(tickMs, done.signal);
       if (!done.signal.aborted) throw createYieldError();
     };
-    look().catch((error: unknown) => interruption.abort(error));
-    return work(AbortSignal.any([interruption.signal, this.#stop.signal])).finally(() => done.abort());
+    throwOnOtherChange().catch((error: unknown) => interruption.abort(error));
+    return work(AbortSignal.any([interruption.signal, this.#stopping.signal])).finally(() => done.abort());
   }
 
   async #listContainers({ platform }: ProjectEngine): Promise<readonly ContainerDetails[]> {
@@ -295,8 +315,11 @@ const createYieldError = (): StackError => new StackError('precondition.busy', '
 const listIds = (containers: readonly ContainerDetails[]): readonly string[] =>
   containers.map(({ container }) => container.id).sort();
 
-/** A new container that has exited is `ready` too, and is then judged like any other. */
-function findStage(
+/**
+ * Says how far the replacement of a service has come. `replacing`: a new container has yet to start. `starting`: its
+ * health check has no result yet. A new container that has exited is `ready` too, and the verdict then reports it.
+ */
+function findReplacementStage(
   service: string,
   all: readonly ContainerDetails[],
   oldIds: readonly string[],
