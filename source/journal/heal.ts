@@ -92,7 +92,7 @@ export async function healJournals(options: HealOptions): Promise<number> {
 
         const work = async () => {
           const context = { ...options, journal, isOfStack, begunAt, engines, collectError };
-          removedCount += await healJournal({ ...context, lastUndo: { at: null }, cleaned: new Set() });
+          removedCount += await healJournal({ ...context, lastUndo: { at: null }, finishedLedgerSteps: new Set() });
         };
 
         const waitMs = options.noWait === true ? lockWaitMs.short : lockWaitMs.normal;
@@ -122,8 +122,8 @@ type HealContext = HealOptions & {
   readonly engines: EnginePool;
   /** When this run last undid a fault of the stack, in epoch ms. */
   readonly lastUndo: { at: number | null };
-  /** The steps that have removed their test writes. They are not repeated while another waits for its server. */
-  readonly cleaned: Set<UndoStep>;
+  /** The steps that have removed their test writes. A retry of their entry, for another server's sake, skips them. */
+  readonly finishedLedgerSteps: Set<UndoStep>;
   /** Records an error and returns its message. */
   readonly collectError: (error: unknown, what: string | null) => string;
 };
@@ -155,24 +155,29 @@ async function healJournal(options: HealContext): Promise<number> {
   return removedCount;
 }
 
+/**
+ * Two outcomes are tried again. `pending`: the fault has not taken effect yet, but still may. `recovering`: the entry's
+ * test writes cannot be removed yet, because their server is still coming back.
+ */
 type EntryOutcome = 'undone' | 'failed' | 'pending' | 'recovering';
 
 async function healEntry(entry: JournalEntry, options: HealContext): Promise<EntryOutcome> {
   const { engines, applyUndo, print, collectError } = options;
   let failure: string | null = null;
   let isPending = false;
-  for (const undo of entry.undo.filter((step) => !options.cleaned.has(step))) {
+  for (const undo of entry.undo.filter((step) => !options.finishedLedgerSteps.has(step))) {
     try {
       // A command needs no platform, whose members file or engine may be unavailable.
       const description =
         undo.op === 'command'
           ? await undoCommand(undo, options)
           : await applyUndo(undo, entry, await engines.connectFor(entry));
+      // The step has found nothing to undo.
       if (description === null) {
         isPending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
         continue;
       }
-      if (undo.op === 'clean-ledger') options.cleaned.add(undo);
+      if (undo.op === 'clean-ledger') options.finishedLedgerSteps.add(undo);
       else options.lastUndo.at = options.now();
       options.onChange?.();
       print(description, entry);

@@ -40,7 +40,9 @@ export function createUndoHandler(
     });
   };
   return async (...step) => {
+    // paws-top limits its own connections to each server. An undo must not wait for that budget, so it uses the reserve.
     const result = await withReservedConnections(() => applyUndo(...step));
+    // A proxy's old connections may not notice the undo for a long time, so a new one may be opened at once.
     allowExtraConnection();
     return result;
   };
@@ -73,6 +75,7 @@ async function removeContainer(
   return `${name} removed`;
 }
 
+/** Removes a drill's test writes through the stack's members. */
 async function cleanLedger(undo: Extract<UndoStep, { op: 'clean-ledger' }>, access: readonly MemberAccess[]) {
   const { system, run, name, database, table } = undo;
   // Leftover ledger data is harmless, and keeping the entry would make every later command report it.
@@ -89,6 +92,7 @@ async function cleanLedger(undo: Extract<UndoStep, { op: 'clean-ledger' }>, acce
   return `${name} removed`;
 }
 
+/** Removes test writes through the address to which they were sent. */
 async function cleanThroughAddress(
   { system, run, name, table }: Extract<UndoStep, { op: 'clean-ledger' }>,
   address: string,
