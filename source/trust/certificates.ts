@@ -59,8 +59,11 @@ export function describeCertificate(socket: TLSSocket, server: Server): Certific
 
 /** The certificates that were refused since the last `askAboutRefusedCertificates`, by server. */
 const refused = new Map<string, CertificateQuestion>();
+/** The servers whose last connection was verified. */
 const verifiedServers = new Set<string>();
+/** The sockets that have passed the check, which a further request on the same connection need not repeat. */
 const checkedSockets = new WeakSet<TLSSocket>();
+/** The servers to which this process has connected before. Only the first connection may ask the user. */
 const checkedServers = new Set<string>();
 
 /** Whether the last connection to this server was verified, by a CA or by the user. */
@@ -102,6 +105,7 @@ export function sendIfTrusted(request: ClientRequest, server: Server, send: () =
   });
 }
 
+/** Each server and fingerprint that `askAboutRefusedCertificates` has handled, so that it asks about none twice. */
 const askedAlready = new Set<string>();
 
 /** Asks once for all servers that share a certificate. Returns whether the user has accepted any. */

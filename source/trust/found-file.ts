@@ -44,7 +44,12 @@ export function createFileQuestion(file: ProjectFile, env: NodeJS.ProcessEnv): Q
   };
 }
 
-function listNeeded(file: ProjectFile, uses: readonly FileUse[], env: NodeJS.ProcessEnv): readonly Destination[] {
+/** The project's own containers need no consent, and neither does a file that the user has named with `--config`. */
+function listNeedingConsent(
+  file: ProjectFile,
+  uses: readonly FileUse[],
+  env: NodeJS.ProcessEnv,
+): readonly Destination[] {
   if (resolve(file.path) === env[startupEnvVarNames.configFile]) return [];
   return listDestinations(file, env).filter(
     ({ use, server }) => uses.includes(use) && !(server !== undefined && isOwnAddress(server)),
@@ -57,7 +62,7 @@ export async function needsQuestion(
   uses: readonly FileUse[],
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
-  const digests = listNeeded(file, uses, env).map(digestOf);
+  const digests = listNeedingConsent(file, uses, env).map(digestOf);
   return (await previewConsent({ question: createFileQuestion(file, env), digests, mayAsk: true }, env)) === 'ask';
 }
 
@@ -68,7 +73,7 @@ export async function isUseAllowed(file: ProjectFile, use: FileUse, env: NodeJS.
   const key = `${use} ${resolve(file.path)}`;
   const mayAsk = !usesSoFar.has(key);
   usesSoFar.add(key);
-  const needed = listNeeded(file, [use], env);
+  const needed = listNeedingConsent(file, [use], env);
   if (needed.length === 0) return true;
 
   const question = createFileQuestion(file, env);

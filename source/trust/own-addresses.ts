@@ -17,6 +17,7 @@ export function serverOfUrl({ hostname, port, protocol }: URL): Server {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };
 }
 
+/** Lists every address and port at which this machine reaches the container, directly or through a published port. */
 function listAddresses(platform: Platform, { container, ports, networks }: ContainerDetails): readonly Server[] {
   const { machine, local, rootless } = platform.hosts?.of(container.id) ?? platform;
   const localNames = local || machine.forwardsPorts ? loopbackNames : [];
@@ -24,6 +25,7 @@ function listAddresses(platform: Platform, { container, ports, networks }: Conta
   const isUp = container.state === 'running' || container.state === 'paused';
   const containerAddresses = isUp && local && !rootless ? networks.map(({ address }) => address) : [];
 
+  /** Lists the host names that lead to a port which is published on this address. */
   function listHosts(hostIp: string | null): readonly string[] {
     if (!hostIp || isWildcardAddress(hostIp)) return [...localNames, machine.name, ...machine.addresses];
     if (loopbackNames.includes(hostIp)) return localNames;

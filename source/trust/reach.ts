@@ -1,4 +1,8 @@
-/** Lists the addresses that a project file would contact, and the commands that it would run on this machine. */
+/**
+ * Lists a project file's *destinations*: the addresses that it would contact, and the commands that it would run on this
+ * machine. The user's consent is stored as a digest of each, so any change to a destination's text asks again. The text
+ * comes from `written.tree`, the YAML before its variables are expanded, so that no variable's value is shown.
+ */
 import { hash } from 'node:crypto';
 import { fallbackOnStackError } from '../base/errors.ts';
 import { isUnknownRecord, recordOrEmpty } from '../base/fields.ts';
@@ -23,6 +27,7 @@ export type Destination = {
 export const digestOf = ({ setting, kind, text, variables }: Destination): string =>
   hash('sha256', JSON.stringify([setting, kind, text, variables]));
 
+/** Collects every string in a YAML value, at any depth. */
 function listTexts(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value];
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(listTexts) : [];
@@ -64,15 +69,16 @@ function listEngines({ written: { tree }, hosts, kubernetes }: WrittenFile): rea
 }
 
 /** A file that turns TLS or its check off sends the secrets to whoever is on the way, so that needs a new answer. */
-function describeChecks(section: unknown, owner: string): readonly string[] {
+function describeTlsSettings(section: unknown, prefix: string): readonly string[] {
   const settings = recordOrEmpty(section);
   const names = ['tls', 'sslmode', 'sslrootcert'].filter((name) => settings[name] !== undefined);
-  return names.map((name) => `${owner}${name} ${settings[name]}`);
+  return names.map((name) => `${prefix}${name} ${settings[name]}`);
 }
 
 function listMembers({ written: { tree }, systems }: WrittenFile): readonly Destination[] {
   return Object.entries(systems).flatMap(([setting, { members, settings }]) => {
     const section = tree[setting];
+    // A system's section is either a mapping with the key `members`, or just the list of addresses.
     const { members: addresses = section, port, postgres } = recordOrEmpty(section);
     const texts = listTexts(addresses);
     const variables = listVariables(section, tree.logins);
@@ -81,9 +87,9 @@ function listMembers({ written: { tree }, systems }: WrittenFile): readonly Dest
     const options = [
       ...(port ? [`port ${port}`] : []),
       ...(postgresPort ? [`PostgreSQL on port ${postgresPort}`] : []),
-      ...describeChecks(tree, ''),
-      ...describeChecks(section, ''),
-      ...describeChecks(postgres, "PostgreSQL's "),
+      ...describeTlsSettings(tree, ''),
+      ...describeTlsSettings(section, ''),
+      ...describeTlsSettings(postgres, "PostgreSQL's "),
     ];
 
     return members.map(({ host, port: ownPort, tls }, index): Destination => {
@@ -93,6 +99,7 @@ function listMembers({ written: { tree }, systems }: WrittenFile): readonly Dest
       const text = [tls ? `${address} with TLS` : address, ...options].join(', ');
 
       const usedPort = ownPort ?? settings.port;
+      // With `postgres` settings, the entry leads to a second server, so one own address cannot vouch for it.
       const server = usedPort === undefined || postgres !== undefined ? undefined : { host, port: usedPort };
       return { use: 'members', setting, kind: 'address', text, variables, server };
     });

@@ -23,6 +23,7 @@ export async function isTrustStrict(env: NodeJS.ProcessEnv): Promise<boolean> {
   const { parseUserYaml } = await import('../config/files/document.ts');
   try {
     const text = await readText(path);
+    // A file that has "trust" at most in comments is not parsed, so that a syntax error in it does not mean "strict".
     if (!/^[^#\r\n]*\btrust\b/m.test(text)) return false;
     return isStrictValue(recordOrEmpty(parseUserYaml(text, path).value).trust, `"trust" in ${path}`);
   } catch (error) {
