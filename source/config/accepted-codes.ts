@@ -1,3 +1,4 @@
+/** Validates the project file's `accept` key, which lists the findings and checks that count only as notes. */
 import { listCheckIds, readCodeTable } from '../base/code-table.ts';
 import { closestMatch } from '../base/nearest.ts';
 import { systemSchemas } from './files/project-schema.ts';

@@ -59,26 +59,27 @@ function translateRedisOptions(options: Options): Options {
   if (rootCert !== undefined) translated.sslrootcert = rootCert;
 
   // redis-py 6 checks the host name unless it is told not to (redis/redis-py#3626).
-  const asksForChecks = verifiesCertificate ? !ssl_check_hostname : isTlsRequested && rootCert === undefined;
-  return addChecks(translated, isUnverified, asksForChecks && sslmode === undefined);
+  const impliesHostCheck = verifiesCertificate ? !ssl_check_hostname : isTlsRequested && rootCert === undefined;
+  return recordVerification(translated, isUnverified, impliesHostCheck && sslmode === undefined);
 }
 
 /**
  * Records in options of their own whether the certificate must be checked. `sslmode` and `sslrootcert` cannot be changed
  * for that, because the address's state directory is named after them, and existing history would not be found.
  */
-function addChecks(options: Options, isUnverified: boolean, isImplied: boolean): Options {
+function recordVerification(options: Options, isUnverified: boolean, isHostCheckImplied: boolean): Options {
   if (isUnverified) return { ...options, ssl_cert_reqs: 'none' };
-  return isImplied && options.sslmode !== 'verify-full' ? { ...options, ssl_check_hostname: 'true' } : options;
+  return isHostCheckImplied && options.sslmode !== 'verify-full' ? { ...options, ssl_check_hostname: 'true' } : options;
 }
 
 /** Returns the TLS settings of an address that `translateRedisAddress` has made. @throws StackError `usage` */
 export function readRedisTlsSettings({ query }: ConnectionString) {
   const { sslmode, sslrootcert, ssl_cert_reqs, ssl_check_hostname } = query;
-  const whenChecked = ssl_check_hostname === undefined ? null : ('unless-accepted' as const);
+  // `recordVerification` has set these two options. `unless-accepted` checks a certificate unless the user trusts it.
+  const impliedVerification = ssl_check_hostname === undefined ? null : ('unless-accepted' as const);
   return omitNullish({
     sslmode: sslmode === undefined ? null : parseSslMode(sslmode, 'sslmode'),
     sslrootcert,
-    verification: ssl_cert_reqs === undefined ? whenChecked : ('off' as const),
+    verification: ssl_cert_reqs === undefined ? impliedVerification : ('off' as const),
   });
 }

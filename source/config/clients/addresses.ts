@@ -11,6 +11,7 @@ import { type Env, readClientSettings } from './variables.ts';
  */
 export function chooseServers(variables: Env): readonly ClientSettings[] {
   const byProtocol = Map.groupBy(readClientSettings(variables), ({ protocol }) => protocol);
+  // The Sentinels lead to the Redis servers, so these need no address of their own.
   if (byProtocol.has('sentinel')) byProtocol.delete('redis');
   return [...byProtocol.values()].flatMap((group) => {
     const hosts = new Set(group.map(({ servers }) => servers.map(({ host }) => host).join()));
@@ -22,6 +23,7 @@ export function chooseServers(variables: Env): readonly ClientSettings[] {
   });
 }
 
+/** Writes one server's settings as a URL, including its password. */
 export function toAddress(settings: ClientSettings, variables: Env): string {
   const { protocol, variable, servers, user, password, database, options } = settings;
   const encode = (text: string | null | undefined): string => encodeURIComponent(text ?? '');
@@ -29,8 +31,8 @@ export function toAddress(settings: ClientSettings, variables: Env): string {
   // A Redis URL stays as it is, because its scheme and its options say how to verify the server.
   const value = variables[variable ?? ''] ?? '';
   if (/^(redis|valkey)\S*:\/\//.test(value)) {
-    const hasLoginBeside = (settings.partVariables.user ?? settings.partVariables.password) !== undefined;
-    return hasLoginBeside ? value.replace(/:\/\/([^/@]*@)?/, `://${login}`) : value;
+    const hasLoginInOtherVariables = (settings.partVariables.user ?? settings.partVariables.password) !== undefined;
+    return hasLoginInOtherVariables ? value.replace(/:\/\/([^/@]*@)?/, `://${login}`) : value;
   }
 
   const hosts = servers.map(({ host, port }) => {

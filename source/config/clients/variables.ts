@@ -21,7 +21,7 @@ export function readClientSettings(env: Env): readonly ClientSettings[] {
   const found: ClientSettings[] = [];
   for (const [name, value] of Object.entries(env)) {
     if (!value || value.length > maxValueLength) continue;
-    const settings = readString(name, value, env) ?? readGroup(name, value, env);
+    const settings = readConnectionString(name, value, env) ?? readGroup(name, value, env);
     if (settings === null) continue;
 
     const defaults = settings.protocol === 'postgres' ? libpqOptions : {};
@@ -56,8 +56,11 @@ function findPassword(env: Env, prefix: string): string | undefined {
   return findVariable(env, prefix, passwordSuffixes) ?? (isSwitch ? undefined : auth);
 }
 
-/** A URL without a login may have it beside it, as SPRING_DATASOURCE_URL has in SPRING_DATASOURCE_USERNAME. */
-function readString(variable: string, value: string, env: Env): ClientSettings | null {
+/**
+ * Reads a variable that holds a whole connection string. What its login lacks may be in variables with the same prefix, as
+ * SPRING_DATASOURCE_USERNAME goes with SPRING_DATASOURCE_URL.
+ */
+function readConnectionString(variable: string, value: string, env: Env): ClientSettings | null {
   const parsed = parseClientString(variable, value);
   if (parsed === null) return null;
 
@@ -75,15 +78,16 @@ function readString(variable: string, value: string, env: Env): ClientSettings |
       partVariables: { user, password },
     };
 
-  // Any other word in `redis://WORD@host` may be a password, which must not be shown as a user name.
+  // The parser takes WORD in `redis://WORD@host` for a password. It is a user name only if it is `default` or equals the
+  // user variable. Any other word may really be a password, which must not be shown as a user name.
   const { lacksColon, ...rest } = alone;
-  const isWordUser = lacksColon && ['default', readValue(env, user)].includes(parsed.password);
-  if (password === undefined || (parsed.password !== null && !isWordUser)) return alone;
-  const login = { user: isWordUser ? parsed.password : parsed.user, password: readValue(env, password) };
+  const isWordUserName = lacksColon && ['default', readValue(env, user)].includes(parsed.password);
+  if (password === undefined || (parsed.password !== null && !isWordUserName)) return alone;
+  const login = { user: isWordUserName ? parsed.password : parsed.user, password: readValue(env, password) };
   return { ...rest, ...login, partVariables: { password } };
 }
 
-/** Names the variable for a group's port, in the case of that for its host. */
+/** Derives the name of a group's port variable, and keeps the letter case: DB_HOST gives DB_PORT, and dbHost dbPort. */
 export function namePortVariable(hostVariable: string): string {
   return hostVariable.replace(hostSuffix, (suffix) => {
     if (suffix === suffix.toUpperCase()) return 'PORT';
@@ -92,11 +96,12 @@ export function namePortVariable(hostVariable: string): string {
 }
 
 /** Odoo's image takes HOST, USER and PASSWORD. Elsewhere, HOST is an address to listen on or a public name. */
-function isBareGroup(variable: string, { HOST = '', PORT, USER, PASSWORD }: Env): boolean {
+function isGroupWithoutPrefix(variable: string, { HOST = '', PORT, USER, PASSWORD }: Env): boolean {
   const isServiceName = /^[a-z][\w-]*$/i.test(HOST) && HOST !== 'localhost' && !otherDatabases.test(HOST);
   return variable === 'HOST' && isServiceName && isSet(USER) && isSet(PASSWORD) && !isSet(PORT);
 }
 
+/** Reads the group of variables whose host is in `variable`, such as DB_HOST with DB_PORT and DB_USER. Null if it is none. */
 function readGroup(variable: string, hosts: string, env: Env): ClientSettings | null {
   if (!hostSuffix.test(variable) || generatedName.test(variable) || !isSet(hosts)) return null;
 
@@ -107,13 +112,17 @@ function readGroup(variable: string, hosts: string, env: Env): ClientSettings | 
     findVariable(env, prefix, suffixes) ?? findVariable(env, stem, suffixes);
   const port = findVariable(env, prefix, ['PORT', 'PORT_NUMBER', 'HOST_PORT']);
   const driverVariable = find('CONNECTION', 'ENGINE', 'TYPE', 'DB_TYPE', 'ADAPTER', 'DRIVER', 'CLIENT', 'DIALECT');
-  const driver = readValue(env, driverVariable ?? /^(.*DB)_$/.exec(stem)?.[1]) ?? '';
-  const kind = isBareGroup(variable, env) ? 'database' : classifyGroup(stem, driver, readValue(env, port) ?? '');
+  const variableNamedLikeStem = /^(.*DB)_$/.exec(stem)?.[1];
+  const driver = readValue(env, driverVariable ?? variableNamedLikeStem) ?? '';
+  const kind = isGroupWithoutPrefix(variable, env)
+    ? 'database'
+    : classifyGroup(stem, driver, readValue(env, port) ?? '');
   const servers = pairServers(hosts, readValue(env, port) ?? '');
   if (kind === null || servers.length === 0) return null;
 
   const isSentinel = kind === 'sentinel';
   const partVariables = {
+    // A value such as `db:5432` holds the port too, so the host has no variable to itself.
     host: /:\d/.test(hosts) ? undefined : variable,
     port,
     user: find(...userSuffixes),
