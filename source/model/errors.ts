@@ -15,7 +15,7 @@ export type ErrorKind =
   /** Healthy applications meet these too, so their outcome decides. */
   | ('disconnected' | 'constraint' | 'conflict' | 'timeout' | 'statement' | 'unknown');
 
-/** What became of the work that met an error. Its texts are redacted. */
+/** Whether the work that met an error gets done all the same, as evidence/judge/outcome.ts decides. It is redacted. */
 export type ErrorOutcome = {
   /** `handled`: the work gets done, or the client expects the error. `typed`: it comes from a person's console. */
   readonly result: 'failing' | 'handled' | 'typed' | 'unknown';
@@ -27,7 +27,7 @@ export type ErrorOutcome = {
   readonly isInvalidInput?: true | undefined;
   /** Only the server has logged it, and the statement is one that a person may have typed. */
   readonly mayBeTyped?: true | undefined;
-  /** The catalog shows that the statement would fail again. */
+  /** PostgreSQL's system catalog shows that the statement would fail again. */
   readonly isCauseInPlace?: true | undefined;
   /** What the server's catalog shows to be the cause. */
   readonly cause?: { readonly text: string; readonly fix: string } | undefined;
@@ -64,7 +64,7 @@ export type ErrorRow = {
    * from before the servers last started or recovered do not count.
    */
   readonly isOngoing: boolean;
-  /** The error is not ongoing, but is the last result in its client's log, and no server has started again since. */
+  /** The error has stopped, but the client has logged no later result, and no server has started again since. */
   readonly isLastResult?: true;
   /** The error is not ongoing, but has occurred several times since the last success, restart or reload in any log. */
   readonly isUnresolved?: true;

@@ -47,8 +47,9 @@ const clientFailureCodes: readonly string[] = [
 /** Returns the problems without clients' own failures and their effects, which must not hold up work on the servers. */
 export const serverProblemsOf = (verdict: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   problemsOf(verdict).filter(({ system, code, cause }) => {
-    const mayRepeat = system === 'containers' || conditionOf(code) === 'entry-point-failed';
-    return !clientFailureCodes.includes(code) && !(mayRepeat && clientFailureCodes.includes(cause?.code ?? ''));
+    const isOnClientSide = system === 'containers' || conditionOf(code) === 'entry-point-failed';
+    const isEffectOfClient = isOnClientSide && clientFailureCodes.includes(cause?.code ?? '');
+    return !clientFailureCodes.includes(code) && !isEffectOfClient;
   });
 
 /** Like `serverProblemsOf`, but also ignores stopped or missing containers without members, which no drill needs. */

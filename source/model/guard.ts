@@ -2,7 +2,7 @@
 import type { SystemName } from '../base/topology.ts';
 import type { Disruption, Remount } from '../platform/storage.ts';
 
-/** What a change does to a member's data. `why` is a clause such as `/data is in a tmpfs`. */
+/** Whether a member's data survives a change. `why` is a clause such as `/data is in a tmpfs`. */
 export type DataFate =
   | { readonly outcome: 'kept' }
   | { readonly outcome: 'unknown'; readonly why: string }
@@ -40,6 +40,7 @@ export type MemberData = {
   readonly isEmpty?: boolean;
 };
 
+/** What the guard knows about the data that one container holds. */
 export type ContainerData = {
   /** The name for messages. */
   readonly name: string;
@@ -65,6 +66,7 @@ export type StackStorage = Readonly<Record<string, ContainerData>>;
 /** What a system discards in a crash by design, such as PostgreSQL's unlogged tables. */
 export type CrashLoss = { readonly container: string; readonly text: string };
 
+/** What a change does to one container. Its replacement is the new container, if the change recreates it. */
 export type ContainerChange = {
   readonly container: string;
   /** `suspend`: it keeps running but does not answer. `wipe`: its data is deleted on purpose, and then copied again. */

@@ -134,7 +134,10 @@ export function diagnoseMember(member: MemberWithAvailability<ProbedMember<unkno
 /** Text to follow the name of a member that requires a password when none was discovered. */
 export const passwordNotFoundText = 'requires a password, but none was found';
 
-/** Whether an error code means that the member answered, but that it or paws-top refused the login. */
+/**
+ * Whether an error code means that the member answered, but that it or paws-top refused the login. paws-top refuses if
+ * the server does not meet its requirements for TLS or authentication. A failed TLS handshake does not count.
+ */
 export const isLoginFailure = (code: string | undefined): boolean =>
   /^(unauthorized|precondition\.(tls-(?!handshake)|channel-binding|require-auth))/.test(code ?? '');
 
@@ -142,6 +145,7 @@ function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | 
   const message = sanitizeLine(problem?.message ?? '');
   // Problems in old recordings have no error code, so the message is checked too.
   const lacksPassword = problem?.code === 'unauthorized.no-password' || message.endsWith('and none was found');
+  // The message may go on to say how to provide the password.
   const hint = message.split(passwordNotFoundText)[1] ?? '';
   switch (problem?.kind) {
     case 'unauthorized':
@@ -258,5 +262,6 @@ export function findFailureTime(
 
   const isSilent = reading.status === 'absent' || (reading.status === 'failed' && reading.problem?.kind !== 'rejected');
   if (reading.at === null || (!isSilent && state !== 'paused')) return null;
+  // It failed between its last answer and the next poll, so the estimate is halfway between them.
   return Math.min(at, reading.at + intervalMs / 2);
 }

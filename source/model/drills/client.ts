@@ -37,6 +37,7 @@ export type WriteAvailability = {
 export type ConnectionFate = 'kept' | 'closed' | 'hanging' | 'read-only' | 'old-server' | 'failing';
 export type ConnectionPeriod = Period & { readonly fate: ConnectionFate; readonly why: string | null };
 
+/** Whether an endpoint leads to another server afterwards, to the same one after a restart, or to the same process. */
 export type ServerChange = 'changed' | 'restarted' | 'stayed' | 'unknown';
 
 /** What a client saw at one endpoint. The writes on new connections are in the enclosing `SystemDrillResult`. */

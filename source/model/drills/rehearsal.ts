@@ -9,7 +9,10 @@ export type RelayFault = (typeof relayFaults)[number];
 export const cutKinds = listTrialKinds('cut');
 export type CutKind = (typeof cutKinds)[number];
 
-/** A trial is one cut or race at one statement, or one fault. */
+/**
+ * What one trial does. A cut breaks the connection at one statement. A race lets a second request overtake the first at
+ * one statement. A fault affects all connections to the server.
+ */
 export type TrialSubject = {
   /** The value for `--only`. */
   readonly id: string;
@@ -103,6 +106,7 @@ export type TrialCheck = {
   readonly why?: string;
 };
 
+/** What a trial did to the stored data, and what was needed to find that out. */
 type TrialData = {
   /** The `{id}` of the request that was cut, or of the failed request of a fault that `data` describes. */
   readonly writeId?: string;
@@ -124,6 +128,7 @@ type TrialData = {
   readonly isInterrupted?: boolean;
 };
 
+/** The result of reading a trial's test writes back through the application. */
 export type TrialReadBack = {
   readonly lostIds: readonly string[];
   readonly duplicatedIds: readonly string[];
