@@ -1,4 +1,7 @@
-/** Turns a snapshot into a report: assesses each system, adds the other findings, and links them to their causes. */
+/**
+ * Turns a snapshot into a report, in three steps: it assesses each cluster of each system, adds the findings about the
+ * engine, the containers and the project, and then explains the findings with their causes and evidence.
+ */
 import { toErrorFields } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
@@ -13,9 +16,14 @@ import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/
 import type { Cluster } from '../systems/contract/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { withContext, withIgnoredSettings, withRestart } from './causes/explanations.ts';
+import { withIgnoredSettings, withServerRestart, withUnusualFacts } from './causes/explanations.ts';
 import { linkFindings } from './causes/link.ts';
-import { assessContainers, listOneOffRows, withInspectionProblems, withInspectionReasons } from './container-rules.ts';
+import {
+  assessContainers,
+  listOneOffRows,
+  withUninspectedAsUnreachable,
+  withUninspectedReasons,
+} from './container-rules.ts';
 import { withNetworkFindings } from './cut-off-members.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
@@ -27,16 +35,19 @@ import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
 /** Builds a report with the table rows and all verdicts. The function is pure: it uses `snapshot.at` as the time. */
 export function assessSnapshot(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
-  const assessed = assessSystems(withInspectionProblems(withRefusalsAsUnreachable(snapshot)));
-  const reasons = [...assessed.values()].flatMap(collectReasons);
+  // If paws-top alone cannot reach a member, the rules of its system must not take that member for down.
+  const withRefusals = withRefusalsAsUnreachable(snapshot);
+  const clustersBySystem = assessSystems(withUninspectedAsUnreachable(withRefusals));
+  const systemReasons = [...clustersBySystem.values()].flatMap(collectReasons);
   const { engine } = snapshot;
-  // Evidence is the result of the last inspection, a deeper check than a poll. It has `at` only if one has run.
+  // The report shows the last inspection's evidence without these three parts, which become findings and rows instead.
+  // The rest has an `at` only if an inspection has run.
   const { reasons: evidenceReasons = [], causes: _, services: _services, ...evidence } = snapshot.evidence ?? {};
   const isStale = isSnapshotStale(snapshot);
   const project = describeProject(snapshot);
 
   // A system's own key in the report holds its first cluster. If it has several, `clusters` lists them all.
-  const multiClusterSystems = [...assessed].filter(([, clusters]) => clusters.length > 1);
+  const multiClusterSystems = [...clustersBySystem].filter(([, clusters]) => clusters.length > 1);
   const clusterReports: ClusterReport[] = [];
   for (const [system, clusters] of multiClusterSystems) {
     for (const { name, assessment } of clusters) {
@@ -45,7 +56,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     }
   }
 
-  const result: Report = {
+  const draft: Report = {
     schema: 1,
     at: new Date(snapshot.at).toISOString(),
     stack: snapshot.stack,
@@ -59,14 +70,17 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
     ...('at' in evidence ? { evidence: { ...evidence, unchecked: listUnchecked(snapshot) } } : {}),
     ...(multiClusterSystems.length === 0 ? {} : { clusters: clusterReports }),
-    ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
+    ...buildRecordBySystem<ReportsBySystem>((name) =>
+      withUnknownIfStale(clustersBySystem.get(name)?.[0]?.assessment, isStale),
+    ),
   };
 
   const allReasons = [
     ...internalErrorReasons(snapshot),
     ...unreachableHostReasons(snapshot),
-    ...orchestratorReasons(snapshot, result),
-    ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
+    ...orchestratorReasons(snapshot, draft),
+    ...systemReasons.map((reason) => withOverdueRemark(reason, snapshot)),
+    // The inspection's reasons about members are already among the `systemReasons`.
     ...evidenceReasons.filter(({ system }) => system === 'engine' || system === 'containers'),
     ...containers.reasons,
     ...strandedClientReasons(snapshot),
@@ -75,20 +89,29 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...listProjectNotes(snapshot),
     ...listOutdatedJobNotes(containers.rows, snapshot),
   ];
-  const verdict = overallVerdict(snapshot, withInspectionReasons(allReasons, snapshot));
-  const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
-    withContext(withLocatedSettings(withRestart(finding, snapshot), snapshot), snapshot),
-  );
-  const explained = attributeToStop(withIgnoredSettings(linked, snapshot), snapshot);
-  return addHostRows({ ...result, verdict: { ...verdict, reasons: explained } }, snapshot);
+  const verdict = overallVerdict(snapshot, withUninspectedReasons(allReasons, snapshot));
+  const explained = explainFindings(verdict.reasons, snapshot, draft);
+  return addHostRows({ ...draft, verdict: { ...verdict, reasons: explained } }, snapshot);
 }
 
+/** Links the findings to their causes, and adds evidence and more exact fixes. The verdict's level stays the same. */
+function explainFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {
+  const linked = linkFindings(findings, snapshot, report).map((finding) => {
+    const withRestart = withServerRestart(finding, snapshot);
+    const withAdaptedFix = withLocatedSettings(withRestart, snapshot);
+    return withUnusualFacts(withAdaptedFix, snapshot);
+  });
+  const withSettingFixes = withIgnoredSettings(linked, snapshot);
+  return attributeToStop(withSettingFixes, snapshot);
+}
+
+/** Lists what could not be checked: by the test writes, by the inspection, and in the project's files. */
 function listUnchecked({ evidence, project, forbiddenWrites = [] }: Snapshot): readonly string[] {
   const writes = forbiddenWrites.map(({ member, why }) => sanitizeLine(`whether ${member} accepts writes: ${why}`));
   return [...writes.sort(), ...(evidence?.unchecked ?? []), ...(project?.unchecked ? [project.unchecked] : [])];
 }
 
-/** A member that refuses only paws-top is not down, but out of our reach. */
+/** Marks a member as unreachable, and not as down, if it refuses paws-top's connections while it serves its clients. */
 function withRefusalsAsUnreachable(snapshot: Snapshot): Snapshot {
   const names = snapshot.evidence?.servingOthers;
   if (names === undefined) return snapshot;
@@ -107,7 +130,7 @@ function withRefusalsAsUnreachable(snapshot: Snapshot): Snapshot {
 
 const tunnelFix = 'Check the engine or the API server, and any proxy in front of it; paws-top keeps trying.';
 
-/** A member whose tunnel fails is not degraded: the trouble is ours, and its state is unknown. */
+/** Gives a member whose tunnel fails the level `unknown`, because that says nothing about the member. */
 function withTunnelFindings(assessment: SystemAssessment): SystemAssessment {
   const { report } = assessment;
   const affected = report.members.filter(({ code }) => code === tunnelFailedCode);
@@ -140,6 +163,7 @@ const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Finding[] =>
     return createReason('containers.unhealed', 'degraded', null, sanitizeLine(text));
   });
 
+/** Gives a general code to a failed undo that has none, so that each error in the JSON output has a code. */
 const withErrorCode = (fault: UnhealedFault): UnhealedFault =>
   fault.error === undefined ? fault : { ...fault, code: fault.code ?? 'precondition.undo-failed' };
 
@@ -147,7 +171,8 @@ type AssessedCluster = { readonly name: string; readonly assessment: SystemAsses
 
 /** Assesses the systems in list order. A system's dependencies are assessed first, from the same cluster's snapshot. */
 function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedCluster[]> {
-  // Each cluster has a snapshot narrowed to its members. Results are cached by it, as systems share dependencies.
+  // Each cluster has a snapshot that is narrowed to its members. That snapshot is the key of this cache, so that a
+  // system on which several others depend is assessed only once.
   const assessed = new Map<Snapshot, Map<Name, SystemAssessment | null>>();
   const clustersOf = (name: Name): readonly Cluster[] => splitIntoClusters(snapshot, name);
 
@@ -163,8 +188,7 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
     const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
     const polled = system.assess(clusterSnapshot, dependencies as DependencyAssessments, snapshot);
-    const explained = polled && withNetworkFindings(name, withTunnelFindings(polled), snapshot);
-    const assessment = explained && withAcceptedAsNotes(withEvidence(name, explained, clusterSnapshot), snapshot);
+    const assessment = polled && completeAssessment(name, polled, clusterSnapshot, snapshot);
     assessments.set(name, assessment);
     return assessment;
   };
@@ -179,6 +203,19 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
   const assessEachCluster = (name: Name): readonly AssessedCluster[] =>
     clustersOf(name).map((cluster) => ({ name: cluster.name, assessment: assess(name, cluster.snapshot) }));
   return new Map(systemNames.map((name) => [name, assessEachCluster(name)]));
+}
+
+/** Adds to a system's own assessment what applies to every system: tunnels, networks, evidence and accepted codes. */
+function completeAssessment(
+  name: Name,
+  polled: SystemAssessment,
+  clusterSnapshot: Snapshot,
+  snapshot: Snapshot,
+): SystemAssessment {
+  const withTunnels = withTunnelFindings(polled);
+  const withNetworks = withNetworkFindings(name, withTunnels, snapshot);
+  const inspected = withEvidence(name, withNetworks, clusterSnapshot);
+  return withAcceptedAsNotes(inspected, snapshot);
 }
 
 /** Adds the last inspection's reasons about a cluster's running members. If clients cannot write, the tolerance is 0. */
@@ -214,8 +251,8 @@ function withAcceptedAsNotes(assessment: SystemAssessment, snapshot: Snapshot): 
 const fromStoredFinding = ({ mend, ...finding }: Finding & { readonly mend?: string }): Finding =>
   mend === undefined ? finding : { ...finding, fix: mend };
 
-/** Extends the text of a reason that should be transitional, if the inspection found that it has lasted too long. */
-function withOverdueStep(reason: Finding, { evidence }: Snapshot): Finding {
+/** Adds a remark to a finding about a passing state, such as an election, if that state has lasted too long. */
+function withOverdueRemark(reason: Finding, { evidence }: Snapshot): Finding {
   const overdue = evidence?.overdue?.find((step) => isSameFinding(step, reason));
   return overdue === undefined ? reason : { ...reason, text: `${reason.text}; ${overdue.text}` };
 }
@@ -225,10 +262,12 @@ const tagReasonsWithCluster = (cluster: string, assessment: SystemAssessment | n
   (assessment?.reasons ?? []).map((reason) => ({
     ...reason,
     cluster,
+    // A cause in the same system is in the same cluster, unless it names another one.
     ...(reason.cause?.code.startsWith(`${reason.system}.`) && { cause: { cluster, ...reason.cause } }),
     text: reason.member === undefined ? `${sanitizeLine(cluster)}: ${reason.text}` : reason.text,
   }));
 
+/** Returns a cluster's report. Its verdict is unknown if the engine is lost and the readings are too old. */
 function withUnknownIfStale(assessment: SystemAssessment | null | undefined, isStale: boolean) {
   const report = assessment?.report ?? null;
   return (report !== null && isStale ? { ...report, verdict: 'unknown' } : report) as ReportsBySystem[Name] | null;

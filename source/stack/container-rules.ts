@@ -174,8 +174,11 @@ function labelOf({ container: name }: InspectionFailure, { containers }: Snapsho
 const listNeverInspected = ({ uninspected = [] }: Snapshot): readonly InspectionFailure[] =>
   uninspected.filter(({ detailsAt }) => detailsAt === null);
 
-/** Blames a member's failed poll on the engine's failure to inspect its container, which left its address unknown. */
-export function withInspectionProblems(snapshot: Snapshot): Snapshot {
+/**
+ * Marks a member's failed poll as unreachable if the engine has never returned the details of its container (as in
+ * `docker inspect`), which left its address unknown.
+ */
+export function withUninspectedAsUnreachable(snapshot: Snapshot): Snapshot {
   const failures = listNeverInspected(snapshot);
   if (failures.length === 0) return snapshot;
 
@@ -192,14 +195,14 @@ export function withInspectionProblems(snapshot: Snapshot): Snapshot {
 }
 
 /**
- * Adds a reason for each failed inspection. It replaces what was concluded about a running container without any
- * details, such as that it publishes no port.
+ * Adds a reason for each container whose details the engine failed to return. If a running container has never had any
+ * details, this drops what was concluded from their absence, such as that it publishes no port.
  */
-export function withInspectionReasons(reasons: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
+export function withUninspectedReasons(reasons: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
   const { uninspected, at, containers } = snapshot;
   if (uninspected === undefined) return reasons;
 
-  const unknown = listNeverInspected(snapshot)
+  const namesWithoutDetails = listNeverInspected(snapshot)
     .filter((failure) => containers.some(({ name, state }) => name === failure.container && state === 'running'))
     .flatMap((failure) => [failure.container, labelOf(failure, snapshot)]);
   const added = uninspected.map((failure) => {
@@ -208,5 +211,5 @@ export function withInspectionReasons(reasons: readonly Finding[], snapshot: Sna
     const text = `${describeFailedInspection(label, failure.problem)}${age}`;
     return createReason('engine.container-not-inspected', 'unknown', label, text);
   });
-  return [...added, ...reasons.filter(({ member }) => member === undefined || !unknown.includes(member))];
+  return [...added, ...reasons.filter(({ member }) => member === undefined || !namesWithoutDetails.includes(member))];
 }

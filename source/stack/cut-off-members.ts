@@ -79,8 +79,10 @@ function addNetworkFinding(
   if (outage === undefined || isPaused) return [cause, ...reasons];
 
   const others = reasons.filter((reason) => reason !== outage);
-  // The `outage` finding has a fix of its own only if the member's return would do harm, so that fix wins.
+  // A `member-down` finding becomes the one about the network. If it has a fix of its own, the member's return would do
+  // harm, so that fix wins.
   if (outage.code.endsWith('.member-down'))
     return [withFix({ ...outage, code }, adviceOf(outage) ?? loss.fix), ...others];
+  // The loss of a leader stays a finding of its own, with the network as its cause.
   return [{ ...cause, level: outage.level }, { ...outage, cause: idOf(cause) }, ...others];
 }

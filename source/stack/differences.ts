@@ -1,3 +1,4 @@
+/** Compares two consecutive reports, and returns the timeline events for what has changed. */
 import type { ChangeEvent, EventInput } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Report } from '../model/report.ts';

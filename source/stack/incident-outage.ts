@@ -1,3 +1,4 @@
+/** Dates the start of an incident's write outage. */
 import type { StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { type IncidentSignal, toIncidentSignal } from './incident-signals.ts';

@@ -1,3 +1,10 @@
+/**
+ * Reads a timeline event for the code that tracks incidents. It answers two questions: what the event means for an
+ * incident (its "signal"), and whether one of paws-top's own actions, such as a restart, may have caused it.
+ *
+ * An event may state a `fact`, which is a topic with a value, such as `patroni.leader` = `patroni2`. Its `mark` gives
+ * its role in an incident where the fact does not imply that.
+ */
 import type { Fact, StackComponent, StackEvent } from '../base/events.ts';
 import type { Level } from '../base/levels.ts';
 import type { FactInterpretation } from '../systems/system.ts';
@@ -26,7 +33,7 @@ export type IncidentSignal = {
 
 const verdictTopicPrefix = 'verdict.';
 
-/** Classifies an event by its mark and fact. The component is the one that the event names, or else the event's source. */
+/** Returns what an event means for incidents. A change of verdict has only a component and a level. */
 export function toIncidentSignal(event: StackEvent): IncidentSignal {
   const { fact, mark, level, subject } = event;
   const topic = fact?.topic ?? '';
@@ -51,17 +58,23 @@ export function toIncidentSignal(event: StackEvent): IncidentSignal {
     detected: mark === 'detected' || meaning.detected === true,
     elected,
     acceptsWrites: meaning.acceptsWrites ?? null,
+    // paws-top states `SYSTEM.writable` when its heartbeat writes begin to fail or work again.
     isTestWrite: event.source === 'paws-top' && topic.endsWith('.writable'),
     member: isProblem || elected ? subject : null,
   };
 }
 
+/**
+ * Returns the component that an event is about: the one that its fact names, or else its `system`, or else its source.
+ * The engine and paws-top report on any component, so their being the source says nothing.
+ */
 export function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;
   const topic = fact?.topic ?? '';
   if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;
-  const { system: component = system } = interpretEventFact(event);
-  if (component !== undefined) return component;
+  const interpreted = interpretEventFact(event).system;
+  if (interpreted !== undefined) return interpreted;
+  if (system !== undefined) return system;
   return source === 'docker' || source === 'k8s' || source === 'paws-top' ? null : source;
 }
 
@@ -80,7 +93,10 @@ const maxActionMs = 600_000;
 /** The effects of an action may be reported up to this long after it ends. */
 const reportingDelayMs = 1_000;
 
-/** Whether the event is paws-top's announcement that an action is about to run. */
+/**
+ * Whether the event announces that an action is about to run. paws-top logs one such event before each action, and
+ * another afterwards, whose `ends` repeats the announcement's text. `by` begins with `action` or `drill`.
+ */
 export const isActionAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
@@ -89,11 +105,15 @@ export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEven
   isActionAnnouncement(event) &&
   log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
-/** Returns the announced paws-top action that is still running on a member, or null. `log` is oldest first. */
+/**
+ * Returns the name (`by`) of the action that is still running on a member at the time `at`, or null. `log` is oldest
+ * first.
+ */
 export function runningActionOn(log: readonly StackEvent[], subject: string | null, at: number): string | null {
   for (let index = log.length - 1; index >= 0; index -= 1) {
     const event = log[index];
     if (event === undefined || Math.abs(at - event.seenAt) > maxActionMs) return null;
+    // An action without a subject concerns the whole stack.
     const isAboutSubject = event.subject === subject || event.subject === null;
     if (isAboutSubject && isActionAnnouncement(event) && !isAnnouncedActionOver(event, log, at)) return event.by;
   }

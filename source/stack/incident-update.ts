@@ -1,3 +1,4 @@
+/** Applies an event to one incident: its start, its cause, the phases of its failover and its outages. */
 import type { StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { hasExternalElector } from './components.ts';
@@ -41,6 +42,7 @@ export function addIncidentEvent(
   const withPhases = withElectionPhases({ ...updated, cause }, event.at, signal);
   const next = updateOutage(withPhases, event.at, signal);
 
+  // `updateOutageStart` searches the incident's own events, so it can use this one only if there was room to list it.
   const mayMoveOutageStart = signal.cause || signal.detected || signal.acceptsWrites === false;
   return mayMoveOutageStart && hasRoom ? updateOutageStart(next, log) : next;
 }
@@ -72,6 +74,7 @@ export const toIncidentCause = ({ code, text, by }: StackEvent): NonNullable<Inc
 /** Strips a final remark in parentheses: `patroni1 killed (exit 137)` → `patroni1 killed`. */
 export const stripTrailingParentheses = (text: string): string => text.replace(/ \([^()]*\)$/, '');
 
+/** Returns the incident's start, which moves back to a problem that happened shortly before but was reported late. */
 function adjustStart(
   { from }: Incident,
   { at }: StackEvent,
@@ -82,6 +85,7 @@ function adjustStart(
   return isProblem && isShortlyBefore ? Math.max(earliestStart, at) : from;
 }
 
+/** Moves the start, and corrects the phases, which are offsets from it. */
 function withStart(incident: Incident, from: number): Incident {
   const shiftMs = incident.from - from;
   if (shiftMs === 0) return incident;

@@ -1,3 +1,7 @@
+/**
+ * Groups the timeline's events into incidents: the periods in which a component, such as etcd or the engine, was not
+ * ok.
+ */
 import type { StackComponent, StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { isWriteTarget, listComponentDependencies, systemSupportedBy, writerRoleOf } from './components.ts';
@@ -36,13 +40,16 @@ export function updateIncidents(incidents: Incidents, event: StackEvent, log: Lo
   return followVerdict(incidents, event, log);
 }
 
+/** A gap is a time in which paws-top was suspended, and saw nothing. This event is logged when it resumes. */
 const isEndOfGap = ({ code }: StackEvent): boolean => code === 'monitor.suspended';
 
+/** Opens, extends or closes the incident of the event's component. */
 function followVerdict(incidents: Incidents, event: StackEvent, log: Log): Incidents {
   const signal = toIncidentSignal(event);
   if (signal.component === null || event.isExpected) return incidents;
 
-  // A cause belongs to its own component. Any other event may also join the incident of the system that it supports.
+  // A cause belongs to its own component. Any other event may also join the incident of the system that its component
+  // supports, as Sentinel supports Redis.
   const index = signal.cause
     ? indexOfOpen(incidents, signal.component)
     : indexOfOpenOrSupported(incidents, signal.component);
@@ -140,7 +147,10 @@ const createIncident = (id: number, component: StackComponent, from: number, sym
   events: [],
 });
 
-/** A failure between two polls changes no verdict, and gets an incident of its own. If a poll saw it, it explains that incident. */
+/**
+ * Records a failure that was already over when it was reported, such as a crash recovery in a log. If a poll saw it,
+ * the event joins that incident. Otherwise no verdict has changed, and it gets a closed incident of its own.
+ */
 function addEndedFailure(
   incidents: Incidents,
   event: StackEvent,

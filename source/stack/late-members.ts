@@ -1,3 +1,4 @@
+/** Tells a slow answer from a failure, so that a command on a busy machine waits instead of reporting a problem. */
 import type { Reading } from '../base/reading.ts';
 import type { SystemName } from '../base/topology.ts';
 import { classifyAvailability, isKnownDown } from '../model/presence.ts';
@@ -34,5 +35,5 @@ function listProbes(snapshot: Snapshot, system: SystemName) {
 /** How long to wait for a slow response before concluding that a member or an application is unhealthy. */
 export const slowResponseMs = 2_000;
 
-/** How long to keep waiting if it merely does not answer in time, as on a busy machine. */
+/** How long to keep waiting for a member or an application whose only problem is that its answers are late. */
 export const maxLateAnswerMs = 20_000;

@@ -35,6 +35,7 @@ export const findLinkedContainers = (snapshot: Snapshot, names: readonly string[
     .filter((group) => group.some((name) => names.includes(name)))
     .flat();
 
+/** Groups the containers of one system that replicate from each other, or belong to one cluster. */
 function listPeers(snapshot: Snapshot, name: SystemName): Groups {
   const system = systems[name] as System;
   if (system.replicationSets !== undefined) {
@@ -61,7 +62,10 @@ function listDependencyLinks(snapshot: Snapshot, name: SystemName): Groups {
   });
 }
 
-/** In doubt, running containers are linked. A stopped one reports nothing, so it must share a user-defined network. */
+/**
+ * Pairs each of `containers` with each of `others` that it may be connected to. Two running containers are always
+ * paired, to be safe. A stopped one reports nothing about its cluster, so it must share a user-defined network.
+ */
 function pairNeighbours(containers: readonly Container[], others: readonly Container[]): Groups {
   const pairs: string[][] = [];
   for (const container of containers) {

@@ -40,6 +40,7 @@ function isStopped(containers: readonly Container[]): boolean {
   const wasSignalled = ({ exitCode }: Container) => cleanExitCodes.includes(exitCode) || exitCode === killedExitCode;
   const servers = existing.filter(({ role }) => role !== null && role !== 'backend');
   if (servers.length === 0) return existing.every(wasSignalled);
+  // A server that failed, or the killing of all servers, is no orderly stop.
   if (!servers.every(wasSignalled) || servers.every(({ exitCode }) => exitCode === killedExitCode)) return false;
 
   // Some programs, such as npm, answer SIGTERM with exit code 1. An error after the last server's exit is a failure.
@@ -53,6 +54,7 @@ function isStarting({ containers, at }: Snapshot): boolean {
   return isPending && isNew && !containers.some(hasFailed);
 }
 
+/** Whether a container's state cannot be part of an orderly start. */
 export const hasFailed = ({ state, health, exitCode }: Pick<Container, 'state' | 'health' | 'exitCode'>): boolean =>
   health === 'unhealthy' || state === 'restarting' || state === 'paused' || Boolean(exitCode);
 
@@ -94,6 +96,7 @@ export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot
   const text = isOrderly ? `the project ${name} is ${state}` : `no container of the project ${name} is running`;
   const command = findUpCommand(snapshot);
   const fix = command === null ? undefined : `Start it with \`u\` on the screen, or run: ${command}`;
+  // A finding that already has a cause keeps it, because the spread comes last.
   const toEffect = (finding: Finding): Finding => ({ cause: { code }, ...withoutFix(finding) });
   return [
     createReason(code, findWorstLevel(effects), null, text, fix),

@@ -29,14 +29,20 @@ export function locateSettingsInFix(
   return fillPlaceholders(named.reduce(applyPlace, fix), subject.member, snapshot);
 }
 
+/**
+ * Adapts a fix to one setting. A command that would have no effect, such as ALTER SYSTEM for a setting on the command
+ * line, is replaced with an instruction in words. If the fix has no such command, a sentence is appended.
+ */
 function applyPlace(fix: string, place: SettingPlace): string {
   const { name, hint, overriddenCommand } = place;
   const where = sanitizeLine(place.where);
+  // The fix already names the place, whatever preposition it uses.
   if (fix.includes(where.replace(/^\w+ /, ''))) return fix;
 
   function replaceCommand(command: string, setting: string, value: string | undefined, offset: number): string {
     if (setting !== name) return command;
-    const verb = offset === 0 || /\n$|\. $/.test(fix.slice(offset - 2, offset)) ? 'Set' : 'set';
+    const beginsSentence = offset === 0 || /\n$|\. $/.test(fix.slice(offset - 2, offset));
+    const verb = beginsSentence ? 'Set' : 'set';
     return `${verb} ${name} to ${value ?? 'its default'} ${where}`;
   }
 

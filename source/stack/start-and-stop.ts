@@ -25,8 +25,9 @@ export class StartAndStopTracker {
   #previous: Report | null = null;
   /** The project has not been ok since it was last stopped, and nothing has failed. */
   #isComingUp = false;
+  /** When a container's state or health last changed. */
   #progressAt = 0;
-  /** The beginning of the last series of stops that included an application. */
+  /** When the last series of stops that included an application began. A stop of servers alone is an outage. */
   #applicationStopSince: number | null = null;
   /** The components that are not ok only because of an expected start or stop, and so have no incident. */
   readonly #excused = new Set<StackComponent>();
@@ -51,12 +52,14 @@ export class StartAndStopTracker {
       else if (this.#excused.delete(component)) overdue.push(restateVerdict(report, component));
     }
 
+    // A component that is no longer excused needs a verdict event to open its incident, unless it has one already.
     const unreported = overdue.filter(
       ({ system }) => !marked.some((event) => isVerdictChange(event) && event.system === system),
     );
     return [...marked, ...unreported, ...this.#listProjectEvents(previous, report, at)];
   }
 
+  /** Updates `#progressAt`, `#applicationStopSince` and `#isComingUp` from the containers that have changed. */
   #followProgress(previous: Report | null, report: Report, at: number): void {
     const before = new Map(previous?.containers.map((row) => [row.name, row]));
     const changed = report.containers.filter(({ name, state, health }) => {
@@ -70,6 +73,7 @@ export class StartAndStopTracker {
       this.#applicationStopSince = this.#stops.stoppingSince(report.stack, at);
 
     const isNewStart = previous?.project === undefined && report.project?.state === 'starting';
+    // The user has started a service that had no container. An empty ID is that of a placeholder for a missing one.
     const hasNewServer = changed.some((row) => isServer(row) && row.id !== '' && before.get(row.name)?.isNotStarted);
     const hasLoss = changed.some((row) => hasFailed(row) || (isServer(row) && row.state === 'exited'));
     if (isStopped(report) || isNewStart) this.#isComingUp = true;
@@ -77,12 +81,14 @@ export class StartAndStopTracker {
     else if (hasNewServer) this.#isComingUp = true;
   }
 
+  /** Whether a start or a stop explains why this component is not ok. */
   #isExpected(component: StackComponent, report: Report, at: number): boolean {
     if (component === 'engine' || report.project === undefined) return false;
     if (this.#isComingUp || report.project.state === 'stopping' || this.#isGoingDown(report, at)) return true;
     // In a running project, a server that stops or starts is an outage or a loss of redundancy.
     if (component !== 'containers' || at - this.#progressAt > maxStallMs) return false;
 
+    // Applications may come and go, as long as every problem is about one that is starting or was asked to stop.
     const inTransition = report.containers.filter((row) => this.#isInTransition(row)).map(formatContainerLabel);
     return problemsOf(report.verdict)
       .filter(({ system }) => system === 'containers')
@@ -109,10 +115,13 @@ export class StartAndStopTracker {
     return ['created', 'removing', 'dead'].includes(state) || (state === 'exited' && this.#stops.wasSignalled(id));
   }
 
+  /** Lowers an alarming event to `info` if a start or a stop explains it. The engine's own events keep their level. */
   #markIfExpected(event: ChangeEvent, report: Report, at: number): ChangeEvent {
     if (event.source === 'docker' || (event.level !== 'bad' && event.level !== 'warning')) return event;
 
-    const component = event.system ?? (event.source === 'paws-top' || event.source === 'k8s' ? null : event.source);
+    const sourceSystem = event.source === 'paws-top' || event.source === 'k8s' ? null : event.source;
+    const component = event.system ?? sourceSystem;
+    // An event about the whole stack is expected only if the problems of all components are.
     const components = component === null ? problemsOf(report.verdict).map(({ system }) => system) : [component];
     const isExpected = components.length > 0 && components.every((name) => this.#isExpected(name, report, at));
     return isExpected ? { ...event, level: 'info', ...(isVerdictChange(event) && { isExpected }) } : event;

@@ -1,3 +1,4 @@
+/** Describes the stranded clients: those that stay connected to a former leader after a failover. */
 import { clip, formatList, plural } from '../base/format.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { Finding } from '../model/finding.ts';

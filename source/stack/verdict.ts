@@ -51,6 +51,7 @@ function addCause(sorted: readonly Finding[], found: FoundCause): readonly Findi
   if (worst === undefined) return sorted;
 
   const { explains: _, ...cause } = found;
+  // The cause is a finding that the verdict already has, so it only adds its evidence and its fix.
   if (worst.code === cause.code) {
     const { evidence = [] } = cause;
     return sorted.map((finding) =>

@@ -15,7 +15,7 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
 
   const { quote, otherQuotes = [], diagnosis, member } = explanation;
   const separator = member === finding.member ? ':' : `; ${member}:`;
-  // One line of a service's log is enough.
+  // The new quote replaces any line that the finding has already quoted from the same service's log.
   const earlier = (finding.evidence ?? []).filter(
     (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
   );
@@ -23,6 +23,7 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
 }
 
+/** Finds the inspection's quote for a finding. A finding about several containers takes the quote of any of them. */
 export function findExplanation(finding: Finding, snapshot: Snapshot): Explanation | undefined {
   return snapshot.evidence?.explanations?.find((candidate) => {
     if (candidate.code === finding.code && finding.members?.includes(candidate.member ?? '')) return true;
@@ -55,6 +56,7 @@ export function isLoggedAbout(line: Finding, problem: Finding): boolean {
   return error === undefined ? line.member === problem.member : line.text.includes(error);
 }
 
+/** Returns the error that a client's finding quotes, without the `NAME logs: ` before it. */
 const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
   code === 'containers.client-errors' ? evidence?.[0]?.replace(/^\S+ (?:logs|answers): /, '') : undefined;
 
@@ -70,12 +72,13 @@ export function textWithEvidence(finding: Finding): string {
 }
 
 /** Says that a client's failure began with a restart of its server, which has no finding once it is back. */
-export function withRestart(finding: Finding, snapshot: Snapshot): Finding {
+export function withServerRestart(finding: Finding, snapshot: Snapshot): Finding {
   if (finding.system !== 'containers' || finding.level === 'ok' || finding.cause !== undefined) return finding;
   const restart = snapshot.evidence?.restartEffects?.find(({ client }) => client === finding.member);
   if (restart === undefined) return finding;
 
   const hasOwnFix = finding.fix !== undefined && finding.fix !== adviseOnFailure(restart.client);
+  // A link to the restart that is only suspected is mentioned just for failing requests that have no better fix.
   if (restart.isUnconfirmed && (hasOwnFix || finding.code !== 'containers.requests-failing')) return finding;
 
   const ago = formatDuration(Math.max(1_000, snapshot.at - restart.at));
@@ -93,7 +96,10 @@ export function withRestart(finding: Finding, snapshot: Snapshot): Finding {
   return hasOwnFix ? { ...finding, text } : { ...finding, text, fix };
 }
 
-/** Gives a failing client the fix for a setting that its error names, and that is written down but not in effect. */
+/**
+ * Gives a failing client the fix for a setting that its error names, and that is configured but not in effect. The
+ * findings about such settings exist only for this purpose, so they are removed, as are the notes that repeat a fix.
+ */
 export function withIgnoredSettings(findings: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
   const ignored = findings.filter(({ setting }) => setting !== undefined);
   if (ignored.length === 0) return findings;
@@ -121,10 +127,11 @@ function listMentionedSettings({ member, evidence = [], fix = '' }: Finding, sna
   return words.filter((word) => word.includes('_'));
 }
 
+/** Inserts `addition` before the first `; ` of a text, or else at its end. */
 const extendFirstClause = (text: string, addition: string): string => text.replace(/(?=; )|$/, () => addition);
 
 /** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */
-export function withContext(finding: Finding, { evidence, at: now }: Snapshot): Finding {
+export function withUnusualFacts(finding: Finding, { evidence, at: now }: Snapshot): Finding {
   const facts = evidence?.contexts?.find((candidate) => isSameFinding(candidate, finding))?.facts;
   if (facts === undefined || finding.level === 'ok') return finding;
 

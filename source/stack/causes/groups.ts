@@ -43,6 +43,7 @@ export function groupByCause(findings: readonly Finding[]): readonly CauseGroup[
     };
   });
 
+  // The factor makes the level decide, so that evidence only breaks a tie.
   const rankOf = ({ level, roots }: CauseGroup): number => 2 * levelRanks[level] + Number(roots.some(hasEvidence));
   return groups.toSorted((a, b) => rankOf(b) - rankOf(a));
 }

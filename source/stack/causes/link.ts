@@ -52,6 +52,7 @@ const serversHaveNoLeader: Explains = (cause, effect) => hasNoLeader(cause) && o
 const serverIsOut: Explains = (cause, effect) => isOut(cause) && overlap(cause.cluster, effect.servers);
 /** The loss of a replica or of one of several proxies explains no more than a degraded route. */
 const replicaIsOut: Explains = (cause, effect) => !isDown(effect) && serverIsOut(cause, effect);
+/** Only a proxy or an application has `servers`. */
 const proxyIsDown: Explains = (cause, effect) => cause.servers.length > 0 && serverIsDown(cause, effect);
 const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serverIsOut(cause, effect);
 
@@ -66,7 +67,7 @@ const upstreamIsOut: Explains = (cause, effect) => {
   const isNamed = effect.finding.evidence?.some((line) => line.includes(`//${service}:`));
   return isNamed === true || effect.container?.dependencies?.includes(service) === true;
 };
-const hasOwnDiagnosis: Explains = (cause, effect) =>
+const clientFailsForKnownReason: Explains = (cause, effect) =>
   clientIsFailing(cause, effect) && cause.finding.code !== 'containers.requests-failing';
 const requestsPredateClosedPort: Explains = (cause, effect) =>
   effect.finding.code === 'containers.requests-failing' && serviceIsClosed(cause, effect);
@@ -81,19 +82,20 @@ const dependencyIsDown: Explains = ({ finding: cause }, { finding: { dependsOn }
   cause.level === 'down' &&
   dependsOn !== undefined &&
   (cause.code === 'containers.proxy-failed' || dependsOn.systems.some((system) => system === cause.system));
-const dependencyHinders: Explains = (cause, { finding: { dependsOn } }) =>
-  dependsOn?.systems.some((system) => system === cause.finding.system) === true &&
-  hindersClients(cause) &&
-  (dependsOn.member === null ||
-    (cause.finding.member ?? dependsOn.member) === dependsOn.member ||
-    (cause.servers.length > 0 && !isOut(cause)));
-const linkIsCut: Explains = (cause, effect) =>
+const dependencyHinders: Explains = (cause, { finding: { dependsOn } }) => {
+  if (!dependsOn?.systems.some((system) => system === cause.finding.system) || !hindersClients(cause)) return false;
+  const mayBeUsedMember = dependsOn.member === null || (cause.finding.member ?? dependsOn.member) === dependsOn.member;
+  const isRunningProxy = cause.servers.length > 0 && !isOut(cause);
+  return mayBeUsedMember || isRunningProxy;
+};
+const proxyClosesIdleConnections: Explains = (cause, effect) =>
   cause.finding.code === 'containers.link-idle-timeout' &&
   effect.finding.dependsOn !== undefined &&
   isSameContainer(cause, effect);
-/** The server's log has the error that a client's finding quotes and repairs. */
+/** The server keeps logging the very error that a client's finding quotes and has a fix for. */
 const clientHasSameError: Explains = ({ kind, finding }, effect) =>
   kind === 'failing' && finding.fix !== undefined && isLoggedAbout(effect.finding, finding);
+/** The effect's container has not started because it waits for the cause's, which is not itself waiting. */
 const isAwaited: Explains = ({ container }, { awaitedServices }) =>
   container !== undefined && container.waitsFor === undefined && awaitedServices.has(container.service);
 const awaitedHasFailed: Explains = (cause, effect) =>
@@ -144,8 +146,8 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
     clientIsFailing,
     serviceIsClosed,
   ],
-  failing: [dependencyIsDown, dependencyHinders, linkIsCut, requestsPredateClosedPort, upstreamIsOut],
-  closed: [hasOwnDiagnosis],
+  failing: [dependencyIsDown, dependencyHinders, proxyClosesIdleConnections, requestsPredateClosedPort, upstreamIsOut],
+  closed: [clientFailsForKnownReason],
   absent: [isLeftByMaintenance, clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
   repeated: [
     isLeftByMaintenance,
@@ -162,14 +164,14 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
 const rulesDespiteQuote: readonly Explains[] = [
   isLeftByMaintenance,
   clientIsFailing,
-  hasOwnDiagnosis,
+  clientFailsForKnownReason,
   serviceIsClosed,
   upstreamIsOut,
 ];
 
 /** Adds to each finding what an inspection has quoted for it, and its cause. A finding with a quote explains itself. */
 export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {
-  const explained = findings.map((finding) => withLinkCause(withExplanation(finding, snapshot), snapshot));
+  const explained = findings.map((finding) => withFailingClientAsCause(withExplanation(finding, snapshot), snapshot));
   const problems = explained.filter(({ level }) => level !== 'ok');
   if (problems.length < 2) return explained;
 
@@ -213,7 +215,7 @@ const conditionsByStep: Readonly<Partial<Record<LinkStep, readonly string[]>>> =
 };
 
 /** If a client fails at the same server and step as paws-top, the client's more detailed finding becomes the cause. */
-function withLinkCause(finding: Finding, { evidence }: Snapshot): Finding {
+function withFailingClientAsCause(finding: Finding, { evidence }: Snapshot): Finding {
   const link = evidence?.links?.find(({ system, member, state, problem }) => {
     const isSameServer = system === finding.system && member === (finding.member ?? member);
     return (

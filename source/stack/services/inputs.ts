@@ -9,10 +9,11 @@ import type { ServiceInput } from './types.ts';
 
 type PolledService = ServiceInput & { readonly container: Snapshot['containers'][number]; readonly isMember: boolean };
 
+/** Whether an observation is still valid: the container has neither changed its state nor started again since. */
 export const isObservationOf = (observed: ServiceObservation | undefined, container: Container): boolean =>
   observed?.state === container.state && observed.startedAt === container.startedAt;
 
-/** Collects what the judge needs for each container of a snapshot, in their order. */
+/** Collects what `judgeService` needs for each container of a snapshot, in their order. */
 export function listServiceInputs(snapshot: Snapshot): readonly PolledService[] {
   const { containers, evidence } = snapshot;
   const observations = new Map(evidence?.services?.map((observed) => [observed.id, observed]));

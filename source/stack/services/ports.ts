@@ -1,6 +1,11 @@
 /**
  * Judges a running container by its sockets. It fails if it leaves connections unaccepted, if it listens but on none of
  * its published addresses and ports, or if they are closed although they were served before or the program has crashed.
+ * A slow start looks the same, so most of this file decides for how long a closed port still counts as starting.
+ *
+ * A port is "expected" if it is published, and "confined" if it is bound to an address that clients may not reach, such
+ * as 127.0.0.1. An "own" port is neither ephemeral nor a development tool's. A "stall" is a port whose connections
+ * wait.
  */
 import { formatList, plural } from '../../base/format.ts';
 import { firstEphemeralPort, isOwnPort, isServed, listExpectedPorts, toolPorts } from '../../base/topology.ts';
@@ -13,7 +18,7 @@ import type { ServiceInput, ServiceJudgement, ServiceRemark } from './types.ts';
 /** The images of MongoDB, ClickHouse, MySQL, InfluxDB and Solr run their init scripts against a private server. */
 const initialisingPorts = [27017, 8123, 3306, 8086, 8983];
 
-/** How long a log must have been quiet, by its phase, before a closed port no longer counts as a start. */
+/** For how long after the last new log line a closed port still counts as starting, by the phase that the log shows. */
 const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
   crashed: 0,
   error: 1_500,
@@ -25,11 +30,15 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
 };
 /** A program that is this busy still compiles. A watcher that polls files usually stays below it. */
 const busyCpuPercent = 20;
+/** Replaces `patienceMs` while the program is busy. */
 const maxBusyMs = { afterError: 10_000, otherwise: 300_000 };
-/** A worker with a spare port may log new lines for ever. */
+/**
+ * Ends a start that shows neither a build nor CPU use. A worker that never opens its port may log new lines for ever.
+ */
 const maxUnexplainedStartMs = 90_000;
 const maxStartMs = 600_000;
 
+/** The option that makes a development server listen on all addresses. Each key lists the servers that share one. */
 const hostOptions: Readonly<Record<string, string>> = {
   'vite astro nuxt angular webpack flask uvicorn laravel artisan jekyll': '--host 0.0.0.0',
   'next.js': '--hostname 0.0.0.0',
@@ -71,14 +80,15 @@ export function judgePorts(input: Input): ServiceJudgement {
   if (stall !== undefined) return judgeStall(input, stall);
 
   const expected = listExpectedPorts(container);
+  // Without a published port, a port on loopback matters only if a service that depends on this one fails.
   const confined = confinedPortsOf(listeners).filter(({ port, scope }) =>
     expected.length === 0
       ? scope === 'loopback' && input.hasFailingDependent && isOwnPort(port)
       : expected.includes(port),
   );
   const notes = confined.map((entry) => toNote('containers.port-unused', describeConfinedPort(entry)));
-  const isInDoubt = confined.some(({ scope }) => scope === 'ipv6');
-  if (isServed(container, listeners)) return { state: isInDoubt ? 'running' : 'serving', remarks: notes };
+  const mayBeIpv6Only = confined.some(({ scope }) => scope === 'ipv6');
+  if (isServed(container, listeners)) return { state: mayBeIpv6Only ? 'running' : 'serving', remarks: notes };
   // What the user starts by hand in such a container is not its service.
   if (observed.isIdle && log?.phase !== 'error' && log?.phase !== 'ready') return { state: 'running', remarks: notes };
 
@@ -88,6 +98,7 @@ export function judgePorts(input: Input): ServiceJudgement {
   return toFailure(describeConfinedPort(hidden), { fix: adviseOnAddress(hidden.port, log) });
 }
 
+/** Judges a port whose connections wait. That is only a note if a debugger may have paused the program. */
 function judgeStall(input: Input, stall: Stall): ServiceJudgement {
   const { container, observed } = input;
   if (container.health === 'starting' || isLoading(input, stall))
@@ -104,22 +115,26 @@ function judgeStall(input: Input, stall: Stall): ServiceJudgement {
 /** A server may open its port before it loads the application, and keep it open during a build or a reload. */
 function isLoading(input: Input, { hasAccepted }: Stall): boolean {
   const { log, uptimeMs } = input.observed;
+  // A sign of booting means a reload only if it was logged well after the container's start.
   const isBootingAgain = log?.phase === 'booting' && uptimeMs - log.quietMs > patienceMs.unknown;
   const isReloading = (isBootingAgain || log?.phase === 'starting') && log.quietMs < patienceMs.starting;
   return isReloading || (!hasAccepted && mayBeFirstStart(input));
 }
 
+/** Whether the program has not been seen to close a port, and is still logging or busy since its container started. */
 function mayBeFirstStart(input: Input): boolean {
   const { log, uptimeMs, closedMs } = input.observed;
   if (closedMs !== null || uptimeMs > maxStartMs) return false;
   return (log?.quietMs ?? uptimeMs) < patienceMs.starting || isBusy(input);
 }
 
+/** Whether a database image may still be running its init scripts (see `initialisingPorts`). */
 function isInitialising(input: Input): boolean {
   const isDatabase = listExpectedPorts(input.container).some((port) => initialisingPorts.includes(port));
   return isDatabase && !input.observed.listeners?.open.some(isOwnPort) && mayBeFirstStart(input);
 }
 
+/** Judges a container that serves none of its published ports: it is starting, has failed, or does not need them. */
 function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJudgement {
   const { container, observed } = input;
   const expected = listExpectedPorts(container);
@@ -138,6 +153,7 @@ function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJud
   return { state: listeners.open.some(isOwnPort) ? 'serving' : 'running', remarks: notes };
 }
 
+/** Returns a failure if the program listens on another port than the published one. `subject` names the latter. */
 function findWrongPort(input: Input, { open, loopback }: WatchedListeners, subject: string): ServiceJudgement | null {
   const { log } = input.observed;
   const expected = listExpectedPorts(input.container);
@@ -151,7 +167,7 @@ function findWrongPort(input: Input, { open, loopback }: WatchedListeners, subje
   if (meantPort === undefined || otherPort === undefined) return null;
 
   const text = `listens on port ${otherPort}, but not on ${subject}`;
-  // Another of its programs may have failed.
+  // The published port may belong to a second program that has failed, so no change of ports is advised.
   if (log?.phase === 'error' || announced.includes(meantPort)) return toFailure(text, { loggedError: log?.error });
   const fix =
     open.includes(otherPort) && otherPort < firstEphemeralPort
@@ -160,6 +176,7 @@ function findWrongPort(input: Input, { open, loopback }: WatchedListeners, subje
   return toFailure(text, { fix });
 }
 
+/** Returns a failure if a server in the container has ended, or has failed before it could listen. */
 function findEndedServer(input: Input, { open }: WatchedListeners, subject: string): ServiceJudgement | null {
   const { container, observed, dependents = [] } = input;
   const { log, closedMs } = observed;
@@ -185,6 +202,7 @@ function findEndedServer(input: Input, { open }: WatchedListeners, subject: stri
   return null;
 }
 
+/** Whether a closed port may yet open: the start is within its overall limit, and has shown progress recently. */
 function isStillStarting(input: Input): boolean {
   const { observed, container } = input;
   const { log, closedMs, uptimeMs } = observed;
@@ -192,18 +210,20 @@ function isStillStarting(input: Input): boolean {
   if (container.health === 'starting') return true;
 
   const limitMs = isBusy(input) || phase === 'starting' ? maxStartMs : maxUnexplainedStartMs;
-  // Only a first start is as old as its container.
+  // A restart is timed from when the port closed, and a first start from the container's. If only the log shows that it
+  // has served, the beginning is unknown, and no overall limit applies.
   const startingMs = closedMs ?? (mayHaveServed(observed) ? 0 : uptimeMs);
   if (startingMs > limitMs) return false;
 
-  const stillMs = Math.min(quietMs, closedMs ?? quietMs);
-  if (isBusy(input)) return stillMs < (phase === 'error' ? maxBusyMs.afterError : maxBusyMs.otherwise);
-  return stillMs < findPatienceMs(observed);
+  const withoutProgressMs = Math.min(quietMs, closedMs ?? quietMs);
+  if (isBusy(input)) return withoutProgressMs < (phase === 'error' ? maxBusyMs.afterError : maxBusyMs.otherwise);
+  return withoutProgressMs < findPatienceMs(observed);
 }
 
 const mayHaveServed = ({ closedMs, log }: ServiceObservation): boolean =>
   closedMs !== null || (log !== null && (log.hasAnswered || log.announcedPorts.length > 0));
 
+/** Chooses from `patienceMs`, and corrects for the cases in which the log's phase would mislead. */
 function findPatienceMs(observed: ServiceObservation): number {
   const { log, closedMs, listeners, uptimeMs } = observed;
   const { phase = 'unknown', quietMs = uptimeMs } = log ?? {};
@@ -214,6 +234,7 @@ function findPatienceMs(observed: ServiceObservation): number {
   }
   const ports = [...(listeners?.open ?? []), ...(listeners?.loopback ?? [])];
   const isListening = ports.some((port) => isOwnPort(port) || log?.announcedPorts.includes(port));
+  // A program that already listens on some port has probably finished its start.
   if (isListening && phase !== 'waiting' && phase !== 'starting')
     return phase === 'ready' ? patienceMs.ready : patienceMs.unknown;
   // Before the first port opens, an error may be survived, and "ready" may be about anything.

@@ -1,4 +1,7 @@
-/** The one judge of a service's state, for its row, the verdict, the doctor and every wait. Pure. */
+/**
+ * Decides whether a container's service is starting, serving, finished, stopped or failing. The container's row, the
+ * verdict, the doctor and every wait use this one pure function, so that they agree.
+ */
 import { formatDuration, formatList, plural } from '../../base/format.ts';
 import { classifyService } from '../../base/topology.ts';
 import { describeContainerProblem } from '../../model/presence.ts';
@@ -12,8 +15,9 @@ const stopExitCodes: readonly (number | null)[] = [130, 143];
 const stableMs = 10_000;
 /** Crashes that are further apart are no loop. */
 const maxLoopMs = 300_000;
+/** A crash is mentioned for this long after the container has started again. */
 export const recentExitMs = 600_000;
-/** A service that a watch keeps down for longer is judged like any other. */
+/** A service that `docker compose watch` keeps down for longer is judged like any other. */
 const maxWatchWorkMs = 120_000;
 /** Compose may report a start before the monitor has seen it. */
 const monitorLagMs = 1_000;
@@ -50,7 +54,7 @@ function describeDependents({ dependents = [] }: ServiceInput): string {
   return dependents.length === 0 ? '' : `, but ${formatList(dependents)} ${verb} on it`;
 }
 
-/** Returns what a watch does to a container that is not ready; null if that does not explain its state. */
+/** Returns what `docker compose watch` is doing to a container that is not ready; null if that does not explain it. */
 function findWatchWork({ container, watch, at }: ServiceInput): 'replaced' | 'restarted' | null {
   if (watch === undefined || at === undefined || at - watch.since > maxWatchWorkMs) return null;
   const isRunning = container.state === 'running';
@@ -71,19 +75,24 @@ function classifyNotRunning({ container, isProjectStopped }: ServiceInput): Serv
   return wasStopped || isProjectStopped ? 'stopped' : 'failing';
 }
 
-/** A worker may end after each round, and leave its next start to the engine. A server that ends at once never serves. */
+/**
+ * Whether a container that exits with 0 and is restarted works as intended. A worker may end after each round, and
+ * leave its next start to the engine. A server that ends at once never serves.
+ */
 function endsByDesign({ container, observed }: ServiceInput): boolean {
   const ranMs = observed?.exits.at(-1)?.ranMs ?? null;
   if (ranMs === null) return container.ports === undefined;
   if (ranMs >= stableMs) return true;
+  // A short run has done its work if its log ends without an error or, without a log, if it lasted a second.
   const hasWorked = observed?.lastWords == null ? ranMs >= 1_000 : observed.lastWords.error === null;
   return !observed?.isPublished && hasWorked;
 }
 
-/** A job that has finished, a server that was stopped and a server that has given up may all exit with 0. */
+/** Judges an exit with 0, which may be a job that has finished, a server that was stopped, or one that has given up. */
 function judgeCleanExit(input: ServiceInput): ServiceJudgement {
   const { container, observed, dependents = [], isProjectStopped } = input;
   const isPublished = observed?.isPublished ?? container.ports !== undefined;
+  // A sign is a hint at whether the container is a job or a server. Older recordings have only `isLongRunning`.
   const declaredSign = container.sign ?? (container.isLongRunning && 'health-check');
   const sign = isPublished ? 'server' : declaredSign;
   const exit = observed?.exits.at(-1);
@@ -128,7 +137,10 @@ function judgeRunning(input: ServiceInput): ServiceJudgement {
   return crash === null ? byPorts : { ...byPorts, remarks: [...byPorts.remarks, crash] };
 }
 
-/** Between two crashes, a container runs. It has recovered once it has clearly outlasted its previous run. */
+/**
+ * Returns a problem if a running container is in a crash loop, a note if it has crashed recently, and otherwise null. A
+ * container in a loop also runs between two crashes, so it has recovered only once it clearly outlasts its last run.
+ */
 function describeCrash(input: ServiceInput, observed: ServiceObservation): ServiceRemark | null {
   const { restarts } = input.container;
   const { exits, lastWords, uptimeMs } = observed;
@@ -142,7 +154,8 @@ function describeCrash(input: ServiceInput, observed: ServiceObservation): Servi
   const exit = last.code === null ? '' : ` (exit ${last.code}${cause})`;
   const ranMs = last.ranMs ?? stableMs;
   const isLoop = restarts >= 2 && exits.slice(-2).every(isCrash) && ranMs < maxLoopMs;
-  if (isLoop && uptimeMs < 1.5 * ranMs + 2_000)
+  const mayCrashAgain = uptimeMs < 1.5 * ranMs + 2_000;
+  if (isLoop && mayCrashAgain)
     return { code: 'containers.not-running', level: 'degraded', text: `keeps restarting${exit}`, loggedError };
 
   const text = `crashed recently${exit}, and runs again after ${plural(restarts, 'restart')}`;

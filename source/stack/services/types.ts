@@ -3,6 +3,7 @@ import type { ServiceWatch } from '../../model/compose-watch.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { ServiceObservation, ServiceState } from '../../model/service.ts';
 
+/** What `judgeService` knows about one container. Each "it" below is that container. */
 export type ServiceInput = {
   readonly container: Container;
   /** Absent before the first inspection, for a member, and in older recordings. */
@@ -10,7 +11,7 @@ export type ServiceInput = {
   readonly cpuPercent?: number | null | undefined;
   /** The running services that depend on it. */
   readonly dependents?: readonly string[] | undefined;
-  /** One of them fails its requests. */
+  /** One of the `dependents` fails its requests. */
   readonly hasFailingDependent?: boolean;
   /** Its answers, its errors or its links show that its work is not getting done. */
   readonly hasFailingWork?: boolean;

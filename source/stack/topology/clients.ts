@@ -6,6 +6,7 @@ import type { PlacedMember } from './nodes.ts';
 
 /** `depth` is its tier, counted from the members. */
 type PlacedClient = { readonly node: TopologyNode; readonly depth: number; readonly routes: readonly TopologyLink[] };
+/** A client's link, with the member or proxy that it leads to. */
 type Use = { readonly link: Link; readonly target: PlacedMember; readonly depth: number };
 
 /** More clients in one tier would not fit side by side, so the further healthy ones share a node. */
@@ -26,7 +27,7 @@ export const clientNode = (
   facts,
 });
 
-/** `rows` are the members, and then each tier of proxies. */
+/** Returns a node for each client, with its routes. `rows` are the members, and then each tier of proxies. */
 export function placeClients(
   links: readonly Link[],
   rows: readonly (readonly PlacedMember[])[],
@@ -66,7 +67,7 @@ function placeClient(name: string, depth: number, uses: readonly Use[]): PlacedC
   return { node, depth, routes: [...byTarget.values()].map((route) => ({ ...route, from: node.key })) };
 }
 
-/** Polling shows that a member is gone before the next inspection shows what its clients did. */
+/** Returns a link's state and label. A member that is gone breaks it at once, before an inspection can confirm that. */
 function describeUse({ link, target }: Use): Omit<TopologyLink, 'from'> {
   const to = target.node.key;
   if (target.isGone || link.lostAt !== undefined) return { to, state: 'broken', facts: ['link lost'] };
