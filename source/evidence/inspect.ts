@@ -1,3 +1,4 @@
+/** Runs one inspection: the checks that cost too much for every poll. inspector.ts decides when. */
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
@@ -90,6 +91,7 @@ class StackInspection {
     this.#checkPrerequisites = createPrerequisiteCheck(options.now);
   }
 
+  /** Runs all checks at the same time, turns their results into findings, and then looks for their explanations. */
   async inspect(input: InspectionInput, inspections: Inspections): Promise<Evidence> {
     const unchecked = createReadFailureCollector();
     const clustersOf: Context['clustersOf'] = (system) => clustersIn(input.report, system).map(({ report }) => report);
@@ -146,12 +148,15 @@ class StackInspection {
       ...(links.length > 0 && { links }),
       ...(servingOthers.length > 0 && { servingOthers }),
     };
+    // The clients' findings and the services are explained too, but are not returned: watch.ts keeps them up to date,
+    // and adds them itself.
     await input.errors;
     const { reasons: allReasons, services = [] } = this.#options.addClients?.(inspected) ?? inspected;
     const { services: _, ...explained } = await this.#explain(context, { ...inspected, reasons: allReasons, services });
     return { ...explained, reasons };
   }
 
+  /** Probes one system's entry points, and checks its limits, its disks and whether a failover would work. */
   async #inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
     const members = listRunningMembers(system, shared);
     const responding = members.filter((member) => isResponding(member, shared));
@@ -162,8 +167,8 @@ class StackInspection {
       listClusterLeaders(shared.report, system),
       responding.length,
     ]);
-    const last = this.#lastWithoutObstacle.get(system);
-    const checksCandidates = last?.state !== state || this.#options.now() >= last.until;
+    const lastCheck = this.#lastWithoutObstacle.get(system);
+    const checksCandidates = lastCheck?.state !== state || this.#options.now() >= lastCheck.until;
 
     // Collected separately, so that what was not checked stays listed for as long as the result is reused.
     const unchecked = createReadFailureCollector();
@@ -176,9 +181,9 @@ class StackInspection {
 
     if (findings.length > 0) this.#lastWithoutObstacle.delete(system);
     else if (checksCandidates)
-      this.#lastWithoutObstacle.set(system, toLastCheck(state, unchecked.messages(), this.#options.now(), last));
+      this.#lastWithoutObstacle.set(system, toLastCheck(state, unchecked.messages(), this.#options.now(), lastCheck));
 
-    const reusedMessages = checksCandidates ? [] : (last?.unchecked ?? []);
+    const reusedMessages = checksCandidates ? [] : (lastCheck?.unchecked ?? []);
     for (const text of [...unchecked.messages(), ...reusedMessages]) shared.unchecked.add(text);
 
     return {
@@ -308,7 +313,10 @@ type LogResult = { readonly recurrences: readonly MemberRecurrence[]; readonly f
 
 const isQuiet = ({ recurrences, findings }: LogResult): boolean => recurrences.length + findings.length === 0;
 
-/** A member that answers the poll with an error is probed all the same, to show what that error means for clients. */
+/**
+ * Returns a test for whether polling has already found a problem of a member, which is then not probed. A member that
+ * answers the poll with an error is probed all the same, to show what that error means for clients.
+ */
 export function createKnownProblemCheck({ verdict, clusters }: Report): Context['hasKnownProblem'] {
   return (system, member) =>
     verdict.reasons.some((reason) => {

@@ -1,3 +1,4 @@
+/** Decides when a stack is inspected, and whether a result still applies. It also reports what a failover has lost. */
 import { logIgnoredError } from '../base/debug.ts';
 import { StackError, toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
@@ -92,6 +93,7 @@ export function createInspector(
     if (!isStopped) nextInspection.schedule(intervalMs.changed);
   }
 
+  /** Updates the links' connection counts between inspections, unless a new inspection has replaced them meanwhile. */
   async function recountLinks({ report }: StackState, before: Evidence): Promise<void> {
     const counted = await links.recount(report, before.links ?? []);
     if (counted === null || evidence !== before || isStopped) return;
@@ -123,6 +125,7 @@ export function createInspector(
       deadlines.follow(polled);
       clientWatch.follow(polled);
 
+      // A changed key means that polling shows something that the last inspection did not see.
       const before = polledKey;
       polledKey = computeStateKey(polled);
       if (!isContinuous) return;
@@ -155,6 +158,7 @@ const wereAllSeen = (findings: readonly Finding[], earlier: readonly Finding[]):
 /** An inspection starts from the results of polling alone, without the evidence of the previous one. */
 function withoutEvidence(state: StackState): StackState {
   const { evidence, ...snapshot } = state.snapshot;
+  // Assessing is costly, so the report is reused unless some of the evidence may have changed it.
   const affectsReport =
     (evidence?.services && state.report.verdict.level !== 'ok') ||
     evidence?.reasons.length ||
@@ -183,7 +187,10 @@ function reportFailedInspection(error: unknown, at: number): Evidence {
   return { at, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons };
 }
 
-/** Reports what a leader lacks that its predecessor had. An inventory is kept while there is no leader. */
+/**
+ * Returns a function that reports what a new or restarted leader has lost. It compares the leader's inventory, which
+ * lists what the leader holds, with the previous one. That one is kept while there is no leader.
+ */
 function createInventoryTracker(): (state: StackState, inspections: Inspections) => readonly EventInput[] {
   let inventories = new Map<string, Inventory>();
 

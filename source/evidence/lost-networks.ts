@@ -66,7 +66,7 @@ export const createNetworkSearch = (system: SystemName): CauseSearch => ({
   },
 });
 
-/** A lost name matters only to the members that use it, and they log it with each attempt. */
+/** Lists the members with a problem that have recently logged this host name. Only they are affected by its loss. */
 async function listPeersThatLog(host: string, { running, problems, readLog }: CauseContext): Promise<string[]> {
   const peers: string[] = [];
   for (const { details, access } of running) {

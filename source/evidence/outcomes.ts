@@ -1,4 +1,13 @@
-/** Decides when to observe the clients' work, and passes the observations to the judges. */
+/**
+ * Finds out whether the clients' work gets done. The logs show only that errors occur, so while they do, this takes
+ * samples of four things, and passes them to the pure functions in judge/:
+ * - statements: PostgreSQL's table counters and system catalog, for each statement that fails
+ * - commands: Redis's counts of failed and successful commands
+ * - listeners: whether a client that keeps logging a wait has opened a port
+ * - hops: whether a client can reach the other services that it has failed to connect to
+ *
+ * An outcome is "open" while further samples may still decide it.
+ */
 
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
@@ -46,16 +55,18 @@ const maxStatements = 6;
 /** A failed request and its error are logged within this time. */
 const sameRequestMs = 1_000;
 
-/** A busy server may only have been slow, and its catalog has the cause. */
+/** Whether the first sample has failed. The server may only have been slow, and only its catalog can show the cause. */
 const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attempts === 1 && failure !== null;
 
 export class OutcomeWatch {
   readonly #collector: ErrorCollector;
   readonly #services: ServiceObserver;
   readonly #now: () => number;
+  /** The time at which errors are judged. For a single inspection, that is when the logs were read, and not `#now`. */
   readonly #judgedAt: () => number;
+  /** The samples for each statement that fails. */
   #statements = new Map<ErrorGroup, StatementSeries>();
-  /** Those of the statements whose errors have stopped. */
+  /** The errors that no longer recur, but are not known to be repaired. */
   #stopped = new Set<ErrorGroup>();
   /** By member. `total` is the number of its errors when it was last asked. */
   readonly #commands = new Map<string, { readonly series: CommandSeries; total: number }>();
@@ -84,21 +95,22 @@ export class OutcomeWatch {
     if ([...this.#statements.values()].some(deservesRetry)) return true;
 
     const hasOpenCommand = [...this.#commands.values()].some(({ series }) =>
-      mayCommandFail(this.#listCounts(series.samples)),
+      mayCommandFail(this.#listSinceRecovery(series.samples)),
     );
     const isOpen = hasOpenCommand || [...this.#statements.keys()].some((group) => this.#isStatementOpen(group));
     return isOpen && !this.listRows().some(({ outcome }) => outcome?.result === 'failing');
   }
 
+  /** Lists the errors with their outcomes. The row of a failing Redis command replaces that of its bare error count. */
   listRows(): readonly ErrorRow[] {
-    const recovered = this.#listFailingClients().filter((log) => this.#hasEnded(log));
-    const hasRowEnded = ({ client, outcome, isUnresolved, isLastResult }: ErrorRow): boolean =>
+    const recovered = this.#listFailingClients().filter((log) => this.#hasClientRecovered(log));
+    const belongsToRecoveredClient = ({ client, outcome, isUnresolved, isLastResult }: ErrorRow): boolean =>
       Boolean(isUnresolved || isLastResult) && recovered.some(({ name }) => name === (outcome?.client ?? client));
     const rows = this.#collector
-      .listRows((group, { client, isOngoing }) => judgeOutcome({ ...this.#describe(group, client), isOngoing }))
-      .map((row) => (hasRowEnded(row) ? { ...row, outcome: ended } : row));
+      .listRows((group, { client, isOngoing }) => judgeOutcome({ ...this.#toOutcomeInput(group, client), isOngoing }))
+      .map((row) => (belongsToRecoveredClient(row) ? { ...row, outcome: ended } : row));
     const commands = [...this.#commands].flatMap(([member, { series }]) =>
-      findFailingCommands(member, this.#listCounts(series.history), this.#judgedAt(), series.samples[0]?.at),
+      findFailingCommands(member, this.#listSinceRecovery(series.history), this.#judgedAt(), series.samples[0]?.at),
     );
     const isCounted = (row: ErrorRow): boolean =>
       commands.some(({ member, text }) => member === row.member && text === row.text);
@@ -108,7 +120,7 @@ export class OutcomeWatch {
     ];
   }
 
-  /** Lists the clients that fail their requests, miss another service, never start, or keep logging errors. */
+  /** Returns at most one finding for each client that fails requests, cannot reach a service, waits, or logs errors. */
   listSymptoms(): readonly Finding[] {
     const running = this.#listRunningClients();
     const changedAt = this.#findChangedAt();
@@ -117,7 +129,8 @@ export class OutcomeWatch {
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
       const endedAt = endTimes.get(log) ?? 0;
-      // A proxy fails at the same time as the application behind it, so the repair of that one may be its own too.
+      // A proxy fails at the same time as the application behind it, so the repair of that one may be its own too. A
+      // `changedAt` of Infinity then makes its failures count as older than the last change.
       const failedUntil = (log.requests.unresolved.at(-1)?.at ?? 0) + sameRequestMs;
       const sharesRepair = [...endTimes.values()].some((at) => at > 0 && Math.abs(at - failedUntil) <= sameRequestMs);
       const symptoms = [
@@ -126,7 +139,7 @@ export class OutcomeWatch {
         this.#judgeRequests(log, period, sharesRepair ? Infinity : changedAt),
         isClosed ? judgeWait(log, running, period) : null,
         noteRedirectLoop(log, period, changedAt),
-        noteErrorLines(log, { ...period, since: Math.max(period.since, this.#findRepairedAt(log), endedAt) }),
+        noteErrorLines(log, { ...period, since: Math.max(period.since, this.#findHopRepairedAt(log), endedAt) }),
       ].filter((symptom) => symptom !== null);
       // A note must not hide a problem.
       return symptoms.find(({ level }) => level !== 'ok') ?? symptoms[0];
@@ -134,6 +147,7 @@ export class OutcomeWatch {
     return findings.filter((finding) => finding !== undefined);
   }
 
+  /** Lists what could not be checked, each as `WHAT: WHY`. */
   listUnchecked(rows: readonly ErrorRow[]): readonly string[] {
     const failures = new Map<string, string | null | undefined>();
     for (const [{ origin }, { failure }] of this.#statements)
@@ -162,7 +176,9 @@ export class OutcomeWatch {
   /** Whether a standby has rejected writes for longer than a client needs to find the primary by trying each server. */
   #hasKeptRejecting(member: string | null): boolean {
     return [...this.#stopped].some(({ origin, last, seconds }) => {
-      const times = seconds.map(({ at }) => at).filter((at) => at > this.#collector.findCalmSince(origin.skewMs));
+      const times = seconds
+        .map(({ at }) => at)
+        .filter((at) => at > this.#collector.findServersStableSince(origin.skewMs));
       return origin.member === member && last.kind === 'read-only' && isLongRun(measureRun(times));
     });
   }
@@ -177,13 +193,14 @@ export class OutcomeWatch {
 
   /** Returns the time up to which a client's failed requests are seen to have ended; 0 if they are not. */
   #findEndedAt(log: ClassifiedLog): number {
-    return this.#hasEnded(log) ? (log.requests.unresolved.at(-1)?.at ?? 0) + sameRequestMs : 0;
+    return this.#hasClientRecovered(log) ? (log.requests.unresolved.at(-1)?.at ?? 0) + sameRequestMs : 0;
   }
 
+  /** Returns the finding that a client cannot reach another service. A route from a proxy's label has no `failedAt`. */
   #judgeHops(log: ClassifiedLog, changedAt: number): Finding | null {
     const failure = this.#hops.get(log)?.samples.at(-1)?.failure ?? null;
     if (failure === null || failure.failedAt === null) return failure?.finding ?? null;
-    // A proxy that looks the name up for each request follows a service that has been replaced.
+    // A service has been restarted or replaced since, and a proxy that looks its name up for each request follows it.
     if (failure.failedAt < changedAt) return null;
     return toLastSeen(failure.finding, this.#judgedAt() - failure.failedAt, true);
   }
@@ -193,12 +210,12 @@ export class OutcomeWatch {
     const repairedAt = Math.max(0, ...errors.map(({ group }) => group.repairedAt ?? 0));
     const unrepaired = errors.find(({ samples }) => samples.at(-1)?.causeState === 'in-place');
     const isAnyStalled = this.#services.list().some(({ listeners }) => listeners?.stalls?.length);
-    const other = this.#hasEnded(log) ? 'gone' : 'unknown';
+    const stateWithoutCatalog = this.#hasClientRecovered(log) ? 'gone' : 'unknown';
     const finding = judgeRequests(log, period, {
       changedAt,
       repairedAt,
       isAnyStalled,
-      cause: unrepaired ? 'in-place' : other,
+      cause: unrepaired ? 'in-place' : stateWithoutCatalog,
     });
     const cause = unrepaired && describeCause(unrepaired);
     if (finding === null || cause === undefined) return finding;
@@ -209,20 +226,23 @@ export class OutcomeWatch {
 
   /** Lists the errors that were logged with a client's last failed request, except those known to be another's. */
   #listOwnErrors(log: ClassifiedLog): readonly OutcomeInput[] {
-    const errors = this.#collector.listLastErrors(log).map((group) => this.#describe(group, group.origin.client));
+    const errors = this.#collector.listLastErrors(log).map((group) => this.#toOutcomeInput(group, group.origin.client));
     return errors.filter(({ client }) => client === null || client === log.name);
   }
 
   /** Returns the time up to which a client's failures were due to a target that it can reach now. */
-  #findRepairedAt(log: ClassifiedLog): number {
+  #findHopRepairedAt(log: ClassifiedLog): number {
     return (this.#hops.get(log)?.samples.at(-1)?.repairedFailureAt ?? 0) + sameRequestMs;
   }
 
-  /** Whether evidence outside its log has ended a client's last failed request. */
-  #hasEnded(log: ClassifiedLog): boolean {
+  /**
+   * Whether something other than its log shows that a client's last failed request would now succeed: a repaired hop, a
+   * request that the user has repeated, Redis's counters, or PostgreSQL's counters or catalog.
+   */
+  #hasClientRecovered(log: ClassifiedLog): boolean {
     const failure = log.requests.unresolved.at(-1);
     if (failure === undefined) return false;
-    if (failure.at < this.#findRepairedAt(log) || hasRecovered(log.details.container, failure.at)) return true;
+    if (failure.at < this.#findHopRepairedAt(log) || hasRecovered(log.details.container, failure.at)) return true;
 
     const errors = this.#listOwnErrors(log);
     const logged = errors.filter(({ group }) => group.origin.side === 'client');
@@ -231,11 +251,12 @@ export class OutcomeWatch {
       return [...this.#commands.values()].some(({ series }) =>
         hasCommandRecovered(series.history, ofRedis.group.last, failure.at),
       );
+    // The samples belong to the server's record of an error, so that is matched with the client's.
     const isLogged = ({ group }: OutcomeInput): boolean => logged.some((own) => isSameError(group, own.group));
     return errors.some((error) => (error.client === log.name || isLogged(error)) && hasEnded(error));
   }
 
-  #listCounts(samples: CommandSeries['samples']): CommandSeries['samples'] {
+  #listSinceRecovery(samples: CommandSeries['samples']): CommandSeries['samples'] {
     return samples.filter(({ at }) => at > this.#collector.recoveredAt);
   }
 
@@ -248,10 +269,10 @@ export class OutcomeWatch {
   }
 
   #findPeriod({ source }: ClassifiedLog): Period {
-    return { since: this.#collector.findCalmSince(source.skewMs), now: this.#judgedAt() };
+    return { since: this.#collector.findServersStableSince(source.skewMs), now: this.#judgedAt() };
   }
 
-  #describe(group: ErrorGroup, loggedBy: string | null): OutcomeInput {
+  #toOutcomeInput(group: ErrorGroup, loggedBy: string | null): OutcomeInput {
     const series = this.#statements.get(group);
     const samples = series?.samples ?? [];
     const clients = this.#listRunningClients();
@@ -266,14 +287,19 @@ export class OutcomeWatch {
     if (this.#stopped.has(group)) return false;
 
     const { kind } = group.last;
-    return (isRoutineError(kind) || kind === 'read-only') && isUndecided(this.#describe(group, group.origin.client));
+    return (
+      (isRoutineError(kind) || kind === 'read-only') && isUndecided(this.#toOutcomeInput(group, group.origin.client))
+    );
   }
 
   #isDue({ triedAt }: Series<unknown>, isOpen: boolean): boolean {
     return this.#now() - triedAt >= (isOpen ? intervalMs.open : intervalMs.known);
   }
 
-  /** The queries take turns, so that they need only one connection. */
+  /**
+   * Samples the most frequent failing statements, one after the other, so that they need only one connection. It also
+   * tells the collector what the catalog shows: when an error was repaired, or that its cause is still in place.
+   */
   async #observeStatements(context: Context): Promise<void> {
     const recurring = this.#collector.listRecurring().toSorted((a, b) => b.count - a.count);
     const lastErrors = this.#listFailingClients().flatMap((log) => this.#collector.listLastErrors(log));
@@ -291,8 +317,9 @@ export class OutcomeWatch {
       const load = access && context.inspections.get(access.member.system)?.loadStatementWork;
       const isOpen = deservesRetry(series) || this.#isStatementOpen(group);
       if (access === undefined || load === undefined || !this.#isDue(series, isOpen)) continue;
-      if (this.#isSettled(group, series, lastErrors.includes(group))) continue;
+      if (this.#needsNoMoreSamples(group, series, lastErrors.includes(group))) continue;
 
+      // The process ID means something only on the server that logged the error.
       const pid = access.member.name === group.origin.member ? group.last.pid : undefined;
       await series.add(this.#now(), () => readStatementWork(load, access, group.last, pid));
       // A server that has stopped answering must not hold us up once for each statement.
@@ -307,9 +334,9 @@ export class OutcomeWatch {
   }
 
   /** An error that has stopped needs one sample after its last occurrence, and more only while it is a failure. */
-  #isSettled(group: ErrorGroup, series: StatementSeries, failsRequests: boolean): boolean {
+  #needsNoMoreSamples(group: ErrorGroup, series: StatementSeries, failsRequests: boolean): boolean {
     if (!this.#stopped.has(group) || (series.samples.at(-1)?.at ?? 0) <= group.lastAt) return false;
-    const input = this.#describe(group, group.origin.client);
+    const input = this.#toOutcomeInput(group, group.origin.client);
     const outcome = judgeOutcome(input);
     return hasEnded(input) || !(failsRequests || isFailure({ isUnresolved: true, kind: group.last.kind, outcome }));
   }
@@ -354,6 +381,7 @@ export class OutcomeWatch {
       this.#commands.set(name, watched);
       const isOpen = mayCommandFail(watched.series.samples);
       const isFailing = hasFailingClient || findFailingCommands(name, watched.series.history, this.#now()).length > 0;
+      // Without new errors, only an open outcome or the end of a failure is worth a sample.
       if ((total === watched.total && !isOpen && !isFailing) || !this.#isDue(watched.series, isOpen)) return;
       watched.total = total;
       await watched.series.add(this.#now(), () => count(access));
@@ -388,7 +416,7 @@ function findRepairedAt({ history }: StatementSeries): number | undefined {
 const findContainer = (name: string, { details }: Context): ContainerDetails['container'] | undefined =>
   details.find(({ container }) => container.name === name)?.container;
 
-/** A server that has run out of connections, or rejects a login, is not asked. */
+/** Whether a server has logged this error for a statement or a timeout. A failed connection has no work to sample. */
 function isAboutWork({ origin, last }: ErrorGroup): boolean {
   if (origin.side !== 'server' || last.severity === undefined || isConnectionError(last.kind)) return false;
   return last.statement !== null || last.text.endsWith(' timeout');

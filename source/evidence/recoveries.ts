@@ -1,4 +1,7 @@
-/** Remembers for later commands what only an earlier one can have seen: a repeated request's success, and old counters. */
+/**
+ * Stores two things on disk for later commands, which could not see them by themselves: that a failed request succeeded
+ * when the user repeated it, and a server's earlier counters.
+ */
 import { createHash } from 'node:crypto';
 import { listOf, objectWith, validate } from '../base/validators.ts';
 import type { ContainerDetails } from '../platform/container.ts';
@@ -6,7 +9,10 @@ import { createObservationStore } from '../platform/observations.ts';
 import { Series } from './observe/work.ts';
 
 type Container = ContainerDetails['container'];
-/** `succeededAt` is by our clock. Only version 1.4 saves null. */
+/**
+ * `failure` is the time of the failed request in its log, and `succeededAt` is by our clock. Only earlier releases use
+ * `baseline`, and they require it in the stored file.
+ */
 type Recovery = { readonly succeededAt: number | null };
 type SavedSeries = { readonly key: string; readonly history: readonly { readonly at: number }[] };
 
@@ -20,7 +26,7 @@ const savedSeries = createObservationStore<readonly SavedSeries[]>('counters', l
 export const saveRecovery = (container: Container, succeededAt: number): Promise<void> =>
   recoveries.save(container, { succeededAt });
 
-/** A success also ends the failures that had been logged, but not yet read. `failedAt` is by our clock. */
+/** Whether a repeated request has succeeded after `failedAt`, which is by our clock. */
 export const hasRecovered = (container: Container, failedAt: number): boolean =>
   (recoveries.read(container)?.succeededAt ?? 0) > failedAt;
 

@@ -113,7 +113,10 @@ export async function waitForOkReport(monitor: Monitor, waitMs: number): Promise
 const isAnyStarting = ({ verdict }: Report): boolean => verdict.reasons.some(isStartNote);
 const isStartNote = ({ code, isAccepted }: Finding): boolean => code === 'containers.starting' && !isAccepted;
 
-/** A script that has waited in vain for a slow start must not go on. One that may send the next request must. */
+/**
+ * Sets the levels for the end of a wait. A service that is still starting becomes a problem, so that the script does
+ * not go on. Failed requests that have stopped become notes, because only the script's next request can clear them.
+ */
 function toWaitedReport(report: Report): Report {
   if (!isSettledOk(report.verdict)) return report;
   const reasons = report.verdict.reasons.map(

@@ -24,7 +24,9 @@ export class ServiceWatch {
   readonly observer = new ServiceObserver();
   readonly #options: Options;
   readonly #nextLook = createDeferredCall(() => this.follow());
+  /** The observation that is under way. */
   #looking: Promise<void> | null = null;
+  /** The failing services with their errors, as one text, so that a change can be noticed. */
   #failing = '';
   /** An unexpected error between two inspections, which the next one reports. */
   #error: unknown;
@@ -33,6 +35,7 @@ export class ServiceWatch {
     this.#options = options;
   }
 
+  /** Observes the services that may have changed, in the background. */
   follow(): void {
     if (!this.#options.isContinuous || this.#looking !== null) return;
     this.#look('due').catch((error: unknown) => {

@@ -1,4 +1,8 @@
-/** Keeps the clients' part of the evidence up to date between inspections, which are too rare for that. */
+/**
+ * Keeps the clients' part of the evidence up to date between inspections, which are too rare for that. The screen's
+ * monitor is continuous, and judges again as errors arrive. A command such as `status` makes a single inspection, and
+ * waits here until the errors that it has seen are decided.
+ */
 
 import { reportInternalError } from '../base/internal-errors.ts';
 import type { ErrorRow } from '../model/errors.ts';
@@ -40,12 +44,13 @@ export class ClientWatch {
   readonly #lastCrashAt = new Map<string | null, number>();
   #inspections: Inspections = new Map();
   #polled: StackState | null = null;
+  /** The last inspection's evidence. `#combined` is the same with the clients' current errors and findings. */
   #inspected: Evidence | null = null;
   #combined: Evidence | null = null;
   /** When a single inspection last read the logs. Judged at a later time, its errors would seem to have ended. */
   #readAt: number | null = null;
   #observing: Promise<void> | null = null;
-  /** The leaders, and the problems of members. The end of one is a recovery. */
+  /** The current leaders and the problems of members. When one of these goes away, the servers count as recovered. */
   #conditions: readonly string[] = [];
 
   /** `onFailingChange` is called when a client begins or ceases to fail, which an inspection may be able to explain. */
@@ -87,7 +92,7 @@ export class ClientWatch {
       if (!isContinuous) this.#readAt = now();
       await this.#collector.read();
       if (mayWait || isContinuous) await this.#observe();
-      if (!mayWait || !this.#isOpen(startedAt)) break;
+      if (!mayWait || !this.#isWorthWaiting(startedAt)) break;
       await new Promise((resolve) => setTimeout(resolve, waitMs.interval));
     }
     await this.#services.inspect();
@@ -109,6 +114,7 @@ export class ClientWatch {
 
     const errors = this.#outcomes.listRows();
     const symptoms = this.#outcomes.listSymptoms();
+    // Time alone can end a failure or a wait, so these are judged again even if no new line arrives.
     const mayChange =
       symptoms.some(({ code, level }) => level !== 'ok' || code === 'containers.client-waiting') ||
       errors.some((row) => row.perSecond > 0 || isFailure(row)) ||
@@ -137,8 +143,11 @@ export class ClientWatch {
     this.#collector.stop();
   }
 
-  /** A log does not show that a cause has just been removed, so a failure must occur once more. */
-  #isOpen(startedAt: number): boolean {
+  /**
+   * Whether a single inspection should read the logs again. A log does not show that a cause has just been removed, so
+   * a failure from before `startedAt` gets some time to occur once more.
+   */
+  #isWorthWaiting(startedAt: number): boolean {
     const elapsedMs = (this.#readAt ?? startedAt) - startedAt;
     if (this.#polled === null || elapsedMs >= waitMs.outcome) return false;
     if (this.#outcomes.isOpen()) return true;
@@ -207,6 +216,7 @@ export class ClientWatch {
     this.#options.onEvidence();
   }
 
+  /** Adds the servers' restarts to the evidence, and emits an event for each crash that is new. */
   #addRestarts(evidence: Evidence, { snapshot }: StackState): Evidence {
     const { getState, emit } = this.#options;
     const input = { snapshot, details: getState().details ?? [], logs: this.#collector.listAllLogs() };
@@ -231,6 +241,7 @@ export class ClientWatch {
   }
 }
 
+/** Returns a text that changes whenever a client begins or ceases to fail. */
 function summarizeFailing(evidence: Evidence | null): string {
   const failing = (evidence?.errors ?? []).filter((row) => isFailure(row) && row.client !== null);
   const symptoms = (evidence?.reasons ?? []).filter(({ code }) => /requests-failing|link-failed/.test(code));

@@ -62,10 +62,11 @@ export function quoteError({ text, log, member }: ErrorRow, { snapshot }: Client
   return container === undefined ? text : `${formatContainerLabel(container)} logs: ${text}`;
 }
 
-/** Returns the value that all have in common. */
+/** Returns the value if all are the same; otherwise null. */
 export const findOnly = (values: readonly (string | null)[]): string | null =>
   new Set(values).size === 1 ? (values[0] ?? null) : null;
 
+/** Returns the most specific fix: for a failed init script, for the catalog's cause, or for the known message. */
 export function findFix(error: ErrorRow, context: ClientContext): string | null {
   const links = listLinks(error, context);
   const member = error.member ?? findOnly(links.map((link) => link.member));

@@ -15,7 +15,10 @@ type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
   /** The member's name, or the client's display name. */
   readonly name: string;
   readonly side: 'server' | 'client';
-  /** Also called without occurrences, if a server has crashed, or a client has failed a request or says that it waits. */
+  /**
+   * Also called without occurrences, if a server has crashed, or a client has failed a request or says that it waits.
+   * `hasUnreadPast` means that the log is too busy to show when these errors began.
+   */
   readonly onErrors: (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean) => void;
 };
 
@@ -28,7 +31,7 @@ const initErrorPattern = /^psql:\/docker-entrypoint-initdb\.d\/(.+?: (?:ERROR|er
 /** An error in CREATE ROLE or INSERT may quote a password that no variable has. */
 const quotedValue = /(?<=at or near )"E?'.*|(?<=\w: )".*/;
 
-/** A pause of a given length is a part of a program's rounds. */
+/** Matches a line that says that the program waits. `waiting 5s` does not count: it is a pause between two rounds. */
 const waitPattern =
   /\b(?:a?wait(?:ing|s)?(?! (?:for )?[\d.]+ ?(?:m?s|sec|min))|unavailable|retrying|not (?:yet )?(?:ready|available|up)|no response)\b/i;
 /** What an idle worker or a spare instance waits for. */
@@ -37,6 +40,7 @@ const intendedWaitPattern =
 /** Caddy logs "load complete" after a reload (caddyconfig/load.go, handleLoad). */
 const reloadPattern = /[Rr]e(?:starting|loading|configuring)\b|"load complete"/;
 const keptWaits = 200;
+const minWaitGapMs = 900;
 const migrationName = /migrat|flyway|liquibase|alembic|\b(?:init|setup|seed)\b/i;
 /** Tables may be missing, and other services may wait, for this long while a migration runs. */
 const migrationMs = 120_000;
@@ -46,12 +50,13 @@ export class ClassifiedLog {
   readonly side: Options['side'];
   readonly source: LogSource;
   readonly redact: (text: string) => string;
+  /** What a client's access log shows. `responses` are its counts for each second. */
   readonly requests = new Responses();
   readonly responses = this.requests.seconds;
   readonly errorLines = new ErrorLines();
   /** The last lines in which a client says that it waits, at most one a second. */
   readonly waits: TimedLine[] = [];
-  /** The last line that blames its set-up for a 4xx, unless it has served a request since. */
+  /** The last line that shows a 4xx to be due to the client's own set-up; null once it has served a request since. */
   lastRefusal: (TimedLine & Refusal) | null = null;
   /** The last line in which a client says that it reloads its code or its configuration. */
   lastReload: TimedLine | null = null;
@@ -89,7 +94,10 @@ export class ClassifiedLog {
     return (this.details.container.startedAt ?? 0) - this.source.skewMs;
   }
 
-  /** When it was last restarted or reloaded, by our clock. A restart by the engine repairs nothing. */
+  /**
+   * When the user last restarted or reloaded it, by our clock, which may have repaired it. A restart by the engine does
+   * not count, because that changes nothing.
+   */
   get changedAt(): number {
     const startedAt = this.details.container.restarts === 0 ? this.startedAt : 0;
     return Math.max(startedAt, (this.lastReload?.at ?? 0) - this.source.skewMs);
@@ -141,7 +149,7 @@ export class ClassifiedLog {
       const refusal = findRefusal(line.text);
       if (refusal !== undefined) this.lastRefusal = { ...line, ...refusal };
       if (reloadPattern.test(line.text)) this.lastReload = line;
-      if (line.at - (this.waits.at(-1)?.at ?? 0) < 900) continue;
+      if (line.at - (this.waits.at(-1)?.at ?? 0) < minWaitGapMs) continue;
       // An indented line is a part of a stack trace, which may quote `await`.
       if (waitPattern.test(line.text) && !/^\s/.test(line.text) && !intendedWaitPattern.test(line.text))
         this.waits.push(line);

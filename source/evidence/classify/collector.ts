@@ -1,4 +1,10 @@
-/** Keeps the one list of errors of a stack, from the logs of its servers and clients and from Redis's counters. */
+/**
+ * Collects the errors of a stack from the logs of its servers and clients and from Redis's counters, and decides for
+ * each whether it is still going on. It also owns the readers of all logs, so that no line is fetched twice.
+ *
+ * An error is "recurring" while it keeps coming, and "unresolved" if it has stopped but nothing shows that it was
+ * repaired. Times are by our clock. A log's times are by the engine's clock, which is `skewMs` ahead.
+ */
 
 import { StackError } from '../../base/errors.ts';
 import { plural, sanitizeLine } from '../../base/format.ts';
@@ -22,10 +28,11 @@ import { minFailures } from './recurrence.ts';
 const maxSources = 24;
 /** An error explains an exit if it was logged at most this long before. */
 const exitWindowMs = 3_000;
+/** A failed request and its error are logged within this time of each other. */
 const sameAttemptMs = 300;
 /** A restarted client has got over its error once it has run for this long. */
 const stableMs = 10_000;
-/** The same for a client that starts slowly. The verdict must clear within 30 s of a fix. */
+/** The limit of `stableMs` for a client that starts slowly, because the verdict must clear within 30 s of a fix. */
 const maxStableMs = 25_000;
 
 /** Monitors probe servers that may not exist, and log shippers repeat the lines of others. */
@@ -33,7 +40,7 @@ const observerPattern =
   /(?:postgres|pg|pgbouncer|redis)[_-]exporter|prometheus|grafana|fluent-?(?:d|bit)|filebeat|logspout/i;
 
 export class ErrorCollector {
-  /** The errors of failed requests whose cause is still in place. They are kept however old they are. */
+  /** The errors of failed requests whose cause is still in place, as set by `OutcomeWatch`. They never expire. */
   unrepaired: readonly ErrorGroup[] = [];
   /** When a server last recovered, or another one began to lead. */
   recoveredAt = 0;
@@ -41,12 +48,13 @@ export class ErrorCollector {
   /** Null if logs are read only on request. */
   readonly #onNewErrors: (() => void) | null;
   readonly #list = createErrorList();
-  /** By container name. */
+  /** The logs that are searched for errors, by container name. */
   readonly #logs = new Map<string, ClassifiedLog>();
-  /** The logs that are read only on request, by container ID. */
+  /** The other logs, which are read only on request, by container ID. */
   readonly #otherSources = new Map<string, LogSource>();
-  /** Those of them that are followed for the screen. */
+  /** The containers whose logs the screen follows. */
   #followedIds: readonly string[] = [];
+  /** Redis's error counts at the previous poll, by member and run ID, because a restart resets them. */
   #counters = new Map<string, Readonly<Record<string, number>>>();
   #platform: Platform | null = null;
   #snapshot: Snapshot | null = null;
@@ -83,6 +91,7 @@ export class ErrorCollector {
     return this.#findSource(this.#platform, details).readRecent();
   };
 
+  /** Follows these containers' logs for the screen, and closes those that only the screen needed before. */
   followLogs(ids: readonly string[], allDetails: readonly ContainerDetails[]): ReadonlyMap<string, LogSource> {
     for (const id of this.#followedIds) if (!ids.includes(id)) this.#closeOtherSource(id);
     this.#followedIds = ids;
@@ -128,15 +137,19 @@ export class ErrorCollector {
   listLastErrors({ lastFailure, source }: ClassifiedLog): readonly ErrorGroup[] {
     if (lastFailure === null) return [];
     const failedAt = lastFailure.at - source.skewMs;
-    // The user may have repeated the statement by hand. Of earlier occurrences, only the second is known.
+    // The error need not be the group's last, because the user may have repeated the statement by hand since. Earlier
+    // occurrences are counted only for each second, so they match within that much more.
     const coincides = ({ lastAt, seconds }: ErrorGroup): boolean =>
       lastAt > failedAt - sameAttemptMs && seconds.some(({ at }) => Math.abs(at - failedAt) < 1_000 + sameAttemptMs);
     return this.#listGroups().filter((group) => coincides(group) && !this.#isRecurring(group));
   }
 
+  /**
+   * Returns the errors for the report. An old unresolved one stays only if it is a failure or a client's last result.
+   */
   listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {
     const findState = (group: ErrorGroup): RowState => {
-      if (this.#isRecurring(group) || this.#isFatalNow(group)) return { isOngoing: true };
+      if (this.#isRecurring(group) || this.#keepsClientDown(group)) return { isOngoing: true };
       return {
         isOngoing: false,
         ...(this.#isLastResult(group) && { isLastResult: true }),
@@ -150,7 +163,7 @@ export class ErrorCollector {
   }
 
   /** Returns the time since which all servers have been ready, and none has recovered. */
-  findCalmSince(skewMs: number): number {
+  findServersStableSince(skewMs: number): number {
     return Math.max(this.recoveredAt, this.#findReadyAt(null, skewMs));
   }
 
@@ -181,7 +194,7 @@ export class ErrorCollector {
     const classified = this.#logs.get(name)?.source;
     if (classified?.details.container.id === id) return classified;
 
-    const source = this.#otherSources.get(id) ?? new LogSource(this.#describeSource(platform, details));
+    const source = this.#otherSources.get(id) ?? new LogSource(this.#createSourceOptions(platform, details));
     this.#otherSources.set(id, source);
     return source;
   }
@@ -212,7 +225,7 @@ export class ErrorCollector {
 
       const log =
         this.#logs.get(details.container.name) ??
-        new ClassifiedLog({ ...this.#describeSource(platform, details), name, side, onErrors: this.#addErrors });
+        new ClassifiedLog({ ...this.#createSourceOptions(platform, details), name, side, onErrors: this.#addErrors });
       this.#closeOtherSource(id);
       log.source.details = details;
       this.#logs.set(details.container.name, log);
@@ -220,7 +233,7 @@ export class ErrorCollector {
     }
   }
 
-  #describeSource(platform: Platform, details: ContainerDetails) {
+  #createSourceOptions(platform: Platform, details: ContainerDetails) {
     const stopped = (this.#snapshot?.containers ?? []).filter(({ role, state }) => role && state !== 'running');
     const peerLostAt = Math.max(0, ...stopped.map(({ finishedAt }) => finishedAt ?? 0)) || undefined;
     return { platform, details, now: this.#now, peerLostAt };
@@ -231,7 +244,7 @@ export class ErrorCollector {
     const { skewMs } = log.source;
     const servers = this.#snapshot === null ? [] : listServers(this.#snapshot, null);
     for (const occurrence of occurrences) {
-      // A fault of the server matters whoever meets it.
+      // paws-top's own rejected logins are left out. A fault of the server matters whoever meets it.
       const mayBeOwn = occurrence.severity === 'FATAL' && occurrence.kind !== 'server-fault';
       if (mayBeOwn && takeOwnRefusal(occurrence.text, occurrence.at - skewMs)) continue;
 
@@ -278,7 +291,7 @@ export class ErrorCollector {
     const isKept = (group: ErrorGroup): boolean =>
       this.#now() - group.lastAt < logWindowMs ||
       this.unrepaired.includes(group) ||
-      this.#isFatal(group) ||
+      this.#hasMadeClientExit(group) ||
       this.#isUnresolved(group);
     return this.#list.retain(isKept);
   }
@@ -288,6 +301,7 @@ export class ErrorCollector {
     return Math.max(isSetupError(last.kind) ? 0 : this.recoveredAt, this.#findReadyAt(last.protocol, origin.skewMs));
   }
 
+  /** Returns when the last server for this protocol started or became ready. Null stands for all protocols. */
   #findReadyAt(protocol: ErrorRow['protocol'], skewMs: number): number {
     const servers = new Set(this.#snapshot && listServers(this.#snapshot, protocol).map(({ container }) => container));
     const times = (this.#snapshot?.containers ?? [])
@@ -304,15 +318,20 @@ export class ErrorCollector {
     return isRecurring(group, Math.max(startedAt, group.repairedAt ?? 0, this.#findSettledAt(group)), this.#now());
   }
 
+  /** Whether a client's log ends with this error or, if it is an access log, its last failed request had the error. */
   #isLastResult({ origin, last, lastAt }: ErrorGroup): boolean {
     const log = this.#logs.get(origin.container);
-    if (log?.side !== 'client' || log.startedAt > lastAt || this.findCalmSince(origin.skewMs) > lastAt) return false;
+    if (log?.side !== 'client' || log.startedAt > lastAt || this.findServersStableSince(origin.skewMs) > lastAt)
+      return false;
 
     const lastLine = log.responses.length > 0 ? log.lastFailure : log.source.lines.at(-1);
     return lastLine != null && Math.abs(lastLine.at - last.at) < sameAttemptMs;
   }
 
-  /** A server's log rarely names the client, so the restart or the success of any client may be the end. */
+  /**
+   * Whether the error has occurred several times since anything that may have ended it. A server's log rarely names the
+   * client, and then the restart or the success of any client counts.
+   */
   #isUnresolved(group: ErrorGroup): boolean {
     const { origin, seconds } = group;
     if (origin.side === 'counter' || this.#logs.get(origin.container)?.details.container.state !== 'running')
@@ -332,7 +351,7 @@ export class ErrorCollector {
   }
 
   /** Whether a client has exited with this error, and has not run for long since. */
-  #isFatal(group: ErrorGroup): boolean {
+  #hasMadeClientExit(group: ErrorGroup): boolean {
     const { origin, last } = group;
     const details = this.#logs.get(origin.container)?.details;
     if (origin.side !== 'client' || details === undefined) return false;
@@ -342,8 +361,11 @@ export class ErrorCollector {
     return hasJustCrashedWith(details, group, this.#now() + origin.skewMs);
   }
 
-  #isFatalNow(group: ErrorGroup): boolean {
-    if (!this.#isFatal(group)) return false;
+  /**
+   * Whether a client has exited with this error, and no start or recovery of its servers may have repaired that since.
+   */
+  #keepsClientDown(group: ErrorGroup): boolean {
+    if (!this.#hasMadeClientExit(group)) return false;
     const isRunning = this.#logs.get(group.origin.container)?.details.container.state === 'running';
     return (isSetupError(group.last.kind) && !isRunning) || group.lastAt > this.#findSettledAt(group);
   }

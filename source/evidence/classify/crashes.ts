@@ -24,7 +24,9 @@ const maxCrashes = 20;
 export class CrashReader {
   /** The completed recoveries, oldest first. */
   readonly crashes: Crash[] = [];
+  /** The last death of a process. It counts as a crash only once the server begins a recovery. */
   #death: Pick<Crash, 'at' | 'message' | 'kind'> | null = null;
+  /** The crash from which the server is recovering now. */
   #recovering: Pick<Crash, 'at' | 'message' | 'kind'> | null = null;
 
   /** Returns whether the line completes a recovery. */
@@ -32,7 +34,7 @@ export class CrashReader {
     if (!mayMatter.test(text)) return false;
 
     const [, prefix = '', level, message = ''] = messagePattern.exec(toPlainPostgresLine(text)) ?? [];
-    // An orphan runs no statement.
+    // The DETAIL quotes the statement of the process that died. An orphan runs none, so this was no orphan.
     if (level === 'DETAIL' && this.#death !== null) this.#death = { ...this.#death, kind: 'process' };
     if (level !== 'LOG') return false;
 
@@ -50,6 +52,7 @@ export class CrashReader {
     // The codes 0 and 1 start no recovery.
     if (message === undefined || /exit code [01]$/.test(message)) return;
 
+    // Only PID 1 inherits orphans. The line's prefix has the server's PID in brackets, if it has it at all.
     const mayBeFirstProcess = !/\[(?!1\])\d+\]/.test(prefix);
     this.#death = { at, message, kind: mayBeFirstProcess && orphanPattern.test(message) ? 'orphan' : 'process' };
   }

@@ -1,4 +1,7 @@
-/** Counts occurrences in groups, and decides which errors are still going on. Its memory is bounded. */
+/**
+ * Groups the occurrences of each error, decides whether it is still going on, and turns the groups into the report's
+ * rows. Errors quote the user's data, so this file also removes the values from their texts. Its memory is bounded.
+ */
 
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { redactSql } from '../../base/redact/sql.ts';
@@ -17,6 +20,7 @@ export type ErrorOrigin = Pick<ErrorRow, 'member' | 'client'> & {
   readonly redact: (text: string) => string;
 };
 
+/** All occurrences of one error from one origin. The times are by our clock, except for `last.at`. */
 export type ErrorGroup = {
   origin: ErrorOrigin;
   last: Occurrence;
@@ -40,7 +44,11 @@ const rateWindowMs = 60_000;
 /** A chain of exceptions repeats one error in other words, in lines that are written together. */
 const sameTraceMs = 50;
 
-/** The outcome is judged for each statement, which its first words tell apart. An unknown text may vary in any way. */
+/**
+ * Returns what the occurrences of one error have in common. The outcome of a routine error is judged for each
+ * statement, so that includes the statement's first words, up to a value or a comment. An unrecognised message may vary
+ * in any way, and is left out.
+ */
 function identify({ kind, signature, statement }: Occurrence): string {
   if (statement === null || !isRoutineError(kind)) return signature;
   const start = statement
@@ -63,9 +71,10 @@ export const identifyGroup = ({ origin, last }: Pick<ErrorGroup, 'origin' | 'las
     .join('\n');
 
 export function createErrorList() {
-  /** The group that was seen last is the last. */
+  /** The group that occurred most recently comes last. */
   const groups = new Map<string, ErrorGroup>();
 
+  /** Forgets the oldest group that is routine or has occurred only once, or else the oldest of all. */
   function evictOne(): void {
     const entries = [...groups];
     const [key = ''] =
@@ -103,6 +112,7 @@ export function createErrorList() {
 export function isRecurring(group: ErrorGroup, since: number, now: number): boolean {
   const run = measureRun(group.seconds.map(({ at }) => at).filter((at) => at > since));
   const isFirstRun = run.seconds === group.seconds.length;
+  // Only the last seconds of a flooded log are read, so no long run can show in it. Its count must do instead.
   const isInFlood = group.hasUnreadPast && isFirstRun && group.count >= minSeconds && group.lastAt - since >= minSpanMs;
   return (isLongRun(run) || isInFlood) && !isOverdue({ ...run, lastAt: group.lastAt }, now);
 }
@@ -116,7 +126,7 @@ export function isFailure({
 }: Partial<RowState> & Pick<ErrorRow, 'kind' | 'outcome'>): boolean {
   if ((!isOngoing && !isUnresolved) || outcome?.result === 'typed' || outcome?.mayBeTyped) return false;
   if (outcome?.result === 'failing') return true;
-  // The check of a link shows whether the cause of a failed connection is still in place.
+  // A connection error that has stopped is left to the check of its link, which shows whether the cause remains.
   return !isRoutineError(kind) && (isOngoing === true || (outcome?.result !== 'handled' && !isConnectionError(kind)));
 }
 
@@ -136,17 +146,18 @@ export function toErrorRows(
     row.isOngoing || row.isUnresolved ? { ...row, outcome: judge(group, row) } : row;
   for (const group of groups.filter(({ origin }) => origin.side === 'client')) {
     const row = toRow(group, findState(group), now);
-    const twin = findTwin(group, ofServers);
-    if (twin === undefined) {
+    const atServer = findAtServer(group, ofServers);
+    if (atServer === undefined) {
       rows.push(withOutcome(row, group));
       continue;
     }
 
     // If the server goes on logging it, another client has the error too.
-    if (twin.lastAt - group.lastAt < minSpanMs) unmatched.delete(twin);
-    const { side, member } = twin.origin;
-    const { severity, sqlState = row.sqlState } = twin.last;
-    if (side === 'server') rows.push(withOutcome({ ...row, member, severity, sqlState, ...redactTexts(twin) }, twin));
+    if (atServer.lastAt - group.lastAt < minSpanMs) unmatched.delete(atServer);
+    const { side, member } = atServer.origin;
+    const { severity, sqlState = row.sqlState } = atServer.last;
+    if (side === 'server')
+      rows.push(withOutcome({ ...row, member, severity, sqlState, ...redactTexts(atServer) }, atServer));
     else rows.push(withOutcome({ ...row, member }, group));
   }
   for (const group of unmatched) rows.push(withOutcome(toRow(group, findState(group), now), group));
@@ -177,16 +188,17 @@ function limitRows(rows: readonly ErrorRow[]): readonly ErrorRow[] {
   return kept.sort((a, b) => b.lastAt - a.lastAt);
 }
 
-/** Two clients may get one error for different statements, which only the time tells apart. */
-function findTwin(client: ErrorGroup, ofServers: readonly ErrorGroup[]): ErrorGroup | undefined {
+/** Finds the server's record of a client's error. If several statements have that error, the nearest in time wins. */
+function findAtServer(client: ErrorGroup, ofServers: readonly ErrorGroup[]): ErrorGroup | undefined {
   const distance = ({ seconds }: ErrorGroup): number =>
     Math.min(...seconds.map(({ at }) => Math.abs(at - client.lastAt)));
   const candidates = ofServers.filter((other) => isSameError(other, client));
   return candidates.sort((a, b) => distance(b) - distance(a)).at(-1);
 }
 
+/** Whether a server's log or counter and a client's log report the same error. */
 export function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {
-  // Only one of the two may have logged the SQLSTATE.
+  // The kinds may differ if only one of the two has logged the SQLSTATE.
   const isUnclassified =
     server.origin.side === 'server' && [server, client].some(({ last }) => last.kind === 'unknown');
   if ((server.last.kind !== client.last.kind && !isUnclassified) || server.last.protocol !== client.last.protocol)
@@ -286,6 +298,7 @@ function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'tex
 
   // An unknown error may quote anything, so only objects' names and what the redacted statement shows too are kept.
   const visible = redactSql(statement ?? '', true);
+  // The pieces with an even index are those inside quotes.
   const [start = '', ...pieces] = message.split('"');
   const followsObjectType = (index: number): boolean =>
     /\b(?:relation|table|index|sequence|constraint|view) $/.test(pieces[index - 1] ?? start);

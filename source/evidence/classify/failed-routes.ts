@@ -8,9 +8,11 @@ const keptRoutes = 8;
 const keptFailures = 100;
 
 export class FailedRoutes<Request extends Failure> {
-  /** The last success that has ended several failures of its route, and the time of the first of them. */
+  /**
+   * The last success (`at`) that ended several failures of its route, and when the first of those happened (`from`).
+   */
   lastRecovery: Readonly<{ from: number; at: number }> | undefined;
-  /** By path, without its query and IDs. The route that has failed last is the last. */
+  /** The failures since each route's last success. A route is a path without query and IDs. The latest comes last. */
   readonly #failures = new Map<string, readonly Request[]>();
 
   get isEmpty(): boolean {

@@ -1,4 +1,7 @@
-/** Reads from a log whether its program starts, is ready, or has crashed. Most signs only qualify what its sockets show. */
+/**
+ * Reads from a log whether its program is starting, is ready, or has crashed. Only a crash is a failure by itself. The
+ * other signs help stack/services/ports.ts to decide what a closed port means.
+ */
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { findLastError } from '../../logs/last-error.ts';
@@ -21,13 +24,16 @@ const restartPattern =
 const buildPattern = /\b(?:compiling|building|bundling|installing|migrating|migrations|optimi[sz]ing|seeding)\b/i;
 const bootPattern =
   /\b(?:starting|booting|loading|initiali[sz]ing|downloading|fetching|resolving|applying|performing|preparing|generating|collecting)\b/i;
-/** A worker's errors and waits are those of its jobs. */
+/** Recognises a background worker. Its errors and waits are those of its jobs, and say nothing about its own start. */
 const workerPattern =
   /^(?=.*\b(?:celery|sidekiq|jobs|queues?|consumer|tasks)\b).*\b(?:ready|listening|waiting|started)\b|\b(?:starting (?:the )?worker|worker (?:is )?start(?:ing|ed))\b/i;
 const waitPattern = /\b(?:retry(?:ing)?|trying again|reconnecting|sleeping|waiting(?! for (?:file )?changes))\b/i;
 const readyPattern =
   /\b(?:listening|listens|running (?:on|at)|serving|started (?:server )?(?:on|at)|ready|booted|startup complete)\b|\bLocal: |Starting (?:\S+ ){0,4}server (?:at|on) |Development Server .* started/i;
 const notReadyPattern = /\b(?:not|will|until|once|when|wait(?:ing)?|udp|debugger|is the server)\b/i;
+/**
+ * Captures the number in `port 3000`, `localhost:3000` or `on 3000`, but not a part of a time, a date or an address.
+ */
 const portPattern = /(?:\bport(?:\(s\))?"?[:= ]+|(?:[a-z\]*: ]|\d\.\d{1,3}):|\b(?:on|at) )(\d{2,5})(?![\d:-]|\.\d)/gi;
 /** The failures of builds, shells and supervisors, which have no level and name no exception. */
 const failurePattern =
@@ -35,7 +41,7 @@ const failurePattern =
 const serverPattern =
   /\b(?:vite|astro|nuxt|next\.js|angular|webpack|django|statreloader|flask|uvicorn|gunicorn|puma|rails|laravel|artisan|hugo|jekyll)\b/i;
 
-/** The logs of HTTP clients name the server. An access log has a URL only as the referrer, after the status. */
+/** Matches a request that the program has sent: it has a whole URL before `HTTP/`. An access log has one only later. */
 const outgoingPattern = /:\/\/.*HTTP\//;
 
 /** A server may still finish its last requests for this long after it has closed its port. */
@@ -59,6 +65,7 @@ function classifyLine(text: string, hasReloader: boolean): Phase {
 }
 
 const isAnswer = (text: string): boolean => parseResponseStatus(text) !== null && !outgoingPattern.test(text);
+/** Whether a line continues an error: it is indented or empty, closes a bracket, points at code, or is npm's remark. */
 const isContinuation = (text: string): boolean => /^(?:\s\s|\s(?:at|from) |[}\])^]|npm |$)/.test(text);
 const toText = ({ text }: TimedLine): string => {
   const start = text.slice(0, maxLineLength);
@@ -81,7 +88,10 @@ type Run = {
   readonly redact: (text: string) => string;
 };
 
-/** `lines` are the last ones of one run of a container. */
+/**
+ * `lines` are the last ones of one run of a container. A file watcher may restart the program within that run, so the
+ * phase and the error come only from the current attempt: the lines since the last restart.
+ */
 export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
   const { startedAt, now, unservedSince = Infinity, argv, redact } = run;
   const texts = lines.map(toText);
@@ -90,7 +100,7 @@ export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
   const restartIndex = texts.findLastIndex((text, index) => phases[index] === 'starting' && restartPattern.test(text));
   const attemptStart = Math.max(0, restartIndex);
   const attempt = texts.slice(attemptStart);
-  // Another program in the same container may go on, and may restart too.
+  // nodemon's last line decides even if more follows, which may come from another program in the same container.
   const nodemonLine = texts.findLast((text) => text.includes('[nodemon] ')) ?? '';
   const phase = crashPattern.test(nodemonLine) ? 'crashed' : findPhase(attempt, phases.slice(attemptStart));
   const readyLines = texts.filter((_, index) => phases[index] === 'ready');
@@ -112,6 +122,7 @@ export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
   };
 }
 
+/** Returns the phase of the last line that shows one. A crash lasts until the program is ready again. */
 function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   if (phases.lastIndexOf('crashed') > phases.lastIndexOf('ready')) return 'crashed';
 
@@ -120,6 +131,7 @@ function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   const later = texts.slice(index + 1).filter((text) => !isContinuation(text));
   const isWorker = texts.some((text) => workerPattern.test(text));
   if (isWorker && phase !== 'starting' && phase !== 'ready') return 'unknown';
+  // A program that goes on logging has survived its error.
   return phase === 'error' && later.length > maxLinesAfterError ? 'unknown' : phase;
 }
 

@@ -1,3 +1,4 @@
+/** Joins the lines of a log into whole messages, and reduces a message to the wording that its repetitions share. */
 import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
@@ -141,5 +142,6 @@ export function summarizeLogLine(text: string): string {
 /** Removes what differs between occurrences: every word with a digit, such as a time, an address or an ID. */
 export const withoutNumbers = (text: string): string => text.replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
 
+/** Returns a line's message without its numbers, so that repetitions of it are equal. */
 export const toLineTemplate = (text: string): string =>
   withoutNumbers(parseLogLine(text).message.slice(0, maxTemplateLength));

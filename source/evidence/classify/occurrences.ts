@@ -64,6 +64,7 @@ export function findServerErrors(lines: readonly TimedLine[]): readonly Occurren
       signature: toSignature(known?.match[0] ?? text),
       address: null,
       clientAddress: record.clientAddress ?? /for host "([\da-f.:]+)"/.exec(text)?.[1],
+      // The texts differ if the error had `at character N`, which points into the statement.
       isBeforeExecution: text !== record.text || isAboutParameter,
       isAboutParameter,
     });
@@ -98,6 +99,7 @@ export function findClientErrors(lines: readonly TimedLine[], env: Variables): r
     const isChatter = ['debug', 'info'].includes(parseLogLevel(line) ?? '');
     if (isChatter && !/err|exception|fail|fatal|retry|waiting/i.test(line)) continue;
 
+    // Node.js's AggregateError names no address, so the errors that follow it count instead.
     const isDetailedLater = allAddressesRefused.test(line.trimEnd()) && hasInnerErrors(lines.slice(index, index + 20));
     const error = isDetailedLater ? null : findFirstError(line, env, () => readTrace(lines, index));
     if (error !== null) occurrences.push({ ...error, at });
@@ -109,6 +111,7 @@ export function findClientErrors(lines: readonly TimedLine[], env: Variables): r
 const hasInnerErrors = (lines: readonly TimedLine[]): boolean =>
   lines.some(({ text }) => /^\s+\[?errors\]?: \[$/.test(text));
 
+/** Returns the address that a network error names. Node.js names none if all addresses of a name refuse. */
 function findServer(message: string, env: Readonly<Record<string, string>>): ReturnType<typeof findAddress> {
   // In a container, localhost is the usual name with several addresses.
   const localhost = { host: 'localhost', port: undefined };
@@ -139,6 +142,7 @@ function guessClientProtocol(text: string, env: Variables): ErrorRow['protocol']
 function locateNetworkError(message: string, line: string, env: Variables, getTrace: () => string) {
   const ownServer = findServer(message, env);
   const ownProtocol = guessClientProtocol(line, env);
+  // If the line itself names neither a server nor a driver, the lines around it may.
   const around = ownServer === null && ownProtocol === null ? getTrace() : '';
   const server = ownServer ?? findAddress(around.replace(/^\s+(?:at|from|File) .*/gm, ''));
   const protocol = ownProtocol ?? guessClientProtocol(around, env);
@@ -152,6 +156,7 @@ function locateNetworkError(message: string, line: string, env: Variables, getTr
 const isFromDriver = (line: string, protocol: ErrorRow['protocol']): boolean =>
   guessProtocol(line) !== null || (protocol === 'postgres' && /FATAL: |ERROR: {2}|^error: |\bpq: /.test(line));
 
+/** Returns the first known database error in a line. One that any program might log counts only from a driver. */
 function findFirstError(line: string, env: Variables, getTrace: () => string): Omit<Occurrence, 'at'> | null {
   for (const message of splitIntoMessages(line)) {
     const known = classifyError(message);

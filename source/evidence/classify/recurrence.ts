@@ -9,10 +9,10 @@ export const minSeconds = 3;
 export const minSpanMs = 5_000;
 const recentPauseCount = 8;
 
-/** The latest occurrences that no long pause separates. */
+/** The latest occurrences that no long pause separates. `seconds` counts the different seconds in which they fall. */
 type Run = Readonly<{ firstAt: number; lastAt: number; seconds: number; usualPauseMs: number }>;
 
-/** `times` are in ascending order. Of those in one second, the first counts. */
+/** Returns the latest run. `times` are in ascending order. Of several times in one second, only the first counts. */
 export function measureRun(times: readonly number[], longestPauseMs = maxPauseMs): Run {
   const toSecond = (at = Number.NaN): number => Math.floor(at / 1_000);
   const distinct = times.filter((at, index) => toSecond(at) !== toSecond(times[index - 1]));
@@ -29,5 +29,6 @@ export function measureRun(times: readonly number[], longestPauseMs = maxPauseMs
 export const isLongRun = ({ seconds, firstAt, lastAt }: Run): boolean =>
   seconds >= minSeconds && lastAt - firstAt >= minSpanMs;
 
+/** Whether the next occurrence should have come by now, so that the run has ended. */
 export const isOverdue = ({ lastAt, usualPauseMs }: Run, now: number): boolean =>
   now - lastAt > Math.min(maxPauseMs, 2 * usualPauseMs + 1_000);

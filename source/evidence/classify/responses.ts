@@ -9,13 +9,13 @@ import { minFailures } from './recurrence.ts';
 export type ResponseSecond = {
   readonly at: number;
   total: number;
-  /** Below 400, and the part of those whose method is not GET or HEAD. */
+  /** The answers below 400. `servedWrites` counts those whose method is not GET or HEAD. */
   served: number;
   servedWrites: number;
-  /** 4xx, and the part of those that could be the answer to a write that failed. */
+  /** The 4xx answers. `rejectedWrites` counts those that could be the answer to a write that failed. */
   rejected: number;
   rejectedWrites: number;
-  /** 5xx, and the part of those that is 503. */
+  /** The 5xx answers. `unavailable` counts those with 503. */
   failed: number;
   unavailable: number;
 };
@@ -52,7 +52,7 @@ const readMethod = /\b(?:GET|HEAD)\b/;
 const invalidInputStatuses = [400, 409, 422];
 /** nginx, Traefik and Caddy log this for a client that closed its connection before the answer. */
 export const gaveUpStatus = 499;
-/** The common log format and morgan have a dash for the status then. */
+/** The common log format and morgan have a dash in place of the status if the client gave up. */
 const unansweredPattern = new RegExp(`${method} +/\\S*(?: HTTP/[\\d.]+"?)? - -`);
 const requestStart = new RegExp(`${method} +"?/`);
 /** Browsers give up after this many redirects (Fetch Standard, "HTTP-redirect fetch"). */
@@ -82,11 +82,14 @@ export class Responses {
   servedAt = 0;
   /** The last answers, while they all redirect one path. */
   #redirects: Readonly<{ at: number; path: string | null }>[] = [];
-  /** The last request that was logged before its answer, until that comes. */
+  /** Some frameworks log a request when it begins. This is the last such line, until an answer follows. */
   #openRequest: TimedLine | null = null;
-  /** The requests without an answer before it. They count again only if it meets an error too. */
+  /**
+   * The failures before `#openRequest`. They are set aside, and count again only if that request meets an error too.
+   */
   #earlierFailures: readonly FailedRequest[] = [];
 
+  /** `checkedPath` is the path that the container's health check requests. */
   add(line: TimedLine, skewMs: number, checkedPath?: string): void {
     const status = parseResponseStatus(line.text);
     const at = line.at - skewMs;
@@ -95,7 +98,10 @@ export class Responses {
     if (this.failures.length > keptFailures) this.failures.shift();
   }
 
-  /** The same as `failures`, unless those are few and one route has had more, between the successes of others. */
+  /**
+   * The failed requests that still stand. These are the `failures`, unless those are few and a single route keeps
+   * failing between the successes of others. Then they are that route's.
+   */
   get unresolved(): readonly FailedRequest[] {
     const ofRoute = this.failures.length < minFailures ? this.routes.findLast() : [];
     const lastAt = ofRoute.at(-1)?.at ?? 0;
@@ -105,14 +111,17 @@ export class Responses {
     return ofRoute.length === 0 || hasNewer ? this.failures : ofRoute;
   }
 
-  /** Returns the last of as many quick redirects of one path as make a browser give up. */
+  /** Returns the last redirect, if one path has been redirected as often in quick succession as a browser allows. */
   findRedirectLoop(): Readonly<{ at: number; path: string | null }> | undefined {
     const last = this.#redirects.at(-1);
     const first = this.#redirects.at(-loopLength);
     return last && first && last.at - first.at < maxLoopMs ? last : undefined;
   }
 
-  /** An exception may also stand for a 4xx, so it counts only in a service that has served nothing. */
+  /**
+   * Counts a request as failed if an error line follows it instead of an answer. An exception may also stand for a 4xx,
+   * so this applies only to a service that has served nothing.
+   */
   #addOtherLine(line: TimedLine, at: number): void {
     const request = this.#openRequest;
     if (this.servedAt > 0) return;
@@ -127,6 +136,7 @@ export class Responses {
   }
 
   #addAnswer({ at, status, line }: FailedRequest & { readonly status: number }, checkedPath?: string): void {
+    // The open request has an answer after all, which replaces the failure that its error line suggested.
     if (this.failures.at(-1)?.line === this.#openRequest) this.failures.pop();
     this.#openRequest = null;
 
@@ -163,7 +173,10 @@ export class Responses {
     if (path !== null) this.routes.add(path, request, hasFailed);
   }
 
-  /** Whether errors at these times still stand. Successes that have also come between them are those of other work. */
+  /**
+   * Whether there are several errors at these times, and no success has ended them. A later success does not count if
+   * successes also came between the errors, because those belong to other work.
+   */
   areErrorsUnresolved(times: readonly number[]): boolean {
     const [first = 0] = times;
     const last = times.at(-1) ?? 0;

@@ -36,6 +36,7 @@ const prefixStatePattern =
 /** PgBouncer logs `C-0x55d1: shop/app@10.0.0.4:5012 pooler error: …` (src/proto.c, send_pooler_error). */
 const poolerPattern = / C-\w+: (?!pgbouncer\/)\S{0,200}@\[?([^\s@]{1,60}?)\]?:\d+ pooler error: (.*)/;
 const applicationPattern = /\bapp=(.*?)(?:[, ]\w+=| $|$)/;
+/** A CSV record begins with its time and a comma. */
 const csvStartPattern = /^\d{4}-\d\d-\d\d [\d:.]+ [\w+-]+,/;
 
 const isError = (severity = ''): boolean => ['ERROR', 'FATAL', 'PANIC'].includes(severity);

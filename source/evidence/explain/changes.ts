@@ -46,8 +46,9 @@ export async function listChanges(scope: Scope, input: ChangeInput): Promise<rea
 const findAddress = (details: ContainerDetails | undefined) =>
   details?.networks.find(({ address }) => address)?.address;
 
+/** Returns a change if a container was restarted, or was created later than the rest of its stack. */
 async function findNewStart({ name, details, system }: Source, input: ChangeInput): Promise<Change | null> {
-  // That the engine restarts a failing service is an effect.
+  // If the engine restarts a failing service, that is an effect of the problem and not its cause.
   if (details === null || (system === null && details.container.restarts > 0)) return null;
   const { container, createdAt = 0, lastExitAt } = details;
   const previous = input.healthyContainers.find((other) => other.container.name === container.name);
@@ -91,7 +92,10 @@ async function findPromotion(source: Source, { report, readMessages }: ChangeInp
   return promotion.at < since ? null : { name, what: 'became the leader', at: promotion.at - log.skewMs };
 }
 
-/** Without a history, a changed address shows only in the messages that still have the old one. */
+/**
+ * Finds the IP addresses in `text` that are on the stack's networks, but that no container has. Without a history, only
+ * such a message shows that a container's address has changed.
+ */
 export function listVacantAddresses(text: string, containers: readonly ContainerDetails[]): readonly Fact[] {
   const addresses = containers.flatMap(({ networks }) => networks.map(({ address }) => address ?? ''));
   const toNetwork = (address: string): string => address.replace(/\d+$/, '');

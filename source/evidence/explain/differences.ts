@@ -20,6 +20,7 @@ export type Comparison = {
   readonly redact: (text: string) => string;
 };
 
+/** The sources of a member's settings, as described in settings.ts. */
 const parts = ['container', 'effective', 'declared', 'file'] as const;
 type Part = (typeof parts)[number];
 
@@ -47,6 +48,7 @@ function compare(part: Part, { member, peers: allPeers, mentions, redact }: Comp
     const value = own[setting];
     const peerValue = first[part]?.[setting];
     if ((value ?? '') === (peerValue ?? '') || ownSettingPattern.test(setting)) continue;
+    // If both servers report their settings, the value in effect is compared instead of where it was written.
     if (part !== 'effective' && member.effective?.[setting] !== undefined && first.effective !== null) continue;
     if ((value === undefined || peerValue === undefined) && !isAbsenceTelling(part, setting, peers)) continue;
 
@@ -69,7 +71,10 @@ function compare(part: Part, { member, peers: allPeers, mentions, redact }: Comp
   return differences;
 }
 
-/** A server omits what its version lacks or our role may not see. A primary and its only standby need other variables. */
+/**
+ * Whether it means anything that a setting is missing on one side. A server does not report what its version lacks or
+ * our role may not see. A primary and its only standby need different variables by design.
+ */
 function isAbsenceTelling(part: Part, setting: string, peers: readonly MemberSettings[]): boolean {
   return part !== 'effective' && (peers.length > 1 || !/^(?:PG|POSTGRES|REDIS|VALKEY)/.test(setting));
 }

@@ -42,6 +42,7 @@ async function quoteMemberExit(source: Source, scope: Scope, input: QuoteInput):
   if (log === null) return null;
 
   const ranked = rankBeforeExit(log, finishedAt ?? log.entries.at(-1)?.at ?? 0);
+  // An exit with 0 is ordinary if the log shows a request to stop. Otherwise its last lines are shown as mere facts.
   if (exitCode === 0) {
     const startedAt = source.details?.lastStartAt ?? 0;
     if (log.entries.some(({ at, text }) => at >= startedAt && stopRequest?.test(text))) return null;

@@ -83,7 +83,7 @@ async function explainFinding(finding: Finding, scopes: readonly Scope[], input:
 }
 
 async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> {
-  // The ranking needs a server's log, which has levels and no requests.
+  // An application gets only its recent changes here. The ranking needs a server's log, and failures/ reads the others.
   if (scope.finding.system === 'containers' && scope.finding.code !== 'containers.proxy-failed')
     return { explanation: null, facts: (await listChanges(scope, input)).slice(0, maxChanges) };
 
@@ -109,7 +109,7 @@ async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> 
   return { explanation, facts: hasQuote ? facts : [...facts, ...(await describeQuietLogs(scope, input))] };
 }
 
-/** Saves the user the search that the general fix of a symptom asks for. */
+/** Says that the logs show nothing unusual, because the general fix would send the user to read them. */
 async function describeQuietLogs({ finding, subjects }: Scope, { readMessages }: Input): Promise<readonly Fact[]> {
   if (finding.fix !== undefined || !mayBeExplainedByLog(finding)) return [];
   const logs = await Promise.all(subjects.map(readMessages));

@@ -63,6 +63,7 @@ export function groupMessages(
   const messages: Message[] = [];
   for (const [template, group] of Map.groupBy(entries.toReversed(), ({ text }) => toLineTemplate(text))) {
     const [last] = group;
+    // A line without a word, such as a banner's, says nothing.
     if (last === undefined || last.level === 'debug' || !/[a-z]{3}/i.test(template)) continue;
     const times = group.map(({ at }) => at).reverse();
     messages.push({ ...last, template, times, wording: classifyWording(last.text) });

@@ -1,4 +1,7 @@
-/** Chooses up to three messages for a finding, from the logs in its scope. */
+/**
+ * Chooses up to three log messages to quote for a finding, from those that rank.ts has scored. A message that may be
+ * the cause becomes the finding's explanation, and any other is shown as a mere fact. All quotes are redacted here.
+ */
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
@@ -36,7 +39,7 @@ const minShareOfBest = 0.6;
 /** A message adds nothing if a better one has this share of its words. */
 const maxSharedWords = 0.7;
 const knownErrorBonus = 3;
-/** For the messages of another member, by whether they name the one in trouble. */
+/** What another member's message loses from its score: less if it names the member in trouble. */
 const otherLogPenalty = { naming: 0.5, other: 3.5 };
 
 /** Quotes the logs for a finding whose members still run. */
@@ -49,10 +52,12 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
     readAll(healthyPeers),
     readAll([...healthyPeers, ...dependencies]),
   ]);
+  // By the log's clock. For both `lostAt` and `healthyAt`, 0 means that no such time is known.
   const findHealthyAt = ({ skewMs }: MessageLog): number => lostAt || (input.healthyAt && input.healthyAt + skewMs);
   const countsLogins = loginFindingPattern.test(finding.code);
   const rankOwn = (log: MessageLog) => rankOngoing(log, { healthyAt: findHealthyAt(log), healthyLogs, countsLogins });
 
+  // While an election is overdue, a Sentinel's log counts like the member's own, because it says why.
   const isElector = ({ rules }: MessageLog) => rules.decidesFailovers && isElectionPending(finding);
   const ranked = [
     ...ownLogs.flatMap(rankOwn),
@@ -60,7 +65,8 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
       isElector(log) ? rankOwn(log) : rankOtherLog(log, scope, findHealthyAt(log), input),
     ),
   ];
-  // That a stopped member does not answer goes without saying.
+  // The wording `absence` means that another server does not answer. If one is known to be stopped, that is no news,
+  // unless the message names a dependency that still runs.
   const isAbsenceKnown = lostAt > 0 || (kindOf(finding) !== 'detached' && !peers.every(isRunning));
   const telling = ranked.filter(
     ({ wording, text }) => wording !== 'absence' || !isAbsenceKnown || namesAny(text, dependencies.filter(isRunning)),
@@ -69,6 +75,7 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
   return chooseQuotes(judged, scope, input);
 }
 
+/** Whether a message may be presented as the cause of the finding. */
 function mayExplain(message: RankedMessage, { finding, lostAt }: Scope): boolean {
   if (!mayBeExplainedByLog(finding)) return false;
   // No other finding says that a replica cannot reach its leader, or a cluster its coordinator.
@@ -88,7 +95,7 @@ function namesAny(text: string, sources: readonly Source[]): boolean {
   return words.some((word) => names.includes(word));
 }
 
-/** Another member's message may be the cause only if it names a member in trouble. */
+/** Ranks the log of a peer or a dependency. Only a peer's message that names a member in trouble may be the cause. */
 function rankOtherLog(
   log: MessageLog,
   { subjects, finding }: Scope,
@@ -117,6 +124,7 @@ function rankOtherLog(
   );
 }
 
+/** Picks the best messages. They explain the finding only if the very best may be its cause. */
 export function chooseQuotes(
   ranked: readonly RankedMessage[],
   { finding, subjects }: Scope,
@@ -151,7 +159,7 @@ export function chooseQuotes(
   return { explanation, facts };
 }
 
-/** Of equal messages, the later one wins. */
+/** Returns the best message, and those that add something to it. Of two with equal scores, the later one wins. */
 function pickBest(messages: readonly RankedMessage[]): readonly RankedMessage[] {
   const sorted = messages.toReversed().sort((a, b) => b.score - a.score || b.at - a.at);
   const [best, ...others] = sorted.filter(({ score }) => score > 0);
@@ -164,6 +172,7 @@ function pickBest(messages: readonly RankedMessage[]): readonly RankedMessage[] 
   return chosen;
 }
 
+/** Whether a message is worth quoting beside the best: it scores nearly as well, or is about the same attempt. */
 function addsTo(message: RankedMessage, best: RankedMessage): boolean {
   const isProgress = message.wording === 'plain' && message.level === 'info';
   if (best.mayBeCause && (message.wording === 'absence' || isProgress)) return false;

@@ -1,4 +1,8 @@
-/** Ranks the messages of a log by how much they stand out. Nothing here knows a particular fault. */
+/**
+ * Ranks the messages of a log by how much they stand out. Nothing here knows a particular fault. A message's score is
+ * the sum of its level, its wording, and its "signs": when it was logged, how often, and whether healthy peers log it
+ * too. A process's "last words" are its last few messages that do not keep repeating.
+ */
 import type { LogLevel } from '../../logs/types.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { measureRun } from '../classify/recurrence.ts';
@@ -25,7 +29,7 @@ export type Baseline = {
   readonly countsLogins: boolean;
 };
 
-/** A message is worth quoting from this score on. The signs alone can reach it, whatever its level and words. */
+/** A message is worth quoting from this score on. The signs alone can reach it, whatever the level and the wording. */
 export const minScore = 3;
 const levelScores: Readonly<Partial<Record<LogLevel, number>>> = { fatal: 3, error: 2, warning: 1 };
 const wordingScores: Readonly<Partial<Record<Wording, number>>> = { reason: 4, failure: 2, state: 1.5 };
@@ -76,18 +80,19 @@ export function rankOngoing(log: MessageLog, baseline: Baseline): readonly Ranke
     const keepsRepeating = isRepeating(message, now);
     const isAmongLastWords = lastWords.includes(message);
     const isAlsoOnPeers = baseline.healthyLogs.some((peer) => logsLikewise(peer, message));
+    // The member also logged it while the stack was healthy, and not just during its start.
     const isUsual = message.times.some((at) => at < baseline.healthyAt && at > startedAt + startupMs);
     const hasStoppedRepeating = !keepsRepeating && countRepetitions(message) > 2;
     const isCurrent = keepsRepeating || (message.at >= failingSince && !hasStoppedRepeating);
-    const isReaction = baseline.healthyAt > 0 && firstAt >= baseline.healthyAt;
+    const beganWithProblem = baseline.healthyAt > 0 && firstAt >= baseline.healthyAt;
     const isPast = !isCurrent && !isAmongLastWords && now - message.at > maxRetryPauseMs;
     const isOngoingError = keepsRepeating && message.wording !== 'absence' && reportsFailure(message, log);
     const signs: Record<Sign, boolean> = {
       keepsRepeating,
-      isNew: isReaction || (!isUsual && (firstAt > oldestAt + startupMs || isFirstAfterSilence(firstAt, log))),
+      isNew: beganWithProblem || (!isUsual && (firstAt > oldestAt + startupMs || isFirstAfterSilence(firstAt, log))),
       isAmongLastWords,
       isMissingOnPeers: baseline.healthyLogs.length > 0 && !isAlsoOnPeers,
-      isOver: hasStoppedRepeating || (isPast && !isReaction),
+      isOver: hasStoppedRepeating || (isPast && !beganWithProblem),
       isFromStartUp:
         message.at < startedAt + bannerMs &&
         !(isAmongLastWords && (message.level === 'warning' || soundsLikeFailure(message))),
@@ -134,6 +139,7 @@ export const reportsFailure = (message: Message, log: MessageLog): boolean =>
 const soundsLikeFailure = (message: Message): boolean =>
   isError(message) || ['reason', 'failure', 'absence'].includes(message.wording);
 
+/** Whether a message is ranked at all. `unrelated`, `noise` and `events` are patterns of the system's `LogRules`. */
 function isRelevant(message: Message, log: MessageLog, countsLogins: boolean): boolean {
   if (message.wording === 'routine') return false;
   if (log.rules.unrelated?.test(message.head)) return countsLogins && message.level === 'fatal';
@@ -164,13 +170,13 @@ function isFirstAfterSilence(at: number, { source, entries }: MessageLog): boole
   return isQuiet && at > (source.details?.container.startedAt ?? 0) + startupMs;
 }
 
-/** A peer that has got over the same message does not make it normal. */
+/** Whether a peer logs the same message. If it keeps repeating, a peer that has stopped logging it does not count. */
 function logsLikewise(peer: MessageLog, message: Message): boolean {
   const same = peer.messages.find(({ template }) => template === message.template);
   return same !== undefined && (countRepetitions(message) <= 2 || message.at - same.at < startupMs);
 }
 
-/** The problem is as old as the unbroken run of failures that lasts until now. Infinity if there is none. */
+/** Returns the start of the unbroken run of failures that lasts until now; Infinity if there is none. */
 function findFailingSince(messages: readonly Message[], now: number): number {
   const times = messages.filter(soundsLikeFailure).flatMap((message) => message.times);
   const { firstAt, lastAt } = measureRun(

@@ -34,6 +34,7 @@ export type Source = {
   readonly details: ContainerDetails | null;
 };
 
+/** The containers whose logs and settings are examined for one finding. */
 export type Scope = {
   readonly finding: Finding;
   /** The finding's member, or all that run if it is about their cluster. */
@@ -80,8 +81,9 @@ export function listScopes(finding: Finding, input: ExplainInput): readonly Scop
   return scopes.filter((scope) => scope !== null);
 }
 
+/** Returns the scope of a finding about a container that is no member: that container, and those that it depends on. */
 function findContainerScope(finding: Finding, { report, snapshot, containers }: ExplainInput): Scope | null {
-  // Containers that share a finding mostly share its cause.
+  // Containers that share a finding mostly share its cause, so the first stands for all.
   const name = finding.member ?? (kindOf(finding) && finding.members?.[0]);
   const row = report.containers.find((container) => formatContainerLabel(container) === name);
   const details = containers.find(({ container }) => container.id === row?.id);
@@ -119,6 +121,7 @@ function isStillStarting({ code }: Finding, { details }: Source, now: number): b
   return now - (details.container.startedAt ?? 0) < startupMs && !isCrashLooping(details.container, now);
 }
 
+/** Returns all running members as the scope, for a root cause that names no member or for an overdue election. */
 function findClusterScope(finding: Finding, input: ExplainInput): Scope | null {
   const { snapshot, inspections } = input;
   const { cluster, coordinators } = listSourcesAround(finding, input);

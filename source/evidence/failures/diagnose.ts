@@ -13,7 +13,9 @@ import type { Diagnosis, ErrorLine, FailingService, FileSubject, NetworkSubject,
 
 export type NetworkInput = Pick<ExplainInput, 'platform' | 'unchecked' | 'snapshot' | 'containers' | 'allContainers'>;
 
-/** Long enough for a helper container to be removed before a single `status` exits. */
+/**
+ * The limit for examining a container's files. It lets a helper container be removed before a single `status` exits.
+ */
 const lookTimeoutMs = 30_000;
 const socketTimeoutMs = 3_000;
 const maxSubjects = 5;
@@ -79,6 +81,7 @@ export class Diagnostician {
     return this.#files(key, snapshot.at, () => observeFile(subject, details, access));
   }
 
+  /** Reads which ports the service and its peers listen on, and lists those that it depends on. */
   async #observeNetwork({ kind, host }: NetworkSubject, service: FailingService, input: NetworkInput) {
     const { platform, unchecked, snapshot, allContainers = input.containers } = input;
     const { details, peers } = service;
@@ -95,7 +98,7 @@ export class Diagnostician {
       ...peers,
     ]);
     const running = [...likeliestFirst].filter(({ container }) => container.state === 'running');
-    // On a remote engine, each read starts a process.
+    // This is part of the cache's key. On a remote engine, each read starts a process, so it is reused for a while.
     const period = platform.local ? snapshot.at : Math.floor(snapshot.at / lookTimeoutMs);
     const reads = running.slice(0, maxSocketReads).map(async (other) => {
       const container = { id: other.container.id, pid: other.pid };

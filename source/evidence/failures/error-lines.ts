@@ -9,7 +9,12 @@ import { listSubjects } from './subjects.ts';
 
 const maxLines = 200;
 const maxLineLength = 2_000;
-/** Frames, the properties of an error, answered requests, warnings, and the remarks of package managers and watchers. */
+/** This is kept visible, because it shows that a script has Windows line endings. */
+const carriageReturnAfterName = /\r(?=[':])/;
+/**
+ * The lines that are never the error: stack frames, an error's properties, answered requests, warnings, and the remarks
+ * of package managers and watchers. An npm error does count if it names a file or a missing script.
+ */
 const asidePattern =
   /^\s+(?:at|from|File) |^\s+\w+: ['\d[-]|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) \/\S*(?: HTTP\S+)? \d{3}\b|favicon\.ico|\bwarn(?:ing)?\b|^npm (?:ERR!|error)(?!.*(?:: .*, \w+ '|Missing script))|Command failed|ELIFECYCLE|^\[nodemon\]/i;
 
@@ -22,7 +27,7 @@ export function selectLastWords(lines: readonly TimedLine[], details: ContainerD
   return lines
     .filter(({ at }) => at >= Math.max(startedAt, endedAt - exitWindowMs))
     .slice(-maxLines)
-    .map(({ text }) => sanitizeLine(text.slice(0, maxLineLength).replace(/\r(?=[':])/, '\\r')))
+    .map(({ text }) => sanitizeLine(text.slice(0, maxLineLength).replace(carriageReturnAfterName, '\\r')))
     .filter((text) => text.trim() !== '');
 }
 
@@ -35,13 +40,14 @@ export function chooseError(texts: readonly string[]): string | null {
   return (rest.findLast((text) => listSubjects(text).length > 0) ?? error ?? rest.findLast(isFailure))?.trim() ?? null;
 }
 
+/** Returns the line of a health check's output that says why it failed. */
 export function chooseCheckOutput({ output, result }: NonNullable<ContainerConfiguration['healthCheck']>): string {
   // curl prints its error at the end of its progress meter.
   const lines = output.split(/[\r\n]+|(?=curl: \()/).filter((line) => line.trim() !== '');
   return chooseError(lines.map(sanitizeLine)) ?? lines.at(-1) ?? `${result}, without output`;
 }
 
-/** Removes the layers of the runtime that have passed an error on. */
+/** Removes the prefixes that the engine and runc add to an error on its way up, and their final `: unknown`. */
 export const unwrapEngineError = (text: string): string =>
   text.replace(
     /^.*(?:start container process|container process caused|during container init|on endpoint \S+ \(\w+\)): |: unknown$/g,

@@ -29,6 +29,7 @@ const shareNetwork = (a: ContainerDetails, b: ContainerDetails): boolean =>
   a.networks.some(({ name }) => b.networks.some((other) => other.name === name));
 const isBound = (port: number | null, listeners: Listeners | undefined): boolean =>
   port !== null && listeners !== undefined && [...listeners.open, ...listeners.loopback].includes(port);
+/** Returns the container port that is published as this port of the host. */
 const findInnerPort = ({ ports }: ContainerDetails, published: number | null): number | undefined =>
   ports.find(({ hostPort }) => hostPort !== null && hostPort === published)?.port;
 
@@ -60,6 +61,7 @@ function judgeTakenPort({ port, allContainers, service }: AddressCase): Diagnosi
   return { text: `the host's port ${port} ${owner}`, fix: thenApply('Free that port, or publish another', service) };
 }
 
+/** Explains why a health check cannot reach its own container. */
 function judgeOwnPort({ host, port, text, ports, service }: AddressCase): Diagnosis | null {
   const listeners = ports.get(service.details);
   // localhost may stand for ::1, and some servers bind only the address of their host name.
@@ -79,6 +81,7 @@ function judgeOwnPort({ host, port, text, ports, service }: AddressCase): Diagno
   };
 }
 
+/** Explains the use of localhost for a server that is in another container. */
 function judgeLoopback(facts: AddressCase): Diagnosis | null {
   const { host, port, ports, service } = facts;
   const isDeclared = service.details.ports.some((own) => own.port === port);
@@ -107,13 +110,16 @@ function suggestDependency(facts: AddressCase): Diagnosis | null {
   };
 }
 
-/** A program that looks a name up only once keeps the address after that container has been replaced. */
+/**
+ * Explains a failure to reach an IP address, which `holder` has now. A program that looks a name up only once keeps the
+ * old address after that container has been replaced, so the server that it means may be another one.
+ */
 function judgeNumericAddress(holder: ContainerDetails | undefined, facts: AddressCase): Diagnosis | null {
   const { host, port, service, dependencies, allContainers } = facts;
   const { details, name } = service;
-  const moved = findOnlyListener(facts);
-  const isMeant = holder !== undefined && (holder === moved || mayServe(holder, facts));
-  const hasMoved = moved !== undefined && (moved.lastStartAt ?? 0) > (details.lastStartAt ?? Infinity);
+  const likelyServer = findOnlyListener(facts);
+  const isMeant = holder !== undefined && (holder === likelyServer || mayServe(holder, facts));
+  const hasMoved = likelyServer !== undefined && (likelyServer.lastStartAt ?? 0) > (details.lastStartAt ?? Infinity);
   if (holder !== undefined && (isMeant || !hasMoved)) return judgeTarget(holder, facts);
 
   // The first address of a network is the host's.
@@ -124,19 +130,22 @@ function judgeNumericAddress(holder: ContainerDetails | undefined, facts: Addres
   const state = `${host} now belongs to ${owner === undefined ? 'no container' : nameOf(owner)}`;
   const culprit = dependencies.find((peer) => !isRunning(peer) && !(peer.container.exitCode === 0 && hasMoved));
   if (culprit !== undefined) return { text: state, culprit };
-  if (moved === undefined) return { text: state };
+  if (likelyServer === undefined) return { text: state };
   if (!hasMoved || Object.values(details.env).some((value) => value.includes(host)))
     return {
-      text: `${state}, and ${nameOf(moved)} listens on port ${port}`,
-      fix: adviseAddress(`${nameOf(moved)}:${port}`, facts),
+      text: `${state}, and ${nameOf(likelyServer)} listens on port ${port}`,
+      fix: adviseAddress(`${nameOf(likelyServer)}:${port}`, facts),
     };
   return {
-    text: `${name} uses an old address: ${state}, and ${nameOf(moved)} was started after ${name}`,
-    fix: `Restart ${name}, so that it looks up ${nameOf(moved)} again: ${formatRestart(service)}`,
+    text: `${name} uses an old address: ${state}, and ${nameOf(likelyServer)} was started after ${name}`,
+    fix: `Restart ${name}, so that it looks up ${nameOf(likelyServer)} again: ${formatRestart(service)}`,
   };
 }
 
-/** A container that was there before the client cannot have taken over its server's address. */
+/**
+ * Whether the peer that has the address may be the intended server, rather than one that has taken its address over. A
+ * container that was started before the client cannot have done that.
+ */
 function mayServe(peer: ContainerDetails, { port, ports, service, dependencies }: AddressCase): boolean {
   const isOlder = (peer.lastStartAt ?? 0) < (service.details.lastStartAt ?? 0);
   const isDeadDependency = dependencies.includes(peer) && ports.get(peer)?.open.length === 0;
@@ -156,6 +165,7 @@ function judgeUnknownName({ kind, host, service, allContainers }: AddressCase): 
   return { text: `no container on its networks has the name ${host}${similar ? `; there is ${similar}` : ''}` };
 }
 
+/** Explains why a known container cannot be reached: by its state, then its networks, then its ports. */
 function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | null {
   const { port, ports, service } = facts;
   const name = nameOf(target);
@@ -169,7 +179,8 @@ function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | 
 
   const listeners = ports.get(target);
   if (port === null || listeners?.open.includes(port)) {
-    // The default bridge never resolves a name.
+    // Nothing is wrong now, so a client that has exited came too early, unless the target is on the default bridge,
+    // which never resolves a name.
     if (service.details.container.state !== 'exited' || network === 'bridge') return null;
     const step = `To make it wait, give ${name} a healthcheck, and ${service.name} depends_on with condition: service_healthy`;
     return { text: `${name} is available now, but was not then`, fix: thenApply(step, service) };

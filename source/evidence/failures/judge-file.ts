@@ -47,6 +47,7 @@ function judgeReadOnly({ complaint, paths: [path = ''], service }: FileCase): Di
   return { text: `the mount at ${mount.destination} is read-only`, fix: thenApply(step, service) };
 }
 
+/** The engine creates an empty folder if the file that it should mount does not exist. */
 function judgeCreatedFolder({ file, kind, complaint, service }: FileCase): Diagnosis | null {
   const needsFile = kind === 'program' || complaint !== 'denied';
   if (!needsFile || file?.kind !== 'folder' || !file.isEmpty) return null;
@@ -69,11 +70,12 @@ function judgeExecutable({ file, kind, complaint, service }: FileCase): Diagnosi
   };
 }
 
+/** Finds the file, or a folder on the way to it, that belongs to another user and denies access to the service's. */
 function judgeOwner({ file, kind, paths, parents = [], user, service }: FileCase): Diagnosis | null {
   if (user == null) return null;
-  const closed = parents.find((parent) => !isPermitted('enter', parent, user));
-  const entry = closed ?? file ?? parents.at(-1);
-  const needs = kind === 'program' || closed ? (['enter'] as const) : (['read', 'write'] as const);
+  const closedFolder = parents.find((parent) => !isPermitted('enter', parent, user));
+  const entry = closedFolder ?? file ?? parents.at(-1);
+  const needs = kind === 'program' || closedFolder ? (['enter'] as const) : (['read', 'write'] as const);
   if (entry === undefined || entry.uid === user.uid || needs.every((need) => isPermitted(need, entry, user)))
     return null;
 
@@ -150,7 +152,7 @@ function judgeInterpreter({ file, missingInterpreter, service }: FileCase): Diag
 function judgeFormat({ file, kind, architecture, service }: FileCase): Diagnosis | null {
   if (file?.kind !== 'file' || !architecture) return null;
 
-  const target = findTarget(file.head);
+  const target = findBinaryPlatform(file.head);
   if (target === undefined) {
     if (kind !== 'program' || file.head.includes(0) || file.head.toString().startsWith('#!')) return null;
     const fix = adviseEdit(file, service, (name) => `Begin ${name} with a line such as #!/bin/sh`);
@@ -168,7 +170,8 @@ function judgeFormat({ file, kind, architecture, service }: FileCase): Diagnosis
   };
 }
 
-function findTarget(head: Buffer): string | undefined {
+/** Tells from a file's first bytes (Mach-O, PE or ELF) what it was built for; undefined if that is not known. */
+function findBinaryPlatform(head: Buffer): string | undefined {
   const magic = head.toString('hex', 0, 4);
   if (magic === 'cffaedfe') return 'macOS';
   if (magic.startsWith('4d5a')) return 'Windows';
@@ -176,6 +179,7 @@ function findTarget(head: Buffer): string | undefined {
   return processor && `linux/${processor}`;
 }
 
+/** Explains a file that is in the image, but that a mount covers. */
 function judgeHidden({ hidden, service }: FileCase): Diagnosis | null {
   const [path] = hidden ?? [];
   const mount = path === undefined ? undefined : findMount(service.details, path);
@@ -206,6 +210,10 @@ function judgeHidden({ hidden, service }: FileCase): Diagnosis | null {
   return { text: stale, ...advice };
 }
 
+/**
+ * Explains a file that was found nowhere. `hidden` is undefined if it is not missing, and null if the image was not
+ * searched.
+ */
 function judgeAbsent({ kind, name, paths, hidden, origin, service }: FileCase): Diagnosis | null {
   // Python has more places than those that were searched.
   if (hidden === undefined || kind === 'module') return null;

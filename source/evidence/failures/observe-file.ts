@@ -50,7 +50,7 @@ export async function observeFile(
   const isInMemory = (path: string): boolean =>
     /^\/(?:dev|proc|sys)\//.test(path) || findMount(details, path)?.type === 'tmpfs';
   if (first === undefined || paths.some(isInMemory)) return null;
-  // The engine sets up all mounts for each look, which fails as the start did.
+  // The start failed at a mount. The engine sets up all mounts to read a file too, so only the host can be examined.
   if (details.startError?.includes('to rootfs'))
     return access.sharesHostFiles ? observeMountSource(first, details) : null;
   if (access.sharesHostFiles) requireMountSources(details);
@@ -73,6 +73,7 @@ export async function observeFile(
   return { paths, file, hidden: mounted.length === 0 ? [] : await access.findInImage(details.imageId ?? '', mounted) };
 }
 
+/** Lists where the shell, Node.js or Python would look for the subject. */
 function listPaths({ kind, name }: FileSubject, details: ContainerDetails): readonly string[] {
   const { env, workingDirectory: folder = '/' } = details;
   const searchPath = (env.PATH ?? defaultPath).split(':');
@@ -102,7 +103,10 @@ async function findFirst(paths: readonly string[], read: ReadFile): Promise<Foun
   return null;
 }
 
-/** For a look, as for a start, the engine creates a folder in place of a missing source (moby volume/mounts, Setup). */
+/**
+ * Throws if the source of a bind mount is missing. To read a file, the engine would create a folder in its place, as it
+ * does for a start (moby volume/mounts, Setup), and so change the user's project.
+ */
 function requireMountSources({ mounts = [], origin: { folder } }: ContainerDetails): void {
   for (const { source } of mounts) {
     if (source && folder && isWithinFolder(source, folder) && !existsSync(source))
@@ -120,7 +124,10 @@ function observeMountSource(path: string, details: ContainerDetails): FileFacts 
   return { paths: [path], file: { path, kind: 'folder', mode, uid, gid, isEmpty, head: Buffer.alloc(0) } };
 }
 
-/** Returns null for root, because a program that starts as root and is denied access has changed to an unknown user. */
+/**
+ * Returns the IDs of the container's user, or null if they are unknown. That includes root: a program that starts as
+ * root and is denied access has changed to another user.
+ */
 async function readUser({ user = '' }: ContainerDetails, read: ReadFile): Promise<UserIds | null> {
   const [name = '', group] = user.split(':');
   if (['', '0', 'root'].includes(name)) return null;

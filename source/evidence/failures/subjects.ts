@@ -1,4 +1,7 @@
-/** Finds the paths, programs and addresses in an error. A wrong guess costs only a look, because the facts decide. */
+/**
+ * Finds the paths, programs and addresses that an error may be about. A wrong guess does no harm, because each of these
+ * subjects is examined before anything is said about it.
+ */
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Complaint, FileSubject, NetworkSubject, Subject } from './types.ts';
@@ -30,10 +33,13 @@ const namePatterns: readonly (readonly [FileSubject['kind'], RegExp])[] = [
     /(?:sh|env|\b\d+): (?:can't execute )?['‘]?([\w./+-]+)['’]?: (?:command not|not found|No such|Permission|cannot exec)/,
   ],
 ];
+/**
+ * Matches a path with a slash that is not part of a URL, a name in quotes, or a file name after `open ` or `file: `.
+ */
 const pathPattern =
   /(?<![\w:/.@>)*-])\.{0,2}(?:\/[\w.@+-]*[\w.])+(?<!\w\.)|(?<= ['"‘])[\w.][\w./-]*(?=['"’])|(?<=open |file: )\w[\w./-]*\.\w+/g;
 /** A shell and Ruby begin an error with the script that they run. */
-const speakerPattern = /^[\w./-]+(?:: |:\d+:in .*?': )(?=.*:)/;
+const scriptPrefixPattern = /^[\w./-]+(?:: |:\d+:in .*?': )(?=.*:)/;
 /** These name the request or the importer, and not what has failed. */
 const bystanderPattern =
   /\b(?:client|server|host|referrer): [^,]*,|, (?:host|referrer): .*|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) \/\S*|imported from \S+/g;
@@ -87,7 +93,7 @@ function listFiles(text: string): readonly FileSubject[] {
   const paths: readonly string[] =
     text
       .replace(/.*to rootfs (?:\S+ )?at /, '')
-      .replace(speakerPattern, '')
+      .replace(scriptPrefixPattern, '')
       .match(pathPattern) ?? [];
   const name = paths.find((path) => path.startsWith('/')) ?? paths[0];
   return name === undefined ? [] : [{ kind: 'path', name, complaint }];

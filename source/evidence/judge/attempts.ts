@@ -2,7 +2,10 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 import { type Attempts, minRepeatedAttempts } from '../../systems/advice/backlogs.ts';
 import type { LogRules } from '../../systems/contract/diagnosis/inspection.ts';
 
-/** Counts how often a member's log shows the same work beginning. Such lines are no errors, and are often minutes apart. */
+/**
+ * Finds work that a member keeps beginning without finishing it, such as a replica's full copy. Its log lines are no
+ * errors, and are often minutes apart, so the search for recurring errors would miss them.
+ */
 export function findRepeatedAttempts(
   lines: readonly TimedLine[],
   rules: readonly LogRules[],
@@ -12,6 +15,7 @@ export function findRepeatedAttempts(
   for (const rule of rules.flatMap(({ attempt }) => attempt ?? [])) {
     const { end, name, fix } = rule;
     const lastEnd = end === undefined ? -1 : lines.findLastIndex(({ text }) => end.test(text));
+    // Several servers may share a log. Only the one that made the last attempt counts.
     const serverOf = (line: TimedLine | undefined) => rule.server?.exec(line?.text ?? '')?.[0];
     const server = serverOf(lines.findLast(({ text }) => rule.pattern.test(text)));
     const serverLines = lines.slice(lastEnd + 1).filter((line) => serverOf(line) === server);

@@ -1,4 +1,7 @@
-/** Answers whether each client can work, from its links, its errors with their outcomes, and its symptoms. */
+/**
+ * Answers whether each client can work. It draws on the client's links, on its database errors with their outcomes, and
+ * on its symptoms, which are the findings that need no database error, such as failing requests.
+ */
 
 import { sanitizeLine } from '../../base/format.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
@@ -68,22 +71,26 @@ export function judgeClients(
   const { findings, exits } = judgeErrors(errors, context, symptoms);
   const judged = [...evidence.reasons, ...findings.values()];
   const errorNotes = symptoms.filter(({ code }) => code === 'containers.logging-errors');
-  const unexplained = symptoms.filter(
+  const uncoveredSymptoms = symptoms.filter(
     (symptom) => !errorNotes.includes(symptom) && !isInvalidInput(symptom, errors) && needsFinding(symptom, judged),
   );
-  // A standby logs its own failure to replicate like the error of a client.
+  // A standby logs its own failure to replicate like the error of a client. It is then quoted already, and gets no
+  // note.
   const isQuoted = ({ text }: ErrorRow) => evidence.explanations?.some(({ quote }) => quote.includes(text));
   const notes =
     findings.size > 0
       ? []
       : errors
-          .filter((error) => isUnjudged(error) && !isQuoted(error))
+          .filter((error) => hasUnknownOutcome(error) && !isQuoted(error))
           .slice(0, maxNotes)
           .map((error) => toNote(error, context));
   const lastErrors = errors.filter((error) => isLastFault(error, context));
   const reasons = [
     ...judged,
-    ...unexplained.map((symptom) => withLink(withLastCause(symptom, lastErrors, context), context)),
+    ...uncoveredSymptoms.map((symptom) => {
+      const withErrorFix = withLastCause(symptom, lastErrors, context);
+      return withLinkProblem(withErrorFix, context);
+    }),
     ...notes,
   ];
   reasons.push(...listLastFailures(lastErrors, reasons, context));
@@ -130,17 +137,25 @@ function withAge(finding: Finding, { isOngoing, lastAt, outcome }: ErrorRow, { s
 }
 
 const compareErrors = (a: ErrorRow, b: ErrorRow): number =>
-  Number(b.isOngoing) - Number(a.isOngoing) || rank(a) - rank(b) || a.firstAt - b.firstAt;
+  Number(b.isOngoing) - Number(a.isOngoing) ||
+  rankByDistanceFromCause(a) - rankByDistanceFromCause(b) ||
+  a.firstAt - b.firstAt;
 
-/** Lower is nearer to the cause. A pool runs dry, and a transaction is aborted, after another error. */
-function rank({ kind, sqlState, outcome, log }: ErrorRow): number {
+/**
+ * Lower is nearer to the cause. An empty pool and an aborted transaction (SQLSTATE 25P02) follow from another error. An
+ * error without a log is only a counter's, and says least.
+ */
+function rankByDistanceFromCause({ kind, sqlState, outcome, log }: ErrorRow): number {
   if (log === null) return 5;
   if (!isRoutineError(kind)) return Number(kind === 'pool');
   if (outcome?.cause !== undefined) return 2;
   return sqlState === '25P02' || isAnswerState(sqlState) ? 4 : 3;
 }
 
-/** A server's log rarely names the client. Work that keeps failing is its only application's, unless it looks typed. */
+/**
+ * Returns the client that has an error. A server's log rarely names it, so a statement is attributed to the only
+ * application that uses such a server, unless a person seems to have typed it.
+ */
 function findClient(error: ErrorRow, { evidence }: ClientContext): string | null {
   const known = error.client ?? error.outcome?.client;
   if (known !== undefined || error.statement === null || looksTyped(error.statement)) return known ?? null;
@@ -156,6 +171,7 @@ function findClient(error: ErrorRow, { evidence }: ClientContext): string | null
 const isFromMonitor = ({ statement, text }: ErrorRow): boolean =>
   /\bpg_(?:stat|ls_|current_wal)\w+/.test(statement ?? text);
 
+/** Whether an error deserves a finding. `container` is undefined if only a server has seen the error. */
 function isClientFailing(error: ErrorRow, container: Container | undefined, context: ClientContext): boolean {
   const { kind, protocol, member, address, statement, isOngoing, log, outcome } = error;
   if ((!isOngoing && !isFailure(error)) || isFromMonitor(error)) return false;
@@ -172,7 +188,7 @@ function isClientFailing(error: ErrorRow, container: Container | undefined, cont
     return kind === 'pooler' || kind === 'server-fault' || (statement !== null && !isConnectionError(kind));
   if (member !== null) return true;
 
-  // The error may be about a server outside the stack.
+  // The error names no member, so it may be about a server outside the stack. Only a local address rules that out.
   if (protocol === null || listServers(context.snapshot, protocol).length === 0) return false;
   const host = hostOfAddress(address ?? '');
   return isLoopback(host) || host.startsWith('/') || !host.includes('.');
@@ -214,8 +230,8 @@ function toFinding(subject: string, error: ErrorRow, context: ClientContext): Fi
   };
 }
 
-/** An error whose outcome cannot be seen is no good news. */
-function isUnjudged(error: ErrorRow): boolean {
+/** Whether a routine error deserves a note because nothing shows that its work gets done. */
+function hasUnknownOutcome(error: ErrorRow): boolean {
   const { outcome, log, kind } = error;
   if (log === null || !isRoutineError(kind) || kind === 'disconnected' || isFromMonitor(error)) return false;
   return outcome?.result === 'unknown' && error.text.trim() !== '' && (error.isOngoing || !outcome.mayBeTyped);
@@ -239,7 +255,9 @@ function isLastFault(error: ErrorRow, context: ClientContext): boolean {
   return !isConnectionError(kind) || !listLinks(error, context).some(({ state }) => state === 'connected');
 }
 
-/** The requests have stopped, and their database error with them. Its fix still holds. */
+/**
+ * Gives a symptom the fix for its client's last database error. That error has stopped only because the requests have.
+ */
 function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: ClientContext): Finding {
   const error = errors.find(({ client, outcome }) => (client ?? outcome?.client) === symptom.member);
   const fix = error && findFix(error, context);
@@ -247,6 +265,7 @@ function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: C
   return { ...symptom, evidence: [quoteError(error, context)], fix: `${fix}\nThen repeat the request.` };
 }
 
+/** Returns a note for each client whose last result was an error, and that has no other finding. */
 function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding[], context: ClientContext): Finding[] {
   const notes = new Map<string, Finding>();
   for (const error of errors) {
@@ -263,7 +282,7 @@ function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding
   return [...notes.values()].slice(0, maxNotes);
 }
 
-/** An application that logs only its failed requests seems to fail them all. */
+/** Whether the failing requests are just invalid ones. An application that logs only those seems to fail them all. */
 const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]): boolean =>
   code === 'containers.requests-failing' &&
   errors.some(({ outcome }) => outcome?.isInvalidInput && outcome.client === member);
@@ -272,8 +291,10 @@ const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]):
 const needsFinding = ({ member, code }: Finding, judged: readonly Finding[]): boolean =>
   !judged.some((other) => other.member === member && (other.level !== 'ok' || other.code === code));
 
-/** A symptom shows that the client does use a setting that cannot work. */
-function withLink(symptom: Finding, { evidence }: ClientContext): Finding {
+/**
+ * Gives a symptom the fix for a link of its client that cannot work. The symptom shows that the client uses that link.
+ */
+function withLinkProblem(symptom: Finding, { evidence }: ClientContext): Finding {
   const links = (evidence.links ?? []).filter(({ client }) => client === symptom.member);
   const hasAlternative = ({ system }: Link): boolean =>
     links.some((link) => link.system === system && link.state === 'connected');

@@ -1,4 +1,8 @@
-/** Finds the commands that keep failing and never succeed, on a server that only counts its errors. */
+/**
+ * Finds the Redis commands that keep failing and never succeed. Redis does not log errors, but only counts them for
+ * each command and for each error code, so everything here follows from the differences between samples of those
+ * counts.
+ */
 import { formatDuration } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { classifyErrorCounter, isConnectionError } from '../../systems/advice/client-errors/classify.ts';
@@ -32,7 +36,7 @@ const minFailuresPerSuccess = 0.2;
 const nextFailureWaitMs = 2_500;
 /** The next sample may be due, so the time since the last one counts as silence only beyond this. */
 const sampleGraceMs = 5_000;
-/** EXECABORT follows another error, and BUSYGROUP means that a group exists. */
+/** These show no failure of their own: EXECABORT follows another error, and BUSYGROUP means that a group exists. */
 const incidentalErrors = ['EXECABORT', 'BUSYGROUP'];
 /** A cluster's client follows these to another node. */
 const redirections = ['MOVED', 'ASK'];
@@ -66,8 +70,8 @@ export function listNeverSucceeded(samples: Samples): readonly string[] {
 }
 
 /**
- * Returns a row for each command that has failed without a success for long enough to rule out chance. Only a success
- * since `recentSince` asks for more failures.
+ * Returns a row for each command that has failed without a success for long enough to rule out chance. If it has
+ * succeeded since the time `recentSince`, that takes more failures (see `hasStalled`).
  */
 export function findFailingCommands(
   member: string,
@@ -117,6 +121,7 @@ function listStreaks(samples: Samples, recentSince: number): readonly Streak[] {
   });
 }
 
+/** Whether a command has not succeeded between the samples, and its next failure may still come. */
 function isWorthWatching({ totals, first, last, failures, run, hasSucceeded }: Streak): boolean {
   if (hasSucceeded) return false;
   if (failures > 1) return !isOverdue(run, last.at);

@@ -9,6 +9,7 @@ import type { SystemInspection } from '../../systems/contract/diagnosis/inspecti
 
 const keyOf = ({ code, member, cluster }: Finding): string => JSON.stringify([code, member, cluster]);
 
+/** Remembers since when each finding has existed, and compares that with the deadline that its system gives it. */
 export function createDeadlineTracker() {
   let firstSeenAt: ReadonlyMap<string, number> = new Map();
   return {

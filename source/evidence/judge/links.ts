@@ -1,3 +1,7 @@
+/**
+ * Turns the problems of links into findings, and excuses the failed probes that only one client's wrong setting
+ * explains.
+ */
 import { formatList } from '../../base/format.ts';
 import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
@@ -66,7 +70,11 @@ export function isOneClientsPassword(row: EntryPointRow, links: readonly Link[])
   return hasRejected && hasWorking;
 }
 
-/** Whether a login failed its probe only because of a variable that nothing seems to use, beside one that works. */
+/**
+ * Whether a login failed its probe only because of a variable that nothing seems to use. No link with that login may be
+ * failing, and each must name a missing database or have an alternative: another variable of the same client, or
+ * another client that is connected while this one is not.
+ */
 export function isUnusedLogin({ system, login }: EntryPointRow, links: readonly Link[]): boolean {
   const applications = links.filter((link) => link.kind === 'application' && link.system === system);
   const own = applications.filter((link) => link.login === login && link.problem !== null);

@@ -7,10 +7,13 @@
  *   the client is a test suite                    handled, or unknown if only one name suggests that
  *   the catalog proves a fault                    failing
  *   a client answers with 4xx at the same times   handled, or unknown if the table sees no success
- *   the error is an answer, such as "it exists"   handled, unless nothing is written and its requests are not served
+ *   the error is a test, such as "it exists"      handled, unless nothing is written and its requests are not served
  *   a program's statement is invalid              failing
  *   the table sees a success                      handled
  *   it has seen none for long enough              failing
+ *
+ * The samples come from PostgreSQL: its system catalog may show the cause, and a table's counters show its successes.
+ * A client's "answers" are the HTTP responses in its access log.
  */
 import { formatDuration, plural, sanitizeLine } from '../../base/format.ts';
 import type { ErrorOutcome } from '../../model/errors.ts';
@@ -31,8 +34,9 @@ export type OutcomeInput = {
   /** The client that has logged the error, or whose address the server has. */
   readonly client: string | null;
   readonly clients: readonly Readonly<{ name: string; responses: readonly ResponseSecond[] }>[];
+  /** The samples of the last minute or so, oldest first. */
   readonly samples: StatementSeries['samples'];
-  /** The samples however old, also those of earlier commands. */
+  /** The samples however old, also those that earlier runs of paws-top have saved. */
   readonly history: StatementSeries['samples'];
   readonly isOngoing: boolean;
   /** The server is being asked about this statement, and has not failed to answer. */
@@ -40,6 +44,7 @@ export type OutcomeInput = {
 };
 type Sample = OutcomeInput['samples'][number];
 
+/** `isOpen` means that further samples may change it. */
 type Decision = ErrorOutcome & { readonly isOpen?: true };
 
 /** The outcome while further samples may decide it. */
@@ -52,13 +57,16 @@ const undecided: Decision = {
 const possiblyTyped: ErrorOutcome = { result: 'unknown', text: 'a person may have typed the statement' };
 export const ended: ErrorOutcome = { result: 'handled', text: 'its cause is gone, or the work has succeeded since' };
 
-/** An idle session reports its counts up to 10 s late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
-const stalls = {
+/**
+ * How long and how often work must fail without a success to count as failing. An idle session reports its counts up to
+ * 10 s late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL), so rare failures must outlast that.
+ */
+const stallLimits = {
   frequent: { ms: 6_000, failures: 5 },
   rare: { ms: 11_000, failures: 2 },
   afterSuccess: { ms: 30_000, failures: 10 },
 };
-const lateCountMs = stalls.rare.ms;
+const lateCountMs = stallLimits.rare.ms;
 /** An answer belongs to an error within this time. */
 const sameRequestMs = 1_200;
 const comparedSeconds = 10;
@@ -79,7 +87,7 @@ export const looksTyped = (statement: string): boolean =>
 
 /** Whether that many failures without a success rule out chance. Work that has just succeeded beside them needs more. */
 export function hasStalled(spanMs: number, failures: number, hasSucceeded: boolean): boolean {
-  const limits = hasSucceeded ? [stalls.afterSuccess] : [stalls.frequent, stalls.rare];
+  const limits = hasSucceeded ? [stallLimits.afterSuccess] : [stallLimits.frequent, stallLimits.rare];
   return limits.some((limit) => spanMs >= limit.ms && failures >= limit.failures);
 }
 
@@ -121,7 +129,7 @@ function decide(input: OutcomeInput): Decision {
   if (!input.isOngoing && mayHaveBeenTyped(input)) return { ...possiblyTyped, mayBeTyped: true };
   if (cause?.isProof) return { result: 'failing', text: `the statement has failed ${plural(group.count, 'time')}` };
 
-  return judgeRejections(input) ?? judgeAnswer(input) ?? judgeInvalidStatement(input) ?? judgeCounters(input);
+  return judgeRejections(input) ?? judgeProvokedError(input) ?? judgeInvalidStatement(input) ?? judgeCounters(input);
 }
 
 /** Returns the name of the console that has sent the statement; null if a program may have sent it. */
@@ -141,25 +149,29 @@ function findConsole({ group, samples, client, clients }: OutcomeInput): string 
 export function hasEnded({ group, history }: OutcomeInput): boolean {
   const [first, ...later] = history.filter(({ at }) => at > group.lastAt);
   const last = later.at(-1) ?? first;
+  // The catalog decides if it can. The counters are used only if it cannot, and if one table was counted.
   if (first === undefined || last?.table == null || last.causeState !== 'unknown') return last?.causeState === 'gone';
   // A table has many queries, so another one's success says nothing about a query with a fault of its own.
   const isAboutTable = !isRoutineError(group.last.kind) || /lock\b/.test(group.last.text);
   if (last.operation === 'select' && !isAboutTable) return false;
 
+  // Failures from just before the first sample may be counted only after it, and must not pass for successes.
   const lateFailures = countFailures(group, { at: first.at - lateCountMs }, first);
   const isSameTable = first.database === last.database && first.counters?.storage === last.counters?.storage;
   const baseline = isSameTable ? first : later.find(({ counters }) => counters?.storage === last.counters?.storage);
   return baseline !== undefined && hasSuccess(baseline, last, lateFailures, group);
 }
 
-/** A console's session has usually ended by the time that its error is read. */
+/**
+ * Whether the statement looks typed by a person, whose session has usually ended by the time that its error is read.
+ */
 function mayHaveBeenTyped({ group, client }: OutcomeInput): boolean {
   const { statement } = group.last;
   if (client !== null || statement === null || generatedSqlPattern.test(statement)) return false;
   return statement.endsWith(';') || group.count < minRepetitions;
 }
 
-/** Tests provoke errors and roll their work back, so no counter shows a success. */
+/** Excuses the errors of a test suite. Tests provoke errors and roll their work back, so no counter shows a success. */
 function judgeTestSuite({ client, clients, samples }: OutcomeInput): Decision | null {
   const servesRequests = clients.some(({ name, responses }) => name === client && responses.length > 0);
   const isTestClient = testClientPattern.test(client ?? '');
@@ -169,7 +181,10 @@ function judgeTestSuite({ client, clients, samples }: OutcomeInput): Decision | 
   return { result: 'unknown', text: 'tests may provoke it on purpose' };
 }
 
-/** The 4xx answers may be those to other requests, so they do not outweigh counters that stand still. */
+/**
+ * Treats an error as handled if a client answers with 4xx at the same times. Those answers may belong to other
+ * requests, so they do not outweigh counters that show no success.
+ */
 function judgeRejections(input: OutcomeInput): Decision | null {
   const isWrite = ['insert', 'update', 'delete'].includes(input.samples.at(-1)?.operation ?? '');
   const rejected = findCoincidingAnswers(input, isWrite ? 'rejectedWrites' : 'rejected');
@@ -200,9 +215,10 @@ function judgeInvalidInput(
     last && history.findLast((from) => hasStalled(last.at - from.at, countFailures(group, from, last), false));
   const from = first ?? history[0];
   const failures = from && last ? countFailures(group, from, last) : 0;
-  const grow = (field: 'scans' | 'changed'): number => (last?.counters?.[field] ?? 0) - (from?.counters?.[field] ?? 0);
+  const measureGrowth = (field: 'scans' | 'changed'): number =>
+    (last?.counters?.[field] ?? 0) - (from?.counters?.[field] ?? 0);
   const servesMost = sumResponses(responses, 'served') > 2 * sumResponses(responses, 'failed');
-  if (servesMost || Math.max(grow('scans'), grow('changed')) > 2 * Math.max(1, failures))
+  if (servesMost || Math.max(measureGrowth('scans'), measureGrowth('changed')) > 2 * Math.max(1, failures))
     return {
       result: 'unknown',
       text: 'it answers invalid input with 5xx, and most other work succeeds',
@@ -211,8 +227,11 @@ function judgeInvalidInput(
   return isSampled && first === undefined ? { ...undecided, isInvalidInput: true } : null;
 }
 
-/** A client may insert first, and take a duplicate to mean that the row exists. It then goes on with its work. */
-function judgeAnswer(input: OutcomeInput): Decision | null {
+/**
+ * Judges an error that clients provoke on purpose. A client may insert first, take a duplicate key to mean that the row
+ * exists, and go on with its work. That is a failure only if it tries new rows, and nothing is written at all.
+ */
+function judgeProvokedError(input: OutcomeInput): Decision | null {
   const { group, samples, history } = input;
   const { sqlState, text } = group.last;
   const statement = group.last.statement ?? '';
@@ -223,6 +242,7 @@ function judgeAnswer(input: OutcomeInput): Decision | null {
     result: 'handled',
     text: 'clients provoke this error to learn that something exists or is locked',
   } as const;
+  // 23505 is unique_violation. A statement that varies or has parameters may be meant to insert different rows.
   const mayHaveNewRows = sqlState === '23505' && (group.hasVaried || statement.includes('$1'));
   const served = findCoincidingAnswers(input, 'served');
   const isServing = served?.isOnePerError || findCoincidingAnswers(input, 'servedWrites') !== undefined;
@@ -233,10 +253,11 @@ function judgeAnswer(input: OutcomeInput): Decision | null {
   if (first.counters.storage !== last.counters.storage) return handled;
 
   const { changedInDatabase } = last.counters;
+  // The first sample after the last write to the database.
   const start = history.findLast((_, index) => history[index - 1]?.counters?.changedInDatabase !== changedInDatabase);
   const spanMs = last.at - (start ?? first).at;
   const failures = countFailures(group, start ?? first, last);
-  if (spanMs < stalls.rare.ms || failures < stalls.frequent.failures) return undecided;
+  if (spanMs < stallLimits.rare.ms || failures < stallLimits.frequent.failures) return undecided;
   return {
     // Other requests may be all that is served.
     result: served === undefined ? 'failing' : 'unknown',
@@ -244,6 +265,9 @@ function judgeAnswer(input: OutcomeInput): Decision | null {
   };
 }
 
+/**
+ * Judges a statement that can never succeed. It is a failure if a program sent it, and unknown if a person may have.
+ */
 function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decision | null {
   const { sqlState, statement, context, isBeforeExecution } = group.last;
   if (statement === null) return null;
@@ -259,12 +283,16 @@ function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decisi
     return { result: 'failing', text: 'the server rejects the statement whatever its values' };
 
   const isRare = group.count < minRepetitions;
+  // It is repeated too often to be typed, and has a table, so that table's counters decide.
   if (!statement.endsWith(';') && samples.at(-1)?.table != null && !isRare) return null;
   const mayBeTyped = (client === null && isRare) || undefined;
   return { ...possiblyTyped, mayBeTyped };
 }
 
-/** Finds a client that gives such an answer whenever the error occurs, with its answers of that time. */
+/**
+ * Finds a client that gives this kind of answer in most of the seconds in which the error occurs, and returns its
+ * answers of that time. `isOnePerError` means that there are about as many such answers as errors.
+ */
 function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: ResponseKind) {
   const errors = group.seconds.slice(-comparedSeconds);
   const errorCount = errors.reduce((sum, { count }) => sum + count, 0);
@@ -287,6 +315,7 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
   return { ...found, isOnePerError: difference <= 1 + maxCountDifference * errorCount };
 }
 
+/** Decides by whether the table's counters show a success of the same operation between the samples. */
 function judgeCounters({ group, samples: recent, history, isOngoing }: OutcomeInput): Decision {
   const last = recent.at(-1);
   if (last?.counters == null || !losesWork(group))
@@ -316,9 +345,12 @@ function judgeCounters({ group, samples: recent, history, isOngoing }: OutcomeIn
   };
 }
 
-/** A connection that ends between statements loses nothing, unless it is in a transaction. */
+/** A connection that ends between statements loses nothing, unless it was idle in a transaction (SQLSTATE 25P03). */
 const losesWork = ({ last }: ErrorGroup): boolean => last.statement !== null || last.sqlState === '25P03';
 
+/**
+ * Whether the counters show that an operation has succeeded between two samples, in which it failed `failures` times.
+ */
 function hasSuccess(
   { counters: before }: Pick<Sample, 'counters'>,
   { counters: after, operation, table }: Sample,
@@ -330,7 +362,7 @@ function hasSuccess(
   // Tests recreate or truncate their tables, and the counters then begin anew.
   if (before.storage !== after.storage) return true;
 
-  // ANALYZE resets this counter, but it is started by changes too.
+  // ANALYZE resets this counter, but only changes start it, so a decrease shows a commit too.
   const hasCommitted = after.changed !== before.changed;
   const hasUpdated = hasCommitted && after.updates > before.updates;
   const isUpsert = /\bdo\s+update\b/i.test(last.statement ?? '');

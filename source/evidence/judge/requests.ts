@@ -34,11 +34,14 @@ export type Ending = {
 const minFailedShare = 0.4;
 const comparedSeconds = 12;
 
-/** A program that logs its failed requests as errors may log no others. */
+/** Whether the log would show a success. A program that logs its failed requests as errors may log no others. */
 const logsSuccesses = ({ lastFailure, requests }: ClassifiedLog): boolean =>
   requests.servedAt > 0 || (requests.failures.at(-1)?.status != null && !/\berror\b/i.test(lastFailure?.text ?? ''));
 
-/** `servesOthers` means that the failures are those of one route, and that others have succeeded since. */
+/**
+ * Lists the failed requests after `from`. A 503 during the start does not count towards `hasSeveral`. `servesOthers`
+ * means that the failures are those of one route, and that other routes have succeeded since.
+ */
 function listFailures(log: ClassifiedLog, from: number, ending: Ending) {
   const isCurrent = ({ at, status }: FailedRequest): boolean =>
     at > from && (status !== gaveUpStatus || !ending.isAnyStalled);
@@ -50,6 +53,10 @@ function listFailures(log: ClassifiedLog, from: number, ending: Ending) {
   return { failures, hasSeveral, servesOthers };
 }
 
+/**
+ * Reports a service whose last requests have all failed (a streak), or whose failures keep coming between successes
+ * (mixed). That is only a note if they are few, or if a restart or a reload since may have repaired the cause.
+ */
 export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending: Ending): Finding | null {
   const from = Math.max(since, log.startedAt);
   const { failures, hasSeveral, servesOthers } = listFailures(log, from, ending);
@@ -62,10 +69,10 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending
   const isOngoing = keepsFailing(seconds, now);
   if (ending.cause === 'gone' && (!isOngoing || ending.repairedAt > lastAt)) return null;
 
-  const hasChanged = lastAt + 1_000 < ending.changedAt;
+  const hasChangedSince = lastAt + 1_000 < ending.changedAt;
   const isFailing = isStreak || mixed !== null;
-  const isProblem = ending.cause === 'in-place' ? isFailing || hasSeveral : isFailing && !hasChanged;
-  const mayExpire = !hasSeveral || hasChanged;
+  const isProblem = ending.cause === 'in-place' ? isFailing || hasSeveral : isFailing && !hasChangedSince;
+  const mayExpire = !hasSeveral || hasChangedSince;
   if (!isProblem && mayExpire && now - lastAt > unknowableMs) return null;
 
   const details = describeFailure(log, failures[0]?.at ?? lastAt, lastAt);
@@ -109,8 +116,8 @@ export function noteRedirectLoop(log: ClassifiedLog, { now }: Period, changedAt:
 }
 
 /**
- * Successes that have kept coming between the failures are no end of them. That takes a longer run of successes than
- * usual. Returns the last seconds with answers, if enough of those answers have failed.
+ * Returns the last seconds with answers, if failures and successes alternate in them and enough answers have failed. A
+ * success does not end such failures. That takes a longer run of successes than is usual between them.
  */
 function findMixedFailures(
   all: readonly ResponseSecond[],
@@ -137,6 +144,9 @@ function findMixedFailures(
   return isFrequent && seconds.length - 1 - last <= usualGap ? compared : null;
 }
 
+/**
+ * Returns the evidence for failed requests: the errors logged with the last one, and a reload just before the first.
+ */
 function describeFailure(log: ClassifiedLog, firstAt: number, lastAt: number): Partial<Finding> {
   const { lastReload, lastFailure, source, requests } = log;
   const evidence = [...quoteErrorsAt(log, lastAt)];

@@ -1,4 +1,7 @@
-/** A server that has crashed or restarted looks healthy seconds later. This says that it did, and which clients have failed since. */
+/**
+ * A server that has crashed or restarted looks healthy seconds later. This file reports that it happened, and finds the
+ * clients that have been failing ever since.
+ */
 
 import type { EventInput } from '../../base/events.ts';
 import { formatDuration, sanitizeLine } from '../../base/format.ts';
@@ -52,7 +55,7 @@ export function withRestarts(evidence: Evidence, input: RestartInput): Evidence 
   };
 }
 
-/** A proxy may share the container of a server, but has no leader. */
+/** Returns the log of a PostgreSQL server. A proxy may share its container, and is told apart by having no leader. */
 const findLog = ({ system, container }: Member, { logs }: RestartInput): ClassifiedLog | undefined =>
   listServingSystems('postgres').includes(system) && systemByName(system)?.leader !== undefined
     ? logs.find(({ details }) => details.container.name === container)
@@ -112,6 +115,7 @@ function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evide
   const { container, lastStartAt } = log.details;
   const { lines, skewMs } = log.source;
   const begin = from - marginMs.before;
+  // A client that started later had no connection to lose.
   if ((lastStartAt ?? container.startedAt ?? Infinity) >= from) return false;
 
   const isDuring = (at: number): boolean => at >= begin && at <= to + marginMs.after;
@@ -125,16 +129,18 @@ function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evide
     return (isLinked || endsWithError) && isDuring(exitAt) && hasExitedWith(container, exitAt);
   }
 
-  const [oldest] = errors.filter(({ isOngoing }) => isOngoing).toSorted((a, b) => a.firstAt - b.firstAt);
-  if (oldest !== undefined && oldest.firstAt + skewMs < begin) return false;
+  const [oldestError] = errors.filter(({ isOngoing }) => isOngoing).toSorted((a, b) => a.firstAt - b.firstAt);
+  if (oldestError !== undefined && oldestError.firstAt + skewMs < begin) return false;
   // If requests were served after the restart, a missing table or privilege may have gone later.
   const isServedBetween = ({ at, served }: ResponseSecond) =>
-    served > 0 && at + skewMs > to && at < (oldest?.firstAt ?? 0);
-  if (['missing-object', 'privilege'].includes(oldest?.kind ?? '') && log.responses.some(isServedBetween)) return false;
-  if (oldest !== undefined && isDuring(oldest.firstAt + skewMs)) return isAboutServer(oldest);
+    served > 0 && at + skewMs > to && at < (oldestError?.firstAt ?? 0);
+  if (['missing-object', 'privilege'].includes(oldestError?.kind ?? '') && log.responses.some(isServedBetween))
+    return false;
+  if (oldestError !== undefined && isDuring(oldestError.firstAt + skewMs)) return isAboutServer(oldestError);
   // A program that has died under a watcher logs nothing more.
   if (endsWithError && isDuring(lines.at(-1)?.at ?? 0)) return true;
 
+  // No error dates the trouble, so the requests must: they worked before the absence, and have all failed since.
   const lastBefore = log.responses.findLast(({ at }) => at + skewMs < begin);
   const hadServed = log.responses.some(({ at, served }) => served > 0 && at + skewMs <= to);
   // Only the latest answers are kept, so the lost connection may be all that is left of the time before.
@@ -147,7 +153,9 @@ function hasOnlyFailedAfter(time: number, { responses, source }: ClassifiedLog):
   return Boolean(after[0]?.failed) && sumResponses(after, 'served') === 0;
 }
 
-/** A busy log no longer reaches back to the restart. What remains is a client that fails and has no connection. */
+/**
+ * Whether a client fails and has no connection, but its log is too busy to show whether that began with the restart.
+ */
 function mayHaveFailedSince({ server, from, to }: Absence, log: ClassifiedLog, { links = [] }: Evidence): boolean {
   const { details, source, name } = log;
   const isOlder = (details.lastStartAt ?? details.container.startedAt ?? Infinity) < from;

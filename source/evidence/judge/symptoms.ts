@@ -26,7 +26,10 @@ const dependencyPattern = new RegExp(
 export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): string =>
   `${name} logs: ${clip(redact(sanitizeLine(text)), 300)}`;
 
-/** One client's wrong request causes the same error, so it counts only if no request has been served. */
+/**
+ * Reports a web server whose set-up makes it refuse requests with 4xx (see classify/refusals.ts). One wrong request
+ * causes the same error, so it counts only if no request has been served.
+ */
 export function judgeRefusals(log: ClassifiedLog, changedAt: number): Finding | null {
   const { lastRefusal: refusal, name, source, startedAt } = log;
   if (refusal === null || refusal.at - source.skewMs < Math.max(startedAt, changedAt)) return null;
@@ -56,6 +59,7 @@ export function findWait(log: ClassifiedLog, { since, now }: Period): Readonly<{
 
   const recent = lines.slice(-100).filter(({ at }) => at >= run.firstAt);
   const repeats = Map.groupBy(recent, ({ text }) => toLineTemplate(text));
+  // A line that was logged only once, and lately, shows progress.
   const isNew = ([first, second]: typeof recent): boolean =>
     second === undefined && (first?.at ?? 0) > run.lastAt - minWaitMs / 2;
   const last = waits.slice(-2).findLast(({ text }) => dependencyPattern.test(text)) ?? waits.at(-1);
@@ -70,6 +74,7 @@ export function judgeWait(log: ClassifiedLog, running: readonly ClassifiedLog[],
   const working = running.filter((other) => other !== log && findWait(other, period) === null);
   const awaitsLock = /\block\b/i.test(wait.text) && !/migrat|changelog/i.test(wait.text);
   const hasWorkingTwin = working.some((other) => other.details.container.image === log.details.container.image);
+  // A spare instance waits for its twin's lock, and any service may wait for a migration that is at work.
   if ((awaitsLock && hasWorkingTwin) || working.some((other) => isMigrating(other, period.now))) return null;
 
   // Any other program may be a worker that pauses between its rounds.

@@ -1,4 +1,8 @@
-/** Builds the links of one container from its variables, its connections and its errors. */
+/**
+ * Builds the links of one container from its variables, its connections and its errors. A wrong variable may be unused,
+ * so a link counts as failing only if an error of the client fits it. Errors rarely say which variable they came from,
+ * so most of this file decides which link an error belongs to.
+ */
 
 import { isIP } from 'node:net';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
@@ -27,10 +31,12 @@ export type Application = {
 };
 /** `error` is what shows that the link fails. */
 export type JudgedLink = { readonly link: Link; readonly error?: ErrorRow | undefined };
+/** A judged link that can be judged again, to see whether its problem also shows without the client's error. */
 type Suspect = JudgedLink & { readonly judgeWithoutError: () => Promise<JudgedLink> };
 type Check = (attempt: Attempt) => Promise<LinkCheck>;
 
 const maxTargets = 10;
+/** In errors a second. Health checks and paws-top's own probes connect less often than this. */
 const minClientRate = 0.6;
 /** For this long after a start, a server may still be getting its listener, roles and databases. */
 const startUpMs = 30_000;
@@ -78,6 +84,7 @@ export function listTargets(client: ContainerDetails, stack: LinkStack): readonl
     .filter(({ settings, routes }) => !settings.isProtocolAssumed || routes.some(({ server }) => server !== null));
 }
 
+/** Returns a link for each of a client's targets, and one for each other server that it is connected to. */
 export async function judgeApplication(
   application: Application,
   allErrors: readonly ErrorRow[],
@@ -96,9 +103,10 @@ export async function judgeApplication(
   const errors = logged.filter(({ isOngoing, kind }) => isOngoing && (kind !== 'pool' || !isConnected));
   // A client logs in only for a request, or after ever longer pauses, so its last rejection is checked too.
   const rejections = logged.filter(({ kind, isLastResult }) => kind === 'login' && isLastResult);
+  // An error that fits no variable may reveal a target that is configured elsewhere.
   const targets = [...application.targets];
   for (const error of errors.filter(({ kind }) => isConnectionError(kind) || kind === 'read-only')) {
-    const settings = targets.some((target) => concerns(error, target, stack))
+    const settings = targets.some((target) => mayComeFrom(error, target, stack))
       ? null
       : inferSettings(error, application, stack);
     if (settings !== null) targets.push(toTarget(client, settings, stack));
@@ -107,7 +115,7 @@ export async function judgeApplication(
   const suspects: Suspect[] = [];
   for (const target of targets) {
     const own = [...errors, ...rejections].filter(
-      (error) => concerns(error, target, stack) && !hasLikelierTarget(error, target, targets, stack),
+      (error) => mayComeFrom(error, target, stack) && !hasLikelierTarget(error, target, targets, stack),
     );
     const judge = (candidates: readonly ErrorRow[]) =>
       judgeTarget(application, target, candidates, check, stack.snapshot.at);
@@ -115,16 +123,17 @@ export async function judgeApplication(
   }
   const judged = await preferConfirmedCauses(suspects);
 
-  // An error that may have come over a correct setting does not show that a wrong one is in use.
+  // A link with a problem also fails if an earlier error fits it. An error that may have come over a correct setting
+  // does not show that a wrong one is in use.
   const validTargets = targets.filter((_, index) => judged[index]?.link.problem === null);
-  const unambiguous = logged.filter((error) => !validTargets.some((target) => concerns(error, target, stack)));
+  const unambiguous = logged.filter((error) => !validTargets.some((target) => mayComeFrom(error, target, stack)));
   for (const [index, target] of targets.entries()) {
     const link = judged[index]?.link;
     if (link?.problem == null || link.state === 'failing') continue;
 
     const kinds = symptoms[link.problem.step];
-    const candidates = unambiguous.filter((error) => kinds.includes(error.kind) && concerns(error, target, stack));
-    const error = findStandingError(application, target, candidates);
+    const candidates = unambiguous.filter((error) => kinds.includes(error.kind) && mayComeFrom(error, target, stack));
+    const error = findErrorOfPresentRun(application, target, candidates);
     if (error !== undefined) judged[index] = { link: { ...link, state: 'failing' }, error };
   }
 
@@ -171,7 +180,10 @@ async function preferConfirmedCauses(suspects: readonly Suspect[]): Promise<Judg
   });
 }
 
-/** Of several links that lead to a replica, the writes take one that is not named for reads, and then one that is in use. */
+/**
+ * Whether a rejected write more likely came over another link to a replica. A variable that is not named for reads is
+ * likelier, and after that a link that has connections.
+ */
 function hasLikelierWriter({ link, error }: JudgedLink, all: readonly JudgedLink[]): boolean {
   const rank = ({ variable, connections }: Link): number => {
     const isForReads = /(?:^|_)(?:replica|standby|slave|read(?:er|only)?|ro)(?:_|$)/i.test(variable ?? '');
@@ -181,7 +193,10 @@ function hasLikelierWriter({ link, error }: JudgedLink, all: readonly JudgedLink
   return link.problem?.step === 'writes' && rivals.some((other) => rank(other.link) > rank(link));
 }
 
-/** A client that logs nothing shows in the server's log, more often than a health check or our own probe does. */
+/**
+ * Whether a server's error about a missing database belongs to this client, which may log nothing itself. The error
+ * must name its database, and be more frequent than a health check.
+ */
 function asksForOwnDatabase(error: ErrorRow, { client, targets, connections }: Application): boolean {
   const isFrequent = error.isOngoing && error.perSecond > minClientRate;
   if (error.kind !== 'database' || !isFrequent || client.container.state !== 'running') return false;
@@ -193,10 +208,10 @@ function asksForOwnDatabase(error: ErrorRow, { client, targets, connections }: A
 }
 
 /**
- * Many clients fail only once, or once for each request. Such an error need not recur to count, because its cause was
- * just found to be still in place. The verdict clears when that cause is removed.
+ * Finds an error that a running, unconnected client has logged since it started. Many clients fail only once, or once
+ * for each request. Such an error need not recur to count, because its cause was just found to be still in place.
  */
-function findStandingError(
+function findErrorOfPresentRun(
   { client: { container, lastExitAt = 0 }, connections }: Application,
   { routes }: Target,
   errors: readonly ErrorRow[],
@@ -206,7 +221,8 @@ function findStandingError(
 
   const startedAt = container.startedAt ?? 0;
   const settledAt = Math.max(startedAt, server.details?.container.startedAt ?? 0) + startUpMs;
-  // The engine may note the start after the first line, so the present run begins at the last exit.
+  // With a wrong route, any error of this run counts. The engine may note the start after the first line, so the run
+  // begins at the last exit. Any other error counts only once the client and its server have had time to start.
   const since = problem === undefined ? settledAt : lastExitAt;
   // Any other error may be left from an outage of the server.
   const isSpecific = ({ address, kind }: ErrorRow): boolean => address !== null || isSetupError(kind);
@@ -237,11 +253,12 @@ export const createObservedLink = (
 function hasLikelierTarget(error: ErrorRow, target: Target, all: readonly Target[], stack: LinkStack): boolean {
   if (error.address !== null || !target.routes.every(({ isExternal }) => isExternal)) return false;
   return all.some(
-    (other) => other.routes.some(({ problem }) => problem !== undefined) && concerns(error, other, stack),
+    (other) => other.routes.some(({ problem }) => problem !== undefined) && mayComeFrom(error, other, stack),
   );
 }
 
-function concerns(error: ErrorRow, { settings, routes }: Target, { snapshot, inspections }: LinkStack): boolean {
+/** Whether an error fits a target, by its protocol and its address or, if it names none, by its role. */
+function mayComeFrom(error: ErrorRow, { settings, routes }: Target, { snapshot, inspections }: LinkStack): boolean {
   if (error.protocol !== null && (error.protocol === 'postgres') !== (settings.protocol === 'postgres')) return false;
   // A driver that misreads a URL may try any address.
   if (settings.flaw !== undefined && error.kind === 'name') return true;
@@ -252,6 +269,7 @@ function concerns(error: ErrorRow, { settings, routes }: Target, { snapshot, ins
     return (settings.user ?? role) === role && (error.protocol !== null || !isUnreached(error));
   }
 
+  // A server such as Sentinel may have sent the client on to the address in the error.
   const referrals = routes.flatMap(
     ({ server }) => (server && inspections.get(server.system)?.listReferrals?.(snapshot)) ?? [],
   );
@@ -267,7 +285,7 @@ function concerns(error: ErrorRow, { settings, routes }: Target, { snapshot, ins
   });
 }
 
-/** An address in a file, or a driver's default, shows only in the client's error. */
+/** Derives a target from an error. An address in a file, or a driver's default, is in no variable. */
 function inferSettings(error: ErrorRow, { connections }: Application, stack: LinkStack): ClientSettings | null {
   const [address] = pairServers(error.address ?? '');
   const server = stack.servers.find((candidate) => {
@@ -317,6 +335,7 @@ function chooseRoute(routes: readonly Route[], connections: Connections): Route 
   return candidates.find(({ server }) => server?.leader === server?.name) ?? candidates[0] ?? { server: null, port: 0 };
 }
 
+/** Checks one target's steps, and builds its link. `candidates` are the client's errors that fit the target. */
 async function judgeTarget(
   application: Application,
   { settings, routes }: Target,
@@ -328,13 +347,15 @@ async function judgeTarget(
   const route = chooseRoute(routes, connections);
   // A client that reaches the server has got over a rejection, and an error without a port is about another local service.
   const reachesServer = route.server !== null && Boolean(connections.get(route.server));
+  // A client that reaches the server has got over its past errors. One about `localhost` without a port is then about
+  // another local service.
   const errors = candidates.filter(
     ({ address, isOngoing }) => !reachesServer || (isOngoing && address !== 'localhost'),
   );
   const connectionError = errors.find(({ kind }) => isConnectionError(kind));
   const { problem, detail } = await check({ client, settings, route, error: connectionError ?? errors[0] });
 
-  // Its connections to this server belong to another setting, or hang in a handshake that Redis never answers.
+  // With these problems, the client's connections belong to another setting, or hang in a handshake with Redis.
   const count = problem?.step === 'database' || problem?.step === 'tls' ? 0 : countConnections(route, connections);
   const unexplained = countsWithoutCause(connectionError, count) ? connectionError : undefined;
   const error = problem === null ? unexplained : errors.find(({ kind }) => symptoms[problem.step].includes(kind));
@@ -363,7 +384,10 @@ async function judgeTarget(
   return { link, error };
 }
 
-/** Without a cause, an error that has stopped may be over, and one that does not name its server may be about any other. */
+/**
+ * Whether an error makes a link fail although no step shows a problem. It must be ongoing, and either name its
+ * protocol, or name an address while the link has no connection.
+ */
 const countsWithoutCause = (error: ErrorRow | undefined, connections: number | null): boolean =>
   error?.isOngoing === true && (error.protocol !== null || (!connections && error.address !== null));
 

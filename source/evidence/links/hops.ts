@@ -1,4 +1,7 @@
-/** Checks the hops between services: the addresses that a service has failed to reach, or that a proxy is given. */
+/**
+ * Checks the connections between the user's own services, such as from nginx to an API, which are called hops. It finds
+ * them in the errors that a service logs, and in Traefik's labels.
+ */
 import { sanitizeLine } from '../../base/format.ts';
 import { isLoopback } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -18,7 +21,7 @@ import { quoteLog } from '../judge/symptoms.ts';
 type Hop = {
   readonly subject: NetworkSubject;
   readonly evidence: string;
-  /** By our clock. Null for a route that a label declares, because that proxy logs no failures by default. */
+  /** When it last failed, by our clock. Null for a route from a label, because Traefik logs no failures by default. */
   readonly failedAt: number | null;
   /** The failure ends once the target listens. A timeout may have other causes. */
   readonly needsListener: boolean;
@@ -55,6 +58,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     const suspects = log.lastFailure === null ? [] : listVariableAddresses(details);
     const isOnlyLocalhost =
       allAddressesRefused.test(sanitizeLine(text).trim()) && requests.servedAt === 0 && !namesLoopbackPort;
+    // These are checked in place of the address, if the error names none.
     const unnamed = isOnlyLocalhost ? [localhost, ...suspects] : suspects;
     for (const target of subject === null ? unnamed : [subject])
       hops.unshift({ subject: target, evidence, failedAt, needsListener });
@@ -83,6 +87,7 @@ function listLabelledRoutes({ container, routedPorts = [] }: ContainerDetails): 
   }));
 }
 
+/** Examines the hops until one has a fault with a known fix. */
 export async function checkHops(
   log: ClassifiedLog,
   hops: readonly Hop[],

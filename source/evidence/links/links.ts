@@ -42,6 +42,7 @@ export class LinkInspection {
   readonly #findProgramSockets = createLocalProgramFinder();
   /** The checks that found no problem. Any other result is not reused, so that a fix shows at once. */
   readonly #passed = createReadCache<LinkCheck>();
+  /** The clients' links at the last inspection, which show who has lost a member or got a working login since. */
   #previous: readonly Link[] = [];
   /** Brings the connections of the last inspection's links up to date. */
   recount: Recount = async () => null;
@@ -79,6 +80,7 @@ export class LinkInspection {
     errors: Promise<readonly ErrorRow[]>,
     probes: Probes,
   ): Promise<readonly JudgedLink[]> {
+    // The clients that have database variables come first, in case there are too many.
     const all = stack.clients
       .map((client) => ({ client, targets: listTargets(client, stack) }))
       .sort(
@@ -91,7 +93,7 @@ export class LinkInspection {
 
     const count = createConnectionCounter(stack);
     const check = this.#createCheck(stack, probes);
-    const judging = all.slice(0, maxClients).map(async ({ client, targets }) => {
+    const pendingLinks = all.slice(0, maxClients).map(async ({ client, targets }) => {
       const likely = targets.flatMap(({ routes }) => routes.flatMap(({ server }) => server ?? []));
       const connections = await count(client, likely);
       const checkOwn = async (attempt: Attempt): Promise<LinkCheck> =>
@@ -104,10 +106,13 @@ export class LinkInspection {
         hasFinished ? skipCheck : checkOwn,
       );
     });
-    return (await Promise.all(judging)).flat().map((judged) => ({ ...judged, link: sanitizeLink(judged.link) }));
+    return (await Promise.all(pendingLinks)).flat().map((judged) => ({ ...judged, link: sanitizeLink(judged.link) }));
   }
 
-  /** The checks of one server take turns, so that they need only one of its connections. */
+  /**
+   * Returns a function that checks a link, or reuses a check that has passed. The checks of one server take turns, so
+   * that they need only one of its connections, and share one deadline.
+   */
   #createCheck(stack: LinkStack, probes: Probes): (attempt: Attempt) => Promise<LinkCheck> {
     const queues = new Map<Server | null, Promise<unknown>>();
     const deadlines = new Map<Server | null, number>();
@@ -130,6 +135,7 @@ export class LinkInspection {
 
     return (attempt) => {
       const { server } = attempt.route;
+      // A server's first check waits for the probes of its system.
       const turn = queues.get(server) ?? (server && probes.get(server.system));
       const result = Promise.resolve(turn).then(() => run(attempt));
       queues.set(server, result);
@@ -137,6 +143,7 @@ export class LinkInspection {
     };
   }
 
+  /** Lists the links of the programs on this machine that are connected to a member. */
   async #listProcesses({ servers }: LinkStack): Promise<readonly Link[]> {
     const localAddresses = listLocalAddresses();
     const access = servers.map((server) => server.access);
@@ -157,7 +164,9 @@ export class LinkInspection {
     return links.slice(0, maxClients);
   }
 
-  /** A rejected login is not repeated for minutes. That pause ends when the client's login works again. */
+  /**
+   * paws-top does not repeat a rejected login for minutes. This ends that pause once the client's login works again.
+   */
   #retryRepairedLogins(links: readonly Link[], stack: LinkStack): void {
     for (const before of this.#previous.filter(
       ({ problem }) => problem?.step === 'login' || problem?.step === 'pg_hba',
@@ -230,7 +239,7 @@ function sanitizeLink(link: Link): Link {
   };
 }
 
-/** Their own systems report what is wrong with these. */
+/** Lists the links between members, such as replication. They have no `problem`, because their systems report that. */
 function listMemberLinks({ inspections, snapshot, report, servers }: LinkStack): readonly Link[] {
   const members = servers.map(({ access }) => access.member);
   const reported = [...inspections.values()].flatMap(({ listLinks }) => listLinks?.(snapshot, report) ?? []);

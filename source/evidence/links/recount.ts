@@ -1,4 +1,7 @@
-/** Pools connect on demand, so a link's state changes between inspections. The polls of its server show when. */
+/**
+ * Updates the connection counts of links between inspections, because pools connect on demand. Counting is costly, so a
+ * link is counted again only when the polls show that its server's number of clients has changed.
+ */
 import type { Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
 import { clustersIn } from '../../stack/clusters.ts';

@@ -26,6 +26,7 @@ export type Route = {
   readonly detail?: string;
 };
 
+/** One address that a client is configured with, and all that is needed to follow it. */
 type Trip = {
   readonly client: ContainerDetails;
   readonly settings: ClientSettings;
@@ -34,6 +35,7 @@ type Trip = {
   readonly stack: LinkStack;
 };
 
+/** The names, and Docker's default address, by which a container reaches its host. */
 const hostGateway = /^((host|gateway)\.(docker|containers)\.internal|172\.17\.0\.1)$/;
 
 export function findRoute(
@@ -137,6 +139,7 @@ export function sharesLoopback(client: ContainerDetails, { details }: Server): b
   );
 }
 
+/** Follows localhost, which leads to a member only if the client shares that member's network, or the host's. */
 function routeLoopback(trip: Trip): Route {
   const { client, settings, host, port, stack } = trip;
   const beside = stack.servers.find((server) => sharesLoopback(client, server) && server.ports.includes(port));
@@ -152,6 +155,7 @@ function routeLoopback(trip: Trip): Route {
   return hasHiddenRoutes(trip) ? { server, port, suspicion: problem, isExternal: true } : { server, port, problem };
 }
 
+/** Follows an address of the host to the member that publishes the port. */
 function routeThroughHost(trip: Trip): Route {
   const { client, settings, host, port, stack } = trip;
   const isOnHost = ({ details, ports }: Server): boolean =>
@@ -172,6 +176,7 @@ function routeThroughHost(trip: Trip): Route {
   return { ...route, suspicion: { step: 'name', text, fix } };
 }
 
+/** Follows a name that no container has. It is a mistake only if nothing outside the stack could answer to it. */
 function routeUnknownHost(trip: Trip): Route {
   const { client, settings, host, port } = trip;
   if (hostGateway.test(host)) return routeThroughHost(trip);
@@ -192,6 +197,7 @@ function routeUnknownHost(trip: Trip): Route {
     : { server, port, isExternal: true, suspicion: problem };
 }
 
+/** Checks whether the client has a network on which it reaches the member that it names. */
 function routeToMember(trip: Trip, server: Server): Route {
   const { client, settings, host, port } = trip;
   const { details, name } = server;
@@ -222,7 +228,8 @@ function routeToMember(trip: Trip, server: Server): Route {
     const fix = adviseNetwork(client, network, details.container.project);
     return { server, port, problem: { step: 'network', text, fix } };
   }
-  if (shared.join() !== 'bridge' || isIP(host) !== 0) return { server, port };
+  const sharesOnlyDefaultBridge = shared.join() === 'bridge';
+  if (!sharesOnlyDefaultBridge || isIP(host) !== 0) return { server, port };
 
   const fix = `Put ${label} and ${name} on a network of their own, instead of the default bridge.`;
   return {

@@ -51,7 +51,8 @@ const steps: readonly Step[] = [
 /** Returns at most one problem. Without one, `detail` says what could not be checked. */
 export async function checkSteps(attempt: Attempt, stack: LinkStack): Promise<LinkCheck> {
   const check = await runSteps(attempt, stack);
-  // Many drivers accept a URL with a flaw, so any other problem is the likelier cause, unless a good name fails.
+  // Many drivers accept a URL with a flaw, so any other problem is the likelier cause. But if the client cannot resolve
+  // a name that is correct, its driver has misread the URL.
   const isMisread = attempt.error?.kind === 'name' && findRouteProblem(attempt.route, attempt.error) === undefined;
   const flaw = isMisread || check.problem === null ? checkUrl(attempt.settings) : null;
   return flaw === null ? check : { problem: flaw };
@@ -143,6 +144,7 @@ async function checkLogin(
   });
 }
 
+/** Reads the server's listening sockets, and explains why the client's port is not among the reachable ones. */
 async function checkListener(
   { client, settings, route: { port } }: Attempt,
   server: Server,
@@ -189,6 +191,7 @@ async function checkListener(
   };
 }
 
+/** Finds a proxy's port that sends writes to replicas. */
 function checkBalancing({ settings, route, error }: Attempt, proxy: Server, stack: LinkStack): LinkProblem | null {
   const addresses =
     stack.inspections.get(proxy.system)?.listBalancedServers?.(proxy.access, route.port, stack.snapshot) ?? [];

@@ -1,3 +1,4 @@
+/** Reconstructs how a container's last runs ended, from the engine's events and, where those are gone, from its log. */
 import type { ServiceExit } from '../../model/service.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
@@ -9,6 +10,7 @@ const stopPattern = /\bSIG(?:TERM|QUIT|WINCH)\b|(?:received|caught|handling) (?:
 const endlessCommand =
   /\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
 
+/** Whether the command only keeps the container alive, like `sleep infinity`. */
 export const waitsForEver = ({ argv }: ContainerDetails): boolean => endlessCommand.test(argv.join(' '));
 
 /**
@@ -34,8 +36,8 @@ export function listExits(
   const seemsStopped =
     container.state === 'exited' &&
     (waitsForEver(details) || lines.slice(-3).some(({ text }) => stopPattern.test(text)));
-  const forgotten = { code: null, wasRequested: seemsStopped || null, ranMs: null, isOutOfMemory: oomKilled };
-  const last = exits.pop() ?? forgotten;
+  const exitWithoutEvents = { code: null, wasRequested: seemsStopped || null, ranMs: null, isOutOfMemory: oomKilled };
+  const last = exits.pop() ?? exitWithoutEvents;
   const ranMs =
     container.finishedAt && lastStartAt
       ? Math.max(0, container.finishedAt - lastStartAt)
@@ -44,7 +46,10 @@ export function listExits(
   return [...exits.slice(-1), { ...last, code, ranMs, wasRequested: wasStopped || last.wasRequested }];
 }
 
-/** Each run of a loop ends with the same line, so the log has its length after the engine has forgotten it. */
+/**
+ * Estimates the length of a run in a restart loop, from the log. Each run ends with the same line, so this is the time
+ * between the last two of those. The 100 ms allow for a line that the engine stamps just after the exit.
+ */
 function measureLoopMs({ lastExitAt = 0 }: ContainerDetails, lines: readonly TimedLine[]): number | null {
   const last = lines.findLast(({ at, text }) => at <= lastExitAt + 100 && text.trim() !== '');
   if (last === undefined) return null;

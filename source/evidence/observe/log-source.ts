@@ -15,7 +15,7 @@ type Options = {
   readonly now: () => number;
   /** When another member stopped, by the engine's clock. The reaction to that is read too. */
   readonly peerLostAt?: number | undefined;
-  /** The first read takes the last lines of a running container however old they are, because time ends no failure. */
+  /** The first read takes a running container's last lines however old they are: an old failure may still stand. */
   readonly readsWholeRun?: boolean;
   readonly onLines?: OnLines;
 };
@@ -45,7 +45,7 @@ export class LogSource {
   #reading: Promise<void> | null = null;
   #keptCharacters = 0;
   #isFollowing = false;
-  /** The exit up to which the log has been read. */
+  /** The exit up to which the log has been read. NaN equals no value, so the first read always happens. */
   #readExitAt: number | null | undefined = Number.NaN;
 
   constructor(options: Options) {
@@ -53,6 +53,7 @@ export class LogSource {
     this.details = options.details;
   }
 
+  /** Whether the log is so busy that lines are being skipped. */
   get isSampled(): boolean {
     return this.#isFollowing && this.#tail?.isSampled === true;
   }

@@ -24,6 +24,7 @@ export class LogTail {
   /** The time of the newest line that was read, in fractional ms by the engine's clock. */
   #cursor: number;
   #isFirstRead = true;
+  /** The last read hit its limit of lines or time, so the log is sampled instead of followed. */
   #isFlooded = false;
 
   constructor(platform: Platform, id: string, since: number, onLines: OnLines) {

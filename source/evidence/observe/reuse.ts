@@ -17,7 +17,10 @@ export function createReadCache<T>(maxAgeMs = expensiveCheckIntervalMs) {
   };
 }
 
-/** It is valid until the time `until`, while the stack matches `state`. `unchecked` lists what it could not read. */
+/**
+ * A check whose result is reused until the time `until`, while the stack matches `state`. `unchecked` lists what it
+ * could not read.
+ */
 export type LastCheck = Readonly<{ state: string; until: number; unchecked: readonly string[] }>;
 
 /** What could not be read is tried again by the next inspection, unless it has failed like this twice. */

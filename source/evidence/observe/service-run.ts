@@ -1,4 +1,7 @@
-/** Observes one run of a container, or one pause between two. Its sockets are read only when they may have changed. */
+/**
+ * Observes one run of a container, or one pause between two: its sockets, its log and its exits. One such observation
+ * is called a look. A look is costly, so `isDue` asks for one only when something may have changed.
+ */
 
 import { StackError } from '../../base/errors.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
@@ -32,6 +35,7 @@ export type RunContext = {
 const keptLines = 150;
 /** The least time between two looks. A remote one starts a process in the container. */
 const pauseMs = { changing: 400, remote: 900, working: 2_000, failing: 5_000 };
+/** A shell or an interpreter without arguments only waits for input. */
 const promptCommand = /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$/;
 /** An error explains an exit if it was logged at most this long before. */
 const lastWordsMs = 3_000;
@@ -45,30 +49,36 @@ export class ServiceRun {
   readonly sockets = new SocketWatch();
   #isFailing = false;
   #lookedAt = 0;
+  /** The last line that `isDue` has seen. */
   #lastLine: TimedLine | undefined;
-  #hasSignal = false;
+  /** Since the last look, a log line or a jump in memory has suggested a change. */
+  #hasSignOfChange = false;
+  /** The first memory reading since the last look, with which later ones are compared. */
   #memoryBytes: number | null = null;
 
-  /** Notes the signs that cost nothing: new lines, and a jump in memory where the sockets cannot be counted. */
+  /**
+   * Whether it is time for another look. It also notes the signs of a change that cost nothing: new lines and, on a
+   * remote engine, where the sockets cannot be counted cheaply, a change in memory of more than a fifth.
+   */
   isDue(service: ObservedService, maxAgeMs: number): boolean {
     const { lines = [], memoryBytes, container } = service;
     if (adviseIfDetached(container) !== this.observed?.networkFix) return true;
     if (lines.at(-1) !== this.#lastLine) {
       const added = lines.slice(-keptLines).filter(({ at }) => at > (this.#lastLine?.at ?? 0));
-      this.#hasSignal ||= this.#isFailing || added.some(maySignalChange);
+      this.#hasSignOfChange ||= this.#isFailing || added.some(maySignalChange);
       this.#lastLine = lines.at(-1);
     }
     const isRemote = !this.sockets.isLocal;
     if (isRemote && memoryBytes != null && this.observed?.listeners) {
       this.#memoryBytes ??= memoryBytes;
-      this.#hasSignal ||= Math.abs(memoryBytes - this.#memoryBytes) > this.#memoryBytes / 5;
+      this.#hasSignOfChange ||= Math.abs(memoryBytes - this.#memoryBytes) > this.#memoryBytes / 5;
     }
 
     const ageMs = Date.now() - this.#lookedAt;
-    if (this.isChanging || (this.#isFailing && this.#hasSignal))
+    if (this.isChanging || (this.#isFailing && this.#hasSignOfChange))
       return ageMs >= (isRemote ? pauseMs.remote : pauseMs.changing);
     if (this.observed?.state !== 'running') return false;
-    if (this.#hasSignal) return ageMs >= pauseMs.working;
+    if (this.#hasSignOfChange) return ageMs >= pauseMs.working;
     const hasTimedOut = this.failures.get('ports')?.kind === 'timeout';
     // A program that hangs in a loop logs nothing.
     const mayHang = isRemote && this.sockets.isServed && isBusy(service);
@@ -82,7 +92,7 @@ export class ServiceRun {
     const uptimeMs = Math.max(0, Math.round(now - (startedAt ?? now)));
     const isRunning = state === 'running';
     this.#lookedAt = Date.now();
-    this.#hasSignal = false;
+    this.#hasSignOfChange = false;
     this.#memoryBytes = null;
 
     const listeners = isRunning ? await this.#readListeners(service, context) : null;
@@ -96,11 +106,12 @@ export class ServiceRun {
       return own.length === 0 ? null : readLogSigns(own, run);
     };
 
-    // The engine notes the time of a start after the program has begun, and may stamp a line just after its exit.
+    // Splits the log between the previous run and this one. The engine notes the time of a start after the program has
+    // begun, and may stamp a line just after its exit.
     const exitAt = details.lastExitAt ?? details.container.finishedAt ?? 0;
-    const boundary = isRunning ? Math.min(exitAt + 100, startedAt ?? now) : now;
-    const lastSigns = hasExited ? readSigns(exitAt - lastWordsMs, boundary) : null;
-    const signs = isRunning ? readSigns(boundary, Infinity) : null;
+    const runStartAt = isRunning ? Math.min(exitAt + 100, startedAt ?? now) : now;
+    const lastSigns = hasExited ? readSigns(exitAt - lastWordsMs, runStartAt) : null;
+    const signs = isRunning ? readSigns(runStartAt, Infinity) : null;
     // A program that sends requests may log them just as a server does.
     const log = signs !== null && hasNoClients ? { ...signs, hasAnswered: false } : signs;
     this.observed = {
@@ -122,6 +133,7 @@ export class ServiceRun {
     this.#setPace(service, this.observed);
   }
 
+  /** Sets `#isFailing` and `isChanging`, which decide how soon the next look is due. */
   #setPace(service: ObservedService, observed: ServiceObservation): void {
     const { listeners } = observed;
     const { state: judged, remarks } = judgeService({ ...service, observed, hasFailingWork: false });
@@ -142,16 +154,19 @@ export class ServiceRun {
     return this.#attempt('ports', this.sockets.read(platform, container, details, now()));
   }
 
-  /** The shared reader has only the last minutes, and a program under a watcher may have crashed long before. */
+  /**
+   * Returns the shared reader's lines, or reads the log itself if those may not be enough. The shared reader has only
+   * the last minutes, and a program under a file watcher may have crashed long before.
+   */
   async #readLines(
     { container, details, lines }: ObservedService,
     { platform }: RunContext,
     { uptimeMs, hasExited }: Readonly<{ uptimeMs: number; hasExited: boolean }>,
   ): Promise<readonly TimedLine[] | null> {
     const isComplete = lines !== undefined && !hasExited && (lines.length > 0 || uptimeMs < logWindowMs);
-    const mayBeWatched = details.mounts?.some(({ type }) => type === 'bind') || container.hasBuild;
+    const mayHaveFileWatcher = details.mounts?.some(({ type }) => type === 'bind') || container.hasBuild;
     const isInDoubt = hasExited || (!this.sockets.isServed && container.ports !== undefined);
-    const isWorthReading = isInDoubt || (mayBeWatched && (lines !== undefined || !this.sockets.isServed));
+    const isWorthReading = isInDoubt || (mayHaveFileWatcher && (lines !== undefined || !this.sockets.isServed));
     if (isComplete || !isWorthReading) return lines?.slice(-keptLines) ?? null;
     return this.#attempt('log', readLogLines({ platform, id: container.id }, { tail: keptLines }));
   }

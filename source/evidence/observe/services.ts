@@ -8,15 +8,22 @@ import type { Platform } from '../../platform/platform.ts';
 import { isObservationOf } from '../../stack/services/inputs.ts';
 import { type ObservedService, ServiceRun } from './service-run.ts';
 
-/** The services take turns, so that a large project costs no more than a small one. Their logs tell of most changes. */
+/**
+ * How many services a second have their sockets counted, which is a cheap test for a change. They take turns, so that a
+ * large project costs no more than a small one. Their logs tell of most changes.
+ */
 const countsPerSecond = 4;
+/** The time after which a service is observed again without any sign of a change. */
 const routineLookMs = { least: 60_000, perService: 10_000 };
 const maxConcurrentLooks = 8;
+const minCountPauseMs = 900;
+const eventHistoryMs = 3_600_000;
 
 type Entry = { readonly service: ObservedService; readonly run: ServiceRun };
 
 export class ServiceObserver {
   #entries = new Map<string, Entry>();
+  /** The index of the service whose sockets were counted last, at the time `#countedAt`. */
   #turn = 0;
   #countedAt = 0;
   readonly #skews = new WeakMap<Platform, Promise<{ readonly ms: number }>>();
@@ -41,7 +48,7 @@ export class ServiceObserver {
         const skew = await this.#readSkew(host);
         const now = (): number => Date.now() + skew.ms;
         const readEvents = (): Promise<readonly ContainerEvent[]> => {
-          const reading = events.get(host) ?? host.pastEvents(now() - 3_600_000, now());
+          const reading = events.get(host) ?? host.pastEvents(now() - eventHistoryMs, now());
           events.set(host, reading);
           return reading;
         };
@@ -75,7 +82,7 @@ export class ServiceObserver {
   async #listDue(entries: readonly Entry[]): Promise<readonly Entry[]> {
     const maxAgeMs = Math.max(routineLookMs.least, routineLookMs.perService * entries.length);
     const due = new Set(entries.filter(({ service, run }) => run.isDue(service, maxAgeMs)));
-    if (Date.now() - this.#countedAt < 900) return [...due];
+    if (Date.now() - this.#countedAt < minCountPauseMs) return [...due];
 
     this.#countedAt = Date.now();
     const listening = entries.filter(({ run }) => run.observed?.listeners);
@@ -96,7 +103,10 @@ export class ServiceObserver {
   }
 }
 
-/** An orchestrator has its own probes and routes. Of a container that does not run, only an exit with 0 is ambiguous. */
+/**
+ * Whether a container needs an observation. An orchestrator has its own probes and routes, so its containers need none.
+ * Of a container that does not run, only an exit with 0 is ambiguous.
+ */
 function isObservable({ container, details }: ObservedService): boolean {
   const { origin } = details;
   if (origin.isReplaceable || origin.isNamespaced || container.isJob) return false;

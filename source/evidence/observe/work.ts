@@ -20,7 +20,7 @@ const maxHistory = 40;
 
 type Sample<Reading> = Reading & { readonly at: number };
 
-/** The readings of a counter. */
+/** The readings of something that is sampled repeatedly, such as a table's counters. */
 export class Series<Reading> {
   /** Those of the last minute or so, oldest first. */
   samples: readonly Sample<Reading>[] = [];
@@ -53,6 +53,7 @@ export class Series<Reading> {
     const history = this.history.filter(({ at }) => at < sample.at);
     const equal = history.slice(-2).filter((other) => isDeepStrictEqual({ ...other, at: sample.at }, sample));
     if (equal.length === 2) history.pop();
+    // The oldest reading stays, so that the history keeps its whole span.
     else if (history.length >= maxHistory) history.splice(1, 1);
     this.history = [...history, sample];
   }

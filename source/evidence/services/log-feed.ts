@@ -29,7 +29,7 @@ export class StackLogFeed implements LogFeed {
   readonly #logs = new Map<string, ServiceLog>();
   /** By container name. It outlasts its container, whose lines stay in the log view. */
   readonly #maskers = new Map<string, { readonly id: string; readonly mask: (line: string) => string }>();
-  /** Undefined until a log has been shown. */
+  /** The container whose log is shown, or null for all. While it is undefined, only applications are followed. */
   #shown: string | null | undefined;
   #skippedCount = 0;
 

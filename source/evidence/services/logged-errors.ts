@@ -9,7 +9,9 @@ export type ErrorGroup = Readonly<{ lines: readonly TimedLine[]; count: number; 
 
 const maxGroups = 20;
 
-/** Counts an entry in its group, which becomes the map's last. The group that has been quiet for longest makes room. */
+/**
+ * Counts an error in its group, and moves that to the end of the map. If the map is full, its first group is dropped.
+ */
 export function countError(groups: Map<string, ErrorGroup>, lines: readonly TimedLine[]): void {
   const at = lines[0]?.at ?? 0;
   // Times, ids and addresses differ between the occurrences of one error.

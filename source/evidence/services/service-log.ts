@@ -36,6 +36,7 @@ export class ServiceLog {
   readonly #options: Options;
   readonly #trackEntry = createMultilineEntryTracker();
   readonly #isOwnLine = createOwnLineTest();
+  /** The lines that paws-top's own statements have caused in a member's log, which are not shown. */
   readonly #ownLines = new WeakSet<TimedLine>();
   readonly #groups = new Map<string, ErrorGroup>();
   readonly #shownLines = new WeakMap<TimedLine, RecentLine>();
@@ -44,6 +45,7 @@ export class ServiceLog {
     this.#closeError();
     this.#options.onChange();
   });
+  /** The lines of the last error, while more may follow. It is counted once another entry begins, or after a pause. */
   #openError: TimedLine[] | null = null;
 
   constructor(options: Options) {
@@ -106,6 +108,7 @@ export class ServiceLog {
 
   #classify(line: TimedLine): void {
     const timestamp = { ms: line.at, ns: 0 };
+    // The tracker returns the time of the entry's first line, which is another object if this line continues an entry.
     const isContinuation = this.#trackEntry(Buffer.from(line.text), timestamp) !== timestamp;
     if (isContinuation && !this.#isNextTraceback(line)) {
       // Both ends of a long stack matter.
