@@ -21,12 +21,14 @@ import { systemNames } from '../systems/by-system.ts';
  */
 export type Alert = {
   readonly id: string;
+  /** The components (a system, the containers or the engine) that this alert is about. */
   readonly parts: readonly StackComponent[];
   readonly from: number;
   /** When the problem was first detected. `from` is when it began, which may be earlier. */
   readonly noticedAt: number;
   /** When the alert was last evaluated. */
   readonly seenAt: number;
+  /** The level now, and when it began. An alert stays open for a while after its level has returned to ok. */
   readonly level: Level;
   readonly levelSince: number;
   /** The worst level since the last notification, and the reasons for it. */
@@ -124,9 +126,11 @@ function confirmedSince({ cause, outages, noticedAt }: Alert): number | null {
   return Object.values(outages).some(({ longestMs }) => longestMs > 0) ? noticedAt : null;
 }
 
+/** Returns the notification whose delay has passed, or null if none is due. */
 function dueNotification(alert: Alert): AlertNotification['event'] | null {
   const { told, level, seenAt, levelSince, unwellMs } = alert;
   if (told === null) {
+    // A confirmed problem is reported even if it has already ended. Any other must last for the whole delay.
     const confirmedForMs = seenAt - (confirmedSince(alert) ?? seenAt);
     return Math.max(unwellMs, confirmedForMs) >= gatherMs ? 'opened' : null;
   }
@@ -143,9 +147,9 @@ function assignComponent(alerts: readonly Alert[], part: StackComponent, now: nu
   // A component is related to the system that it supports (the Sentinels to Redis), and to a dependency that was down.
   const isRelated = (other: StackComponent, peak: Level) =>
     systemSupportedBy(part) === other || (peak === 'down' && listComponentDependencies(part).includes(other));
+  const isStillGathering = ({ told, level }: Alert) => told === null && level !== 'ok';
   const relatedAlert = alerts.find(
-    ({ parts, told, peak, level }) =>
-      (told === null && level !== 'ok') || parts.some((other) => isRelated(other, peak)),
+    (alert) => isStillGathering(alert) || alert.parts.some((other) => isRelated(other, alert.peak)),
   );
   if (relatedAlert !== undefined)
     return alerts.map((alert) => (alert === relatedAlert ? { ...alert, parts: [...alert.parts, part] } : alert));
@@ -176,9 +180,11 @@ function reasonFields(reasons: readonly Finding[]): Pick<Alert, 'reasons' | 'rea
   return { reasons: first.map(textWithEvidence), reasonCodes: first.map(({ code }) => code) };
 }
 
+/** Updates the alert's level, peak and durations from the verdict's current reasons. */
 function applyReasons(alert: Alert, reasons: readonly Finding[], now: number): Alert {
   const level = findWorstLevel(reasons);
   const wasHealthy = alert.level === 'ok';
+  // Until the first notification, the reasons are also refreshed while the level stays at its peak.
   const isPeak = levelRanks[level] > levelRanks[alert.peak] || (level === alert.peak && alert.told === null);
   const hasRecurred = wasHealthy && level !== 'ok' && now - alert.levelSince >= flickerMs;
 
@@ -195,6 +201,7 @@ function applyReasons(alert: Alert, reasons: readonly Finding[], now: number): A
   };
 }
 
+/** Adds what the monitor's incidents know: the cause, the exact start, the affected members and the write outages. */
 function applyIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
   const related = incidents.filter(
     ({ system, to }) => alert.parts.includes(system) && (to ?? Infinity) > alert.noticedAt,

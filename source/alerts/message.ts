@@ -100,7 +100,10 @@ function formatTitle({ stack, systems, level, event, cause, by, reasons, duratio
   return reason === undefined ? recovered : `${recovered} (was: ${removeExplanation(reason)})`;
 }
 
-/** Removes the explanation after a reason's colon, which is outdated after recovery. A leading `name:` prefix is kept. */
+/**
+ * Removes the explanation after a reason's colon, which is outdated after recovery. The headline is the first part that
+ * contains a space, so a leading `name:` prefix is kept.
+ */
 function removeExplanation(reason: string): string {
   const parts = reason.split(': ');
   const headline = parts.findIndex((part) => part.includes(' '));

@@ -27,7 +27,7 @@ const deliveryTimeoutMs = 30_000;
 const lockRetryMs = 1_000;
 /** Grace period after startup: on a busy machine the first responses are slow even though the stack is healthy. */
 const startupGraceMs = 10_000;
-/** Open alerts are saved to disk at least this often; a change of level is saved immediately. */
+/** Open alerts are saved to disk at least this often; a change of level, cause or outage is saved immediately. */
 const saveIntervalMs = 5_000;
 
 /**
@@ -77,6 +77,7 @@ export async function runAlertNotifier(receiver: AlertReceiver, options: Notifie
   await sender.lock.release();
 }
 
+/** Summarizes the fields whose change must be saved at once. */
 const fingerprint = (alerts: readonly Alert[]): string =>
   JSON.stringify(alerts.map(({ level, cause, outages }) => [level, cause, outages]));
 
@@ -96,6 +97,7 @@ async function acquireSenderLock(
       const subfolder = join('alerts', `${receiver.kind}-${key}`);
       const folder = join(stackStateDir(env, encodedStack), subfolder);
       const lock = await writeInStateDir(folder, () => tryLock(join(folder, 'lock')));
+      // `tryLock` returns either the lock, or the process that holds it.
       if ('release' in lock) {
         await adoptLegacyQueue(join(projectStateDir(env, encodedStack), subfolder), folder);
         return { stack, folder, lock };

@@ -36,8 +36,9 @@ export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): 
   let { alerts, queue } = await readOutboxFile(path, log);
   /** The message the receiver is processing. It is left out of the file, so that a crash does not send it twice. */
   let inFlight: AlertMessage | null = null;
+  /** Saves run one after another. This resolves when the latest one has ended. */
   let lastSave = Promise.resolve();
-  let isUnsaved = false;
+  let hasLastSaveFailed = false;
   /** Resumes the sending loop, which sleeps while the queue is empty. */
   let wake = (): void => {};
   const closing = new AbortController();
@@ -47,16 +48,17 @@ export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): 
       const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((queued) => queued !== inFlight) };
       const problem = await writePrivateFile(path, JSON.stringify(contents)).then(() => null, toProblem);
       // Keep sending from memory: alerts matter most when the disk is full.
-      if (problem !== null && !isUnsaved) log(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
-      isUnsaved = problem !== null;
+      if (problem !== null && !hasLastSaveFailed)
+        log(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
+      hasLastSaveFailed = problem !== null;
     });
     return lastSave;
   }
 
   async function attemptDelivery(message: AlertMessage): Promise<DeliveryFailure | null> {
     let timer: NodeJS.Timeout | undefined;
-    // `send` calls back when the message has gone out, and resolves when the receiver has answered: with null on
-    // success.
+    // `send` calls back when the message has gone out, and resolves when the receiver has answered. If the answer is
+    // slow, the message is removed from the file meanwhile. It is put back if the delivery then fails and can be retried.
     const failure = await send(message, () => {
       timer = setTimeout(() => {
         inFlight = message;
@@ -112,6 +114,7 @@ export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): 
     async close() {
       closing.abort();
       wake();
+      // Give a delivery that is under way the time to be accepted, but do not let a slow receiver delay the exit.
       await Promise.race([sending, sleep(2 * assumeAcceptedMs)]);
       await lastSave;
     },
