@@ -1,3 +1,4 @@
+/** The doctor's check of servers that are given by address: can paws-top connect and log in, and if not, what helps. */
 import type { Problem, ProblemKind } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
@@ -34,9 +35,10 @@ function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[
     for (const member of addMemberAvailability<ProbedMember<unknown>>(snapshot[system] ?? [], snapshot)) {
       const readings = listProbeKeys(system).map(({ key }): Reading<unknown> => Reflect.get(member, key));
       const problem = readings.find((reading) => reading.status !== 'ok' && reading.problem !== null)?.problem;
-      // A member that is known only by its address has no container name.
+      // Skip a member that has a container. One that is known only by its address has an empty container name.
       if (member.container !== '' || !problem) continue;
 
+      // `explains` names the verdict's findings about this member, so that the doctor does not list them again.
       const [condition = 'unreachable'] = diagnoseMember(member) ?? [];
       const explains = outages.filter((reason) => (reason.member ?? member.name) === member.name);
       problems.push({ ...describeProblem(`${system}.member-${condition}`, member.name, problem), explains });

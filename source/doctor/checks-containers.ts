@@ -1,3 +1,4 @@
+/** The doctor's checks of the stack's containers: their state, memory, networks, ports, passwords and configuration. */
 import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
 import { findDisconnected } from '../evidence/lost-networks.ts';
@@ -16,6 +17,10 @@ import { explainOutage } from './same-problem.ts';
 
 const driftAdvice =
   'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with. Recreating discards whatever is not on a volume.';
+/** The share of a container's memory limit above which it counts as close to that limit. */
+const nearMemoryLimitShare = 0.9;
+/** The share of the machine's memory from which the stack needs memory limits. */
+const mostMemoryShare = 0.75;
 const memoryAdvice =
   'Raise the container’s memory limit in the compose file, or reduce its memory use (shared_buffers, maxmemory).';
 
@@ -72,7 +77,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     source: 'docs.docker.com/engine/containers/resource_constraints',
     find: ({ stackState }) =>
       (stackState?.report.containers ?? []).flatMap(({ name, memoryBytes: used, memoryLimitBytes: limit }) => {
-        if (used === null || limit === null || used <= limit * 0.9) return [];
+        if (used === null || limit === null || used <= limit * nearMemoryLimitShare) return [];
         const percent = Math.round((100 * used) / limit);
         const text = `the container uses ${formatBytes(used)} of its ${formatBytes(limit)} memory limit (${percent} %)`;
         return [
@@ -164,7 +169,7 @@ function findPaused({ container: { name }, problem }: JudgedContainer): readonly
   return [createFinding('containers.not-running', 'bad', name, 'the container is paused', evidence, fix)];
 }
 
-/** For a member, the verdict already links this finding to the outage. For other containers, link it here. */
+/** Finds a container that has lost its network. For a member, the verdict already marks that as the outage's cause. */
 function findLostNetwork(details: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
   const findings = findDisconnected(details, facts.stackState?.snapshot);
   const system = systemByName(recogniseContainerRole(details) ?? '');
@@ -198,6 +203,7 @@ const exitCodeDescriptions: Readonly<Record<number, string>> = {
   143: 'the container was stopped',
 };
 
+/** Reports a container that never started or has exited, with the cause from its start error or its last log lines. */
 function findStopped(judged: JudgedContainer, { lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
   const { container, problem, startError, oomKilled } = judged;
   const { name, exitCode } = container;
@@ -209,7 +215,7 @@ function findStopped(judged: JudgedContainer, { lastLogLines, stackState }: Doct
     return [createFinding('containers.not-running', 'bad', name, `the container ${outcome}`, evidence, fix)];
   }
 
-  // Another check reports OOM kills.
+  // `findOomKills` reports a container that ran out of memory.
   if ((problem !== 'exited' && problem !== 'dead') || oomKilled) return [];
 
   const summary = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
@@ -243,7 +249,7 @@ function findUnhealthy({ container, problem }: JudgedContainer, now: number | nu
 function findMissingMemoryLimits({ stackState, machine, containers, engine }: DoctorFacts): readonly Finding[] {
   const withoutLimit = containers.filter(({ container, pid }) => pid !== null && container.memoryLimitBytes === null);
   const used = (stackState?.report.containers ?? []).reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
-  if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
+  if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * mostMemoryShare) return [];
   const names = formatList(withoutLimit.map(({ container }) => container.name));
   const text = `the stack uses ${formatBytes(used)} of the machine’s ${formatBytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
   return [createFinding('containers.memory-limit', 'warning', null, text, whereToInspect('memoryLimit'))];

@@ -10,6 +10,8 @@ import { MiB } from '../systems/contract/metrics.ts';
 import { listedMemberCheck } from './checks-connection.ts';
 
 const GiB = 2 ** 30;
+/** How far the engine's clock must be off for a finding of each level. */
+const minClockSkewMs = { warning: 2_000, bad: 30_000 };
 
 /** Wraps a check that needs engine facts. It finds nothing if there is no engine. */
 const withEngineFacts =
@@ -103,9 +105,9 @@ export const machineChecks: readonly DoctorCheck[] = [
     fix: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
     source: 'time_namespaces(7): containers share the kernel’s wall clock; docker/for-mac issues on clock drift',
     find: withEngineFacts(({ skewMs }) => {
-      if (skewMs === null || Math.abs(skewMs) < 2_000) return [];
+      if (skewMs === null || Math.abs(skewMs) < minClockSkewMs.warning) return [];
       const text = `the engine’s clock is ${formatDuration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
-      const level = Math.abs(skewMs) < 30_000 ? 'warning' : 'bad';
+      const level = Math.abs(skewMs) < minClockSkewMs.bad ? 'warning' : 'bad';
       return [
         createFinding('machine.clock', level, null, text, 'SystemTime from GET /info, compared with the local clock'),
       ];
@@ -213,6 +215,7 @@ function findLowSysctl(setting: string, value: number | null, min: number): read
 /** Reports memory that is nearly exhausted, or too little for the profile's services that are not running yet. */
 function findLowMemory({ machine, engine, stackState, compose, containers }: DoctorFacts): readonly Finding[] {
   const { availableBytes: available, memoryBytes: total } = machine;
+  // This machine's memory says nothing about a remote engine.
   if (available === null || engine?.local === false) return [];
 
   const evidence = 'MemAvailable in /proc/meminfo';
@@ -240,6 +243,7 @@ function findLowMemory({ machine, engine, stackState, compose, containers }: Doc
 /** Returns the CIDR prefix length. If two networks contain an address, the longer prefix gets its packets. */
 const parsePrefixLength = (cidr: string): number => Number(cidr.split('/')[1]);
 
+/** An overlap with a larger network is only a warning, because the stack's own subnet still gets its packets. */
 function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: DoctorFacts): readonly Finding[] {
   const stackNetworks = new Set(containers.flatMap((details) => details.networks.map(({ name }) => name)));
   const others = [

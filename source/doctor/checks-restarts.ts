@@ -47,13 +47,14 @@ function findRestartLoops(facts: DoctorFacts): readonly Finding[] {
 }
 
 /**
- * Whether a container is in a crash loop, even if it is running now. `problem` tells that if the monitor has observed
- * the container's exits. For members and other unobserved containers, the restart count and uptime decide.
+ * Whether a container is in a crash loop, even if it is running now. An inspection observes the exits of containers
+ * that are not members, and `problem` then has the answer. For members, and before the first inspection, the restart
+ * count and the uptime decide.
  */
 function isLooping({ container, problem }: JudgedContainer, { stackState }: DoctorFacts): boolean {
-  const isObserved = container.role === null && stackState?.snapshot.evidence?.services !== undefined;
+  const areExitsObserved = container.role === null && stackState?.snapshot.evidence?.services !== undefined;
   if (problem === 'restarting') return true;
-  if (isObserved || container.state !== 'running') return false;
+  if (areExitsObserved || container.state !== 'running') return false;
   return isCrashLooping(container, stackState?.snapshot.at ?? container.startedAt ?? 0);
 }
 

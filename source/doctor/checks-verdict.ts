@@ -1,3 +1,4 @@
+/** These checks only pass on the verdict's findings, so that the doctor reports everything that `status` does. */
 import type { Finding } from '../model/finding.ts';
 import { orchestratorReasons } from '../stack/orchestrator.ts';
 import { hasMonitoredTargets } from '../stack/verdict.ts';

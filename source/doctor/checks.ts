@@ -1,3 +1,4 @@
+/** Lists all of the doctor's checks. */
 import { systemNames } from '../systems/by-system.ts';
 import type { DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { System } from '../systems/system.ts';
@@ -36,6 +37,7 @@ export const stackChecks: readonly DoctorCheck[] = [
 export const doctorChecks: readonly DoctorCheck[] = [
   ...machineChecks,
   unverifiedConnectionCheck,
+  // The fixes of the container checks use the `docker` command, so they are skipped where that cannot reach the stack.
   ...containerChecks.map(
     (check): DoctorCheck => ({ ...check, find: (facts) => (facts.lacksEngineCli ? [] : check.find(facts)) }),
   ),

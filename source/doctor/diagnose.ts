@@ -1,4 +1,10 @@
-/** Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes. */
+/**
+ * Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes.
+ *
+ * Findings have two origins. The checks in checks-verdict.ts pass on the verdict's findings, which are called *reasons*.
+ * All other checks make their own, and one of those can be about the same problem as a reason. In the resulting entries,
+ * `how` is the evidence, and `mend` is the fix.
+ */
 
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf, idOf } from '../model/finding.ts';
@@ -35,11 +41,13 @@ export function evaluateChecks(
   const fromVerdict = results.filter(isFromVerdict);
   const fromChecks = results.filter((result) => !isFromVerdict(result) && applicable.includes(result.check));
 
+  // The project file can accept a check by its id, or a finding of the verdict by its code.
   const isAccepted = ({ check }: Result): boolean => snapshot?.accepted?.includes(check.id) === true;
   const problems = fromChecks.filter((result) => !isAccepted(result) && !repeatsAcceptedFinding(result));
-  const isSaidByCheck = (note: Finding): boolean =>
+  // A note of the verdict is left out if a check reports the same thing.
+  const isReportedByCheck = (note: Finding): boolean =>
     !note.isAccepted && fromChecks.some(({ finding, reasons }) => finding.code === note.code && reasons.includes(note));
-  const verdictNotes = fromVerdict.filter(({ finding }) => finding.level === 'ok' && !isSaidByCheck(finding));
+  const verdictNotes = fromVerdict.filter(({ finding }) => finding.level === 'ok' && !isReportedByCheck(finding));
   const notes = [...verdictNotes, ...fromChecks.filter(isAccepted)];
 
   // Add the verdict's problems that no check has found. Where both report one, the check's finding has more detail.
@@ -81,6 +89,7 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
   const toEntry = (result: Result): DoctorEntry =>
     isFromVerdict(result) ? toVerdictEntry(result) : toCheckEntry(result, facts);
 
+  /** Removes the matching problems from `remaining`, so that each is listed once, and returns their entries. */
   function take(isWanted: (result: Result) => boolean): readonly DoctorEntry[] {
     const taken = [...remaining].filter(isWanted);
     for (const item of taken) remaining.delete(item);
@@ -89,8 +98,8 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
 
   const takeEntries = (finding: Finding) => take(({ reasons }) => reasons.includes(finding));
 
-  // The cause of an outage gets the level `bad`, even if it would only be a warning by itself.
   const related = groupByCause(verdict).map(({ level, roots, consequences }): readonly DoctorEntry[] => {
+    // The cause of an outage gets the level `bad`, even if it would only be a warning by itself.
     const causes = roots
       .flatMap(takeEntries)
       .map((entry): DoctorEntry => (level === 'down' ? { ...entry, level: 'bad' } : entry));
@@ -104,6 +113,7 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
     const effects = consequences.flatMap((finding) =>
       takeEntries(finding).map((entry) => toEffect(entry, finding.cause)),
     );
+    // A recurring log line that only repeats a problem's evidence is listed as an effect of that problem.
     const logged = [...roots, ...consequences].flatMap((finding) =>
       take((result) => result.reasons.length === 0 && isLoggedAbout(result.finding, finding)).map((entry) =>
         toEffect(entry, idOf(finding)),
@@ -133,7 +143,7 @@ const membersListedByAddress = ({ stackState }: DoctorFacts): readonly ProbedMem
 const hasStack = (facts: DoctorFacts): boolean =>
   facts.containers.length > 0 || membersListedByAddress(facts).length > 0;
 
-/** Whether the stack is not the shipped one. False if there is no stack, so that fixes for the included stack are shown. */
+/** Whether the stack is not the included one. False if there is no stack, so that fixes for the included stack are shown. */
 const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ origin }) => origin.isShipped);
 
@@ -146,6 +156,7 @@ function saysMoreThanCheck(reason: Finding, { stackState }: DoctorFacts): boolea
   return explanation !== undefined && (reason.system === 'containers' || explanation.diagnosis !== undefined);
 }
 
+/** Builds the entry for a check's own finding. The verdict's text and fix replace the check's where they say more. */
 function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): DoctorEntry {
   const { id, area, what, why, source } = check;
   const outage = reasons.find(({ level }) => level === 'down');
@@ -153,10 +164,12 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' || reason.code === 'containers.not-running');
   const explained = reasons.find((reason) => saysMoreThanCheck(reason, facts));
   const { evidence = [], quotesLog } = explained ?? finding;
+  // A finding that quotes the log itself needs none of the verdict's evidence.
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
   const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
-  const adviser = stopped?.fix === undefined ? finding : stopped;
-  const { fix = defaultFix, risk } = explained === undefined ? adviser : { ...explained, fix: fixOf(explained) };
+  // The fix comes from the first of: the verdict's explanation, its finding about a stopped container, the check.
+  const fixSource = stopped?.fix === undefined ? finding : stopped;
+  const { fix = defaultFix, risk } = explained === undefined ? fixSource : { ...explained, fix: fixOf(explained) };
 
   return {
     check: id,

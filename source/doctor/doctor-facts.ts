@@ -1,3 +1,4 @@
+/** Reads the facts about the machine, the engine and the members, which the doctor's checks then only evaluate. */
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -28,7 +29,7 @@ export type DoctorFactsDependencies = {
   readonly connect: () => Promise<Platform>;
   /** Returns the monitor's current state, or null if it has none yet. */
   readonly stackState: () => Promise<DoctorFacts['stackState']>;
-  /** The members are read after this, so that the connections and answers of the monitor's polls can be used. */
+  /** Resolves after the monitor's first poll. The doctor reads the members only then, to reuse that poll's connections. */
   readonly firstPoll?: Promise<void> | undefined;
   /** Loads the containers' Compose file, or the shipped file if there are no containers. @throws StackError if not found */
   readonly compose: (containers: readonly ContainerDetails[], project: string | null) => Promise<ComposeProject>;
@@ -93,12 +94,13 @@ async function readPlatformFacts(
   const all = listed.filter(isInspected);
   const uninspected = listed.filter(isUninspected);
   const { topology, ...stack } = await runStackDiscovery(platform, all, { ...dependencies, uninspected });
-  const names = new Set(topology.containers.map(({ name }) => name));
-  const failed = uninspected.filter(({ container }) => names.has(container.name));
+  const namesInStack = new Set(topology.containers.map(({ name }) => name));
+  // The stack's containers that cannot be inspected are not examined, and neither are their members.
+  const uninspectedInStack = uninspected.filter(({ container }) => namesInStack.has(container.name));
   const access = stack.access.filter(({ member }) =>
-    failed.every(({ container }) => container.name !== member.container),
+    uninspectedInStack.every(({ container }) => container.name !== member.container),
   );
-  const containers = all.filter(({ container }) => names.has(container.name));
+  const containers = all.filter(({ container }) => namesInStack.has(container.name));
   const readStackFacts = async () => {
     await dependencies.firstPoll;
     return readMemberAndLogFacts({ platform, access, details: containers });
@@ -118,13 +120,14 @@ async function readPlatformFacts(
     };
   }
 
-  const unread = failed.map(({ container, failure }) => describeFailedInspection(container.name, failure));
+  const unread = uninspectedInStack.map(({ container, failure }) => describeFailedInspection(container.name, failure));
   const projectName =
     containers.length === 0
       ? topology.stack || dependencies.project
       : (containers[0]?.container.project ?? dependencies.project);
   // Skip the Compose file if a container could not be inspected. It would seem to be missing, and its ports taken.
-  const loading = failed.length === 0 ? dependencies.compose(containers, projectName) : Promise.resolve(null);
+  const loading =
+    uninspectedInStack.length === 0 ? dependencies.compose(containers, projectName) : Promise.resolve(null);
   const project = await loading.catch((error: unknown) => {
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;

@@ -15,6 +15,7 @@ export function explainOutage(finding: Finding, { stackState }: DoctorFacts): Ch
   return { ...finding, explains: outages.filter((reason) => hasSameSubject(finding, reason, report)) };
 }
 
+/** Whether a finding says that a member or a service is stopped, or runs without serving. See `codesByKind`. */
 function isOutage(reason: Finding): boolean {
   const kind = kindOf(reason);
   return kind === 'stopped' || kind === 'silent' || kind === 'absent' || kind === 'closed';
@@ -32,13 +33,15 @@ function hasSameCondition(finding: Finding, reason: Finding): boolean {
   // The systems must match, except that the verdict reports a container's problem under its member's system.
   if (finding.system !== reason.system && finding.system !== 'containers') return false;
 
+  // A member has several limits, and `gauge` names the one that a finding is about.
   if (finding.gauge !== undefined && finding.gauge !== reason.gauge) return false;
   // The codes need not match here: the verdict has at most one finding per replication slot or detached replica.
   if (finding.slot !== undefined) return finding.slot === reason.slot;
   if (kindOf(finding) === 'detached') return kindOf(reason) === 'detached';
 
-  const found = conditionOf(finding.code);
-  return [found, `member-${found}`].includes(conditionOf(reason.code));
+  // The condition is a code without its system. A container's `unhealthy` is `member-unhealthy` in the verdict.
+  const condition = conditionOf(finding.code);
+  return [condition, `member-${condition}`].includes(conditionOf(reason.code));
 }
 
 const membersOf = ({ member, members = [] }: Finding): readonly string[] => (member === undefined ? members : [member]);
