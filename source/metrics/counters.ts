@@ -7,7 +7,7 @@ import { systemByName } from '../systems/systems.ts';
 import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
 import { clustersWithMetricLabels, createGauge } from './gauges.ts';
 
-/** Maps event codes to `cause` labels. A cause's text contains member names, so it would create too many series. */
+/** Maps event codes to `cause` labels. The cause's text is not used: its member names would create too many series. */
 const faultByCode: Readonly<Record<string, string>> = {
   'container.killed': 'killed',
   'container.stopped': 'stopped',

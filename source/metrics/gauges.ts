@@ -56,6 +56,7 @@ export function buildStackGauges(view: Pick<StackView, 'report' | 'snapshot'>): 
   );
   const stackVerdict = levelRanks[stack.verdict.level];
   const verdicts = perCluster(({ report }) => levelRanks[report.verdict]);
+  // A stranded client is still connected to a former leader. The gauge is omitted where clients need not follow one.
   const stranded = perCluster(({ definition, labels, report }) => {
     const clients = (snapshot.stranded ?? []).filter(
       ({ system, leader }) => system === labels.system && leader === definition.leader?.(report),

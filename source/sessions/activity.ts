@@ -30,9 +30,13 @@ export class ActivitySource implements SessionSource {
   readonly #open: OpenProbe<MemberActivity>;
   readonly #naming: ReturnType<typeof createClientNamer>;
   #probe: Probe<MemberActivity> | null = null;
+  /** The last query's error, and how long to pause after it. Null if that query succeeded. */
   #failure: { readonly text: string; readonly pauseMs: number; readonly at: number } | null = null;
+  /** The clients as last named, which are reused for `namingIntervalMs`. */
   #clients: { readonly groups: readonly ClientConnectionGroup[]; readonly at: number } | null = null;
+  /** The server's own counter of rollbacks at the previous poll. */
   #rollbackTotal: number | undefined;
+  /** The row that counts the rollbacks since this view opened; undefined until there is one. */
   #rollbacks: ErrorRow | undefined;
 
   constructor(access: MemberAccess, open: OpenProbe<MemberActivity>) {
@@ -96,6 +100,7 @@ export class ActivitySource implements SessionSource {
     const clientOf = await this.#naming.nameSessions(sessions, context);
     const byClient = Map.groupBy(sessions, (session) => {
       const client = clientOf(session);
+      // A session from inside the member's own container, or from a bare address, is better known by its application.
       if (client === origin.member) return session.application || '(unnamed)';
       return isIP(client) > 0 && session.application !== '' ? `${session.application} (${client})` : client;
     });
@@ -106,6 +111,7 @@ export class ActivitySource implements SessionSource {
   }
 
   #countRollbacks(total: number | undefined): void {
+    // The first reading only sets the baseline.
     const added = (total ?? 0) - (this.#rollbackTotal ?? total ?? 0);
     this.#rollbackTotal = total;
     if (added <= 0) return;

@@ -21,7 +21,10 @@ import type { SessionContext } from './naming.ts';
 import type { SessionSource } from './source.ts';
 
 const pollIntervalMs = 1_000;
-/** Not a whole second, because samples would then always hit or always miss what an application does on a timer. */
+/**
+ * How often running statements are sampled. It is not a whole second, because samples would then always hit or always
+ * miss what an application does on a timer.
+ */
 const sampleIntervalMs = 1_170;
 /** Minimum interval between rediscoveries, which run when a member or client may have moved or appeared. */
 const rediscoverEveryMs = 3_000;
@@ -43,6 +46,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   /** The members as last discovered by any view. `fullQuery` and `explain` use them to connect to a row's member. */
   let discovered: SessionContext | null = null;
 
+  /** Polls the members for one view, and publishes each result, until `signal` aborts. */
   async function watch(view: SessionView, when: WatchConditions, signal: AbortSignal): Promise<void> {
     const { mergeSessionData, unnamedClientsFingerprint } = await import('./views.ts');
     const opened: OpenSources = new Map();
@@ -52,8 +56,10 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     };
 
     signal.addEventListener('abort', close);
+    /** What this view last discovered. Null makes the next poll discover the members. */
     let context: SessionContext | null = null;
     let discoveredAt = 0;
+    /** Summarizes the members, containers and unnamed clients as they were when discovery was last requested. */
     let discoveredFingerprint = '';
 
     async function poll(): Promise<SessionsState> {
@@ -82,7 +88,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
       const mayHaveChanged = state.readFailures.length > 0 || fingerprint !== discoveredFingerprint;
       if (mayHaveChanged && performance.now() - discoveredAt >= rediscoverEveryMs) {
         discoveredFingerprint = fingerprint;
-        context = null; // makes the next poll discover the members again
+        context = null;
       }
       return state;
     }
@@ -105,6 +111,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     close();
   }
 
+  /** Returns how to connect to a row's member, and its system's functions for queries, such as `explain`. */
   async function loadMemberQueries({ system, member }: QueryRow) {
     discovered ??= await discover();
     const access = discovered.access.find(
@@ -125,6 +132,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
       .filter(({ postgres }) => postgres !== null)
       .map(({ member }) => describeMember(member, report()))
       .filter(({ isLeader }) => isLeader);
+    // A row from a trace belongs to no session, so it has no id.
     const isTraced = row.id === '';
     return isTraced && leader && others.length === 0 ? { ...row, system: leader.system, member: leader.member } : row;
   }
@@ -150,6 +158,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   };
 }
 
+/** Closes the sources of members that are gone or have changed, and opens one for each member that has none. */
 async function updateSources(opened: OpenSources, view: SessionView, access: readonly MemberAccess[]): Promise<void> {
   const { openSessionSource } = await import('./views.ts');
   const accessByKey = new Map(access.map((connection) => [JSON.stringify(connection), connection]));

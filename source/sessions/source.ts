@@ -11,9 +11,11 @@ import type { SessionContext } from './naming.ts';
 
 /** The member that a row was read from, with its system and role. */
 export type Origin = Omit<MemberRowFields, 'key'>;
+/** One member's share of what a view of sessions shows. */
 export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
   readonly rows?: readonly SessionRow[];
 };
+/** Reads one view's data from one member, and holds the connection for that until it is closed. */
 export type SessionSource = {
   poll(origin: Origin, context: SessionContext, report?: Report | null): Promise<MemberSessionData>;
   close(): void;
