@@ -47,10 +47,12 @@ function topLine(options: FrameOptions, left: string, right: string, theme: Them
   const { columns, title, corner } = options;
   const edge = theme.paint[options.edge ?? 'plain'];
   const room = columns - 2;
-  const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
+  const paddedCorner = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // If space is short, truncate the title rather than the corner text, and keep one border character between them.
-  const endRoom = Math.max(0, Math.min(spansWidth(end), room - 1));
-  const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - endRoom - 1));
-  const rule = edge('─'.repeat(Math.max(0, room - titleRoom - endRoom)));
-  return edge(left) + paintLine(title, titleRoom, theme) + rule + paintLine(end, endRoom, theme) + edge(right);
+  const cornerRoom = Math.max(0, Math.min(spansWidth(paddedCorner), room - 1));
+  const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - cornerRoom - 1));
+  const rule = edge('─'.repeat(Math.max(0, room - titleRoom - cornerRoom)));
+  return (
+    edge(left) + paintLine(title, titleRoom, theme) + rule + paintLine(paddedCorner, cornerRoom, theme) + edge(right)
+  );
 }

@@ -65,7 +65,10 @@ function wordScore(typedWords: readonly string[], { name, description = '' }: Se
   return scores.reduce((sum, score) => sum + score, -lengthPenalty);
 }
 
-/** Scores how well the typed letters match a name as a subsequence. Higher is better; null means no match. */
+/**
+ * Scores how well the typed letters match a name as a subsequence. Higher is better; null means no match. A letter
+ * counts most if it follows the previous match directly, less if it starts a word, and slightly less the later it comes.
+ */
 export function fuzzyScore(typed: string, name: string): number | null {
   const letters = name.toLowerCase();
   let score = 0;

@@ -1,3 +1,8 @@
+/** Draws a metric's history as a graph of several lines, in braille dots or block bars, and chooses its axis. */
+
+/** `to` is the end of the last point, in epoch ms. The points start at the first data or at the start of the span. */
+export type MetricGraph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };
+
 /** The minimum, maximum and mean of the samples in one column of dots; null if there are no samples. */
 export type GraphBucket = { readonly min: number; readonly max: number; readonly mean: number } | null;
 
@@ -174,6 +179,3 @@ function roundUpDecimal(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(value));
   return ([1, 1.5, 2, 3, 4, 5, 6, 8].find((factor) => value <= factor * unit) ?? 10) * unit;
 }
-
-/** `to` is the end of the last point, in epoch ms. The points start at the first data or at the start of the span. */
-export type MetricGraph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };

@@ -1,3 +1,4 @@
+/** Formats the text that commands print: tables, headings and wrapped lines. The screen uses spans.ts and table.ts. */
 import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';

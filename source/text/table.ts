@@ -1,3 +1,4 @@
+/** Lays out the screen's tables: chooses the columns that fit the width, sorts the rows, and renders each row as spans. */
 import { fitSpans, type Spans, span, spansWidth, type TextSpan } from './spans.ts';
 import { padToWidth, sanitizeText, widthOf } from './text.ts';
 import type { Style } from './theme.ts';
@@ -44,7 +45,7 @@ export const nextSortOrder = ({ column, descending }: SortableColumn, before: So
   descending: before?.column === column ? !before.descending : descending,
 });
 
-/** One table of a pane, ready to draw. Rows are rendered on demand. */
+/** One table of a pane, ready to draw. Rows are rendered on demand, for a width of `columns` characters. */
 export type TableSection = {
   readonly keys: readonly string[];
   readonly hasHeader: boolean;
@@ -68,12 +69,12 @@ export type TableSectionOptions<Row> = {
 export function createTableSection<Row>(options: TableSectionOptions<Row>): TableSection {
   const { columns, key, problemMessages: problemMessagesOf = () => null, dim = () => false, sort } = options;
   const rows = sortRows(options);
-  const plans = new Map<number, Plan<Row>>();
+  const layoutsByWidth = new Map<number, ColumnLayout<Row>>();
 
-  const planFor = (width: number): Plan<Row> => {
-    const plan = plans.get(width) ?? planColumns(columns, rows, width);
-    plans.set(width, plan);
-    return plan;
+  const layoutFor = (width: number): ColumnLayout<Row> => {
+    const layout = layoutsByWidth.get(width) ?? layOutColumns(columns, rows, width);
+    layoutsByWidth.set(width, layout);
+    return layout;
   };
 
   return {
@@ -83,7 +84,7 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
       .filter((column) => column.sort !== undefined)
       .map(({ id, title, kind }) => ({ column: id, title, descending: kind === 'figure' })),
     header: (width) =>
-      planFor(width).map(({ column, columns: room, gapBefore }) => {
+      layoutFor(width).map(({ column, width: room, gapBefore }) => {
         if (sort?.column !== column.id)
           return span(' '.repeat(gapBefore) + padToWidth(column.title, room, alignOf(column)), 'faint');
         // The sort arrow may use the gap between columns, so that a title as wide as its column is not truncated.
@@ -95,14 +96,14 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
       const row = rows[index];
       if (row === undefined) return [];
 
-      const plan = planFor(width);
+      const layout = layoutFor(width);
       const problemMessages = problemMessagesOf(row);
       const isDimmed = dim(row);
       // A row with a problem keeps only its first two identity columns. The message takes the place of the others.
       const shownColumns =
-        problemMessages === null ? plan : plan.filter(({ column }) => column.kind === 'identity').slice(0, 2);
+        problemMessages === null ? layout : layout.filter(({ column }) => column.kind === 'identity').slice(0, 2);
       const spans: TextSpan[] = [];
-      for (const { column, columns: room, gapBefore } of shownColumns) {
+      for (const { column, width: room, gapBefore } of shownColumns) {
         const cell = column.cell(row, room);
         const gap = ' '.repeat(gapBefore);
         if (isSpans(cell)) {
@@ -131,14 +132,22 @@ function chooseStyle(style: Style, isDimmed: boolean, hasProblem: boolean): Styl
 
 const alignOf = (column: Column<never>): 'left' | 'right' => (column.kind === 'identity' ? 'left' : 'right');
 
-type Plan<Row> = readonly { readonly column: Column<Row>; readonly columns: number; readonly gapBefore: number }[];
+/** The columns that are shown at one width of the table, each with its own width and the gap before it. */
+type ColumnLayout<Row> = readonly {
+  readonly column: Column<Row>;
+  readonly width: number;
+  readonly gapBefore: number;
+}[];
+
+/** A narrower table has gaps of one character instead of two. */
+const minWidthForWideGaps = 44;
 
 /** Chooses the columns that fit, their widths and the gap before each. Leftover space goes before the first metric. */
-function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): Plan<Row> {
+function layOutColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): ColumnLayout<Row> {
   const widths = new Map(all.map((column) => [column, contentWidth(column, rows, width)]));
   const totalWidth = (columns: readonly Column<Row>[], gap: number) =>
     columns.reduce((sum, column) => sum + (widths.get(column) ?? 0), 0) + gap * (columns.length - 1);
-  const gap = width >= 44 ? 2 : 1;
+  const gap = width >= minWidthForWideGaps ? 2 : 1;
 
   // Place columns by priority, empty ones last. If one does not fit, a narrower column of lower priority may still be placed.
   let chosen: readonly Column<Row>[] = [];
@@ -165,14 +174,12 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
 
   return chosen.map((column, index) => ({
     column,
-    columns: Math.min(widths.get(column) ?? column.width, width),
+    width: Math.min(widths.get(column) ?? column.width, width),
     gapBefore: (index === 0 ? 0 : gap + extraGap) + (index === firstMetricIndex ? spare : 0),
   }));
 }
 
-/**
- * Whether all cells are blank. An unsortable column, such as a chart, never counts: it would move others as it fills.
- */
+/** Whether all cells are blank. An unsortable column, such as a chart, never counts: it would move others as it fills. */
 const isEmpty = <Row>(column: Column<Row>, rows: readonly Row[]): boolean =>
   column.sort !== undefined && rows.length > 0 && rows.every((row) => textOf(column.cell(row, column.width)) === '');
 

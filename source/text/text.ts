@@ -49,6 +49,7 @@ export function shortenSimilarNames(names: readonly string[], columns: number): 
     const cutAtEnd = new Set(similar.map((name) => truncateEnd(name, columns)));
     if (cutAtEnd.size === similar.length || columns < 4) continue;
 
+    // Keep the part in which the names differ, and shorten that too if needed. Two columns stay for the shared start.
     const start = findDistinctStart(similar, half);
     const ends = shortenSimilarNames(
       similar.map((name) => name.slice(start)),
@@ -85,8 +86,10 @@ export function wrapText(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   let rest = text;
   while (widthOf(rest) > columns && columns > 1) {
+    // Take what fits: truncate to one more column, and drop the ellipsis.
     const fitting = truncateEnd(rest, columns + 1).slice(0, -1);
     const lastSpace = fitting.lastIndexOf(' ');
+    // Break inside a word if breaking at the space would leave the line mostly empty.
     const end = lastSpace > columns / 3 ? lastSpace : Math.max(1, fitting.length);
     lines.push(rest.slice(0, end).trimEnd());
     rest = rest.slice(end).trimStart();
@@ -102,6 +105,7 @@ export function sliceStyledLine(line: string, from: number, to: number): string 
   if (line === '' || to <= from) return ' '.repeat(Math.max(0, to - from));
 
   let column = 0;
+  /** Keeps the text within the range. A wide character that the range cuts in two becomes a space. */
   function keepInRange(text: string): string {
     const start = column;
     const end = start + widthOf(text);
