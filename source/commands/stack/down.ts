@@ -61,6 +61,7 @@ export async function down(options: DownOptions): Promise<number> {
 
 type Context = DownOptions & { readonly mover: LeadershipMover; readonly progress: ProgressReporter };
 
+/** Plans the removal, has it checked by the guard and confirmed by the user, and applies it. */
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
   const engine = openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer });
@@ -80,21 +81,23 @@ async function remove(context: Context, platform: Platform): Promise<void> {
     select: () => plan.containers,
   };
 
-  // Only `down DIR` and `down --service` ask and take the lock. Scripts use the other forms to clean up.
-  const isReviewed = (Boolean(context.folder) || services.length > 0) && plan.effects.length > 0;
+  // Only `down DIR` and `down --service` show the plan, ask for consent and lock the stack. Scripts use the other forms
+  // to clean up.
+  const needsReview = (Boolean(context.folder) || services.length > 0) && plan.effects.length > 0;
   if (context.dryRun) printTakeDown(context.stdout, plan);
-  else if (isReviewed) printTakeDown(stderr, plan);
+  else if (needsReview) printTakeDown(stderr, plan);
   else for (const warning of plan.warnings) progress.note(warning);
+  // The guard refuses to lose data. With `--volumes`, the user has asked for exactly that.
   if (!volumes) await assertRemovalIsSafe(removal, context);
   if (context.dryRun) return;
-  if (isReviewed && !context.yes && !context.yesRemote) {
+  if (needsReview && !context.yes && !context.yesRemote) {
     await requireConsent('Apply this plan?', context.signal);
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
     // Check again, because a server that was empty may have received data while the prompt was open.
     if (!volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
   }
 
-  const lock = isReviewed ? await lockStack(env, name) : null;
+  const lock = needsReview ? await lockStack(env, name) : null;
   await applyPlan(plan, context).finally(() => lock?.release());
 }
 

@@ -21,8 +21,9 @@ export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions
 }
 
 /**
- * A step that works through members takes one that it does not find for removed. So if a container of the stack cannot
- * be inspected, the step is applied to the others, and then fails, which keeps its entry. @throws StackError
+ * Applies one undo step. A step that acts on members assumes that a member that it cannot find has been removed, which
+ * is wrong for a container that merely cannot be inspected. In that case the step is applied to the other members, and
+ * then fails, so that its entry stays in the journal. @throws StackError
  */
 async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform): Promise<string | null> {
   const scope = entry.containers ?? entry.project;

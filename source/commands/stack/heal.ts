@@ -1,3 +1,7 @@
+/**
+ * The three ways in which a command deals with the journal: `heal`, `heal --forget`, and the automatic healing at startup.
+ * An entry is *abandoned* if its process has left it behind, and *running* if a drill or an action still owns it.
+ */
 import { StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
@@ -57,6 +61,7 @@ export async function healCommand(options: HealInvocation): Promise<number> {
       if (state !== 'done') stderr.write(`${message}\n`);
       else if (message !== null) print(message);
     }
+    // If nothing has been printed so far, say why.
     if (writes.length > 0) return 0;
 
     if (healedCount > 0) print(`nothing left to undo; removed ${formatEntryCount(healedCount)} from the journal`);
@@ -65,7 +70,7 @@ export async function healCommand(options: HealInvocation): Promise<number> {
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     stderr.write(`${error.message}\n`);
-    for (const entry of await listLeftBehind(journals)) stderr.write(`${formatForgetHint(entry)}\n`);
+    for (const entry of await listAbandoned(journals)) stderr.write(`${formatForgetHint(entry)}\n`);
     return error.kind === 'no-engine' ? 69 : 1;
   } finally {
     await Promise.all(writes);
@@ -84,14 +89,14 @@ async function limitInterruptions(
   if (project !== null) return () => true;
 
   const { running } = await listEntries(journals);
-  const work = running.filter((entry) => isEntryOnEngine(env, entry) && !isLedgerCleanupEntry(entry));
-  if (work.length === 0) return () => false;
+  const runningFaults = running.filter((entry) => isEntryOnEngine(env, entry) && !isLedgerCleanupEntry(entry));
+  if (runningFaults.length === 0) return () => false;
 
-  const own = await findOwnProject();
-  const isOneProject = new Set(work.map((entry) => entry.project)).size === 1;
+  const ownProject = await findOwnProject();
+  const isOneProject = new Set(runningFaults.map((entry) => entry.project)).size === 1;
   const mayInterrupt = (entry: JournalEntry): boolean =>
-    own === null ? isOneProject && entry.drill !== 'action' : entry.project === own;
-  for (const entry of work.filter((candidate) => !mayInterrupt(candidate))) {
+    ownProject === null ? isOneProject && entry.drill !== 'action' : entry.project === ownProject;
+  for (const entry of runningFaults.filter((candidate) => !mayInterrupt(candidate))) {
     const fact = `"${entry.what}" is left alone, because process ${entry.owner.pid} is still running it`;
     stderr.write(`${sanitizeLine(`${fact}; to undo it, run: paws-top heal --project ${entry.project}`)}\n`);
   }
@@ -106,7 +111,7 @@ export async function forgetEntry(id: string, options: JournalSelection): Promis
   const choices: string[] = [];
   for (const journal of openSelectedJournals(options)) {
     // The entries of a running drill are not offered, because it needs them to undo its faults.
-    const entries = await listLeftBehind([journal]);
+    const entries = await listAbandoned([journal]);
     choices.push(...entries.map((entry) => `${entry.id} (${entry.what})`));
     const forgotten = entries.find((entry) => entry.id === id);
     if (forgotten === undefined) continue;
@@ -126,6 +131,7 @@ export async function forgetEntry(id: string, options: JournalSelection): Promis
 export async function healFaultsAtStartup(
   options: HealCommandOptions & {
     readonly heal: boolean;
+    /** Whether to run the cleanups too, such as ending a console that was left open. Defaults to `heal`. */
     readonly cleansUp?: boolean;
     readonly print: (line: string) => void;
   },
@@ -146,12 +152,13 @@ export async function healFaultsAtStartup(
   } catch (error) {
     for (const line of toProblem(error).message.split('\n')) print(line);
   }
-  return listLeftBehind(journals);
+  return listAbandoned(journals);
 }
 
 /**
  * Whether to run a cleanup at startup. One that has failed before is skipped, so that it does not delay every start. A
- * console that `mayFinish` is only checked, which changes nothing, so it is due even without `mayChange`.
+ * console with `mayFinish`, such as a migration, is never ended. Its cleanup only checks whether it still runs, and so
+ * is due even without `mayChange`.
  */
 function isDueAtStartup(entry: JournalEntry, env: NodeJS.ProcessEnv, mayChange: boolean): boolean {
   if (!isEntryOnEngine(env, entry)) return false;
@@ -160,7 +167,7 @@ function isDueAtStartup(entry: JournalEntry, env: NodeJS.ProcessEnv, mayChange: 
   return mayChange && entry.failure === undefined;
 }
 
-const listLeftBehind = async (journals: readonly Journal[]): Promise<readonly JournalEntry[]> =>
+const listAbandoned = async (journals: readonly Journal[]): Promise<readonly JournalEntry[]> =>
   (await listEntries(journals)).abandoned;
 
 async function listEntries(journals: readonly Journal[]): Promise<Record<'abandoned' | 'running', JournalEntry[]>> {

@@ -38,8 +38,10 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
       throw new StackError('precondition.cannot-write-file', `cannot write ${path}`, { cause });
     });
     // Mark the file as trusted. Only `selection` needs that, since nothing else in it points outside the containers.
-    if (selection !== '')
-      await remember(toAnswer(createFileQuestion(parseProjectFile(selection, path, env), env), true), env);
+    if (selection !== '') {
+      const question = createFileQuestion(parseProjectFile(selection, path, env), env);
+      await remember(toAnswer(question, true), env);
+    }
     await stdout.write(`${path}\n`);
     return 0;
   } finally {

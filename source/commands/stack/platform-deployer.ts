@@ -1,4 +1,4 @@
-/** `up` and `down` on a platform that deploys the included stack by itself. */
+/** `up` and `down` on a platform that deploys the included stack by itself, which at present means Kubernetes. */
 
 import { openSync } from 'node:fs';
 import process from 'node:process';
@@ -31,6 +31,7 @@ type Context = {
 
 const healthTimeoutMs = 180_000;
 
+/** Connects, calls `run` with progress output, and returns the exit code. */
 async function withDeployer(options: Options, run: (context: Context) => Promise<void>): Promise<number> {
   const { host, env, stderr, color, signal = new AbortController().signal } = options;
   const platform = await connectPlatform({ host, env });
@@ -59,6 +60,7 @@ export async function up(options: UpOptions): Promise<number> {
     progress.step('health');
 
     const project = options.project ?? '';
+    // Diagnoses the stack from time to time, and throws if waiting cannot make it healthy.
     const assertNoLastingCause = scheduleDiagnoses(() =>
       diagnoseProject(project, options.openDependencies, 'orchestrator'),
     );

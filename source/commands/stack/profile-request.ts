@@ -35,8 +35,9 @@ export function parseProfileRequest(
 }
 
 /**
- * Selects this folder's Compose project, with the same checks as `up .`. It is not selected if it lacks the named
- * profile, or if it is down while the included stack exists and has that profile. @throws StackError
+ * Returns the context with `--project` set to this folder's Compose project, after the same checks as `up .`. The
+ * context is returned unchanged if that project lacks the named profile, or if it is down while the included stack
+ * exists and has that profile. @throws StackError
  */
 export async function preferFolderProject(context: CommandDependencies): Promise<CommandDependencies> {
   const { flags, args, env } = context;
@@ -48,13 +49,14 @@ export async function preferFolderProject(context: CommandDependencies): Promise
   if (found === null) return context;
 
   const isDown = found.start?.state !== 'running';
-  const hasStandIn =
+  const prefersIncludedStack =
     isDown && args.some((name) => includedProfiles.includes(name)) && all.some(({ origin }) => origin.isShipped);
-  const own = await findComposeProject({ project: found.name, folder, containers: all, env }).catch(
+  const folderProject = await findComposeProject({ project: found.name, folder, containers: all, env }).catch(
     fallbackOnStackError(null),
   );
-  const isDefinedHere = own === null || args.every((name) => listComposeProfiles(own.file).includes(name));
-  if (hasStandIn || !isDefinedHere) return context;
+  const isDefinedHere =
+    folderProject === null || args.every((name) => listComposeProfiles(folderProject.file).includes(name));
+  if (prefersIncludedStack || !isDefinedHere) return context;
 
   const project = await selectProjectName({ project: null, composeFile: null, folder, env }, all);
   return { ...context, flags: { ...flags, project } };

@@ -46,6 +46,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
         return { ...unguarded, plan: await guardProfilePlan(unguarded, dependencies, flags.allowDataLoss) };
       });
 
+    /** Asks the open questions about the services that would start, and plans again with the answers. */
     async function askQuestions(proposed: PreparedProfileChange): Promise<PreparedProfileChange> {
       if (proposed.start === null || flags.yes || flags.dryRun || !hasTerminal()) return proposed;
       const answered = await askPlanQuestions(proposed.start, { stderr: context.stderr, signal });
@@ -53,6 +54,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
     }
 
     const change = await askQuestions(await makePlan());
+    // `dialog` and `isExpected` are taken out, because they are no part of the printed plan.
     const { dialog: _, isExpected = false, ...plan } = change.plan;
     // `missing` lists the blockers. Outside a dry run, they are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
@@ -75,12 +77,14 @@ type PlanMaker = (answers?: Answers) => Promise<PreparedProfileChange>;
 type ProfileChangeContext = CommandDependencies &
   PreparedProfileChange & {
     readonly dependencies: ActionDependencies;
+    /** The plan only starts what the user has named. */
     readonly isExpected: boolean;
     readonly makePlan: PlanMaker;
     readonly signal: AbortSignal;
   };
 type StepTiming = Pick<ProfileChangeStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
 
+/** Has the plan confirmed, checks that it is still current, and runs it step by step. Returns the exit code. */
 async function applyProfileChange(context: ProfileChangeContext): Promise<number> {
   const { flags, plan, stdout, stderr, signal } = context;
   const timings: StepTiming[] = [];
@@ -131,6 +135,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   };
 
   const hint = `run \`${formatCommandLine(context)}\` again to continue`;
+  // What a failure leaves behind. It is replaced if the change is reverted.
   let outcome = `the change is incomplete; ${hint}`;
   try {
     await runProfileChange({
@@ -175,9 +180,8 @@ export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): stri
   const unchanged = plan.to === '' ? 'no profile is active' : `profile ${plan.to} is already active`;
   const heading = isAlreadyActive ? `${unchanged}: nothing to do` : `${before} → ${after}`;
   const bullet = (text: string) => wrapWithHangingIndent('  - ', text, width);
-  const effects = [...plan.effects, formatMemory(plan.memory), ...(plan.changesMembers ? plan.unknown : [])].filter(
-    (text) => text !== '',
-  );
+  const unpredictableEffects = plan.changesMembers ? plan.unknown : [];
+  const effects = [...plan.effects, formatMemory(plan.memory), ...unpredictableEffects].filter((text) => text !== '');
   const lines = [heading, ...effects.flatMap(bullet)];
 
   const steps: string[] = [];

@@ -22,6 +22,7 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
 
   const formatStepLine = (mark: string, name: string, text: string, tookMs: number) => {
     const time = formatStepDuration(tookMs);
+    // The mark and two spaces take 3 columns, and one more space comes before the time.
     const room = width() - nameWidth - 3 - time.length - 1;
     return `${mark} ${name.padEnd(nameWidth)} ${truncate(text, room).padEnd(room)} ${paint('dim', time)}`;
   };
@@ -63,6 +64,7 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
     if (step === null) return;
     const { name, since, rows } = step;
     step = null;
+    // A failed step keeps its rows on the screen.
     const kept = tone === 'bad' ? formatGrid(rows) : [];
     draw([formatStepLine(paint(tone, glyphs[tone]), name, text, now() - since), ...kept]);
   };

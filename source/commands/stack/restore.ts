@@ -57,6 +57,7 @@ const toSettings = ({ flags }: CommandDependencies): RestoreSettings => ({
   isVerifyOnly: flags.verify,
 });
 
+/** paws-top does not restore into a server that it knows only by address. Returns the error that says so, or else null. */
 async function findAddressRefusal(
   command: CommandDependencies,
   dependencies: ActionDependencies,
@@ -79,7 +80,7 @@ async function peekAtAddressRefusal(command: CommandDependencies, request: Resto
 
 type PlannedRestore = { readonly action: Action; readonly context: ActionContext; readonly preview: ActionPreview };
 
-/** Only reads. @throws StackError if the file cannot be restored now */
+/** Previews the restore, which changes nothing. @throws StackError if the file cannot be restored now */
 async function planRestore(
   command: CommandDependencies,
   dependencies: ActionDependencies,

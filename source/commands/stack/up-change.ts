@@ -1,4 +1,7 @@
-/** Plans, confirms and applies the change that `up` asks for, once its project is known. */
+/**
+ * Plans, confirms and applies the change that `up` asks for, once its project is known. `startProfile` starts a named
+ * profile, as for the included stack. `startProject` starts the user's project, or some of its services.
+ */
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
 import { isHarmlessStart, withoutRoutineJobs } from '../../actions/project/consent.ts';
@@ -41,6 +44,7 @@ type Context = Omit<UpOptions, 'project'> &
     readonly containers: readonly ContainerDetails[];
   };
 
+/** Translates the flags of `up` into a request for the planner. */
 async function readRequestFlags(context: Context): Promise<Partial<ProjectRequest>> {
   const { build = false, noCache = false, renewAnonVolumes = false, runJobs = false, pull, files } = context;
   return {
@@ -58,10 +62,11 @@ async function readRequestFlags(context: Context): Promise<Partial<ProjectReques
   };
 }
 
-/** These forms of `up` are used by scripts, so they need no `--yes`, and run even while a drill holds the lock. */
+/** Scripts use `--compose-file` and the included stack, so these need no `--yes`, and run even if the stack is locked. */
 const isScripted = ({ composeFile, project }: Context): boolean => composeFile !== null || project.isShipped;
 const mayAsk = (context: Context): boolean => !context.yes && !context.dryRun && !isScripted(context);
 
+/** Locks the stack against other changes and drills. Returns the function that releases the lock. */
 async function lock(context: Context): Promise<() => Promise<void>> {
   try {
     const { release } = await lockStack(context.env, context.project.name);
@@ -75,29 +80,37 @@ async function lock(context: Context): Promise<() => Promise<void>> {
 
 /** Prints the plan, has it checked and confirmed, and returns what was confirmed. @throws StackError */
 async function review(context: Context, proposed: PreparedChange): Promise<PreparedChange> {
-  const canAsk = mayAsk(context) && hasTerminal();
-  const change = canAsk ? await askPlanQuestions(proposed, context) : proposed;
+  const asksOnTerminal = mayAsk(context) && hasTerminal();
+  const change = asksOnTerminal ? await askPlanQuestions(proposed, context) : proposed;
   const { plan, facts } = change;
   const effects = await describeStart(change);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  const remarks = listRemarks(await assertChangeIsSafe(change, context));
-  // With `--compose-file`, a notice means that the file takes over another folder's project.
+  const guardRemarks = listRemarks(await assertChangeIsSafe(change, context));
+  // `notices` are warnings about the choice of Compose files. With `--compose-file`, a notice means that the file takes
+  // over another folder's project.
   const isTakeover = context.composeFile !== null && facts.notices.length > 0;
   if (isTakeover && hasTerminal() && !context.yes && !context.dryRun)
     await requireConsent('Apply this plan?', context.signal);
   if (!mayAsk(context)) return change;
 
+  // On a terminal, even a harmless start needs consent if it creates the project from files that have a notice, or if
+  // another project has services of the same names on its network.
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
-  const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
-  const isSurprising = hasDoubtfulFiles || (canAsk && plan.sharesNetwork === true);
+  const hasDoubtfulFiles = asksOnTerminal && isDown && facts.notices.length > 0;
+  const isSurprising = hasDoubtfulFiles || (asksOnTerminal && plan.sharesNetwork === true);
+  // Any other harmless start that removes no container (`departures`) goes ahead unasked. The user has then not agreed
+  // to `possibleChanges`, which would follow from a new image, so they are left out of the confirmed plan.
   if (isHarmlessStart(change) && plan.departures.length === 0 && !isSurprising)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
   // On a terminal, a rebuild that the user asked for needs no confirmation. Without a terminal, it needs --yes.
   const isExpected =
-    canAsk && !isSurprising && plan.departures.length + remarks.length === 0 && (await isOnlyRebuild(change));
+    asksOnTerminal &&
+    !isSurprising &&
+    plan.departures.length + guardRemarks.length === 0 &&
+    (await isOnlyRebuild(change));
   if (!isExpected) await requireConsent('Apply this plan?', context.signal);
   return change;
 }
@@ -112,8 +125,8 @@ async function isOnlyRebuild(change: PreparedChange): Promise<boolean> {
     outcome === 'runs' &&
     differences.every((difference) => difference.kind === 'newer-image');
   const changes = withoutRoutineJobs(change, [...plan.changes, ...plan.possibleChanges]);
-  const isPlain = request.builds === true && plan.losses.length === 0 && changes.every(isNewImage);
-  return isPlain && (await describeInterruptions(change)).length === 0;
+  const onlyReplacesImages = request.builds === true && plan.losses.length === 0 && changes.every(isNewImage);
+  return onlyReplacesImages && (await describeInterruptions(change)).length === 0;
 }
 
 /** Like `review`, but ends the progress step first, because its redrawing would erase the question. */
@@ -154,6 +167,7 @@ export async function startProject(context: Context): Promise<void> {
   await checkAddedServices(context, change);
 
   progress.step('start');
+  // For a whole project, `up --compose-file` ends by waiting for a healthy verdict. `wait` then awaits only the jobs.
   const promisesVerdict = context.composeFile !== null && request.services === null;
   const waitOptions = { ...context, progress: { note: progress.note, detail: progress.detail, signal } };
   async function wait(applied: AppliedChange): Promise<void> {
@@ -207,6 +221,7 @@ async function waitForVerdict(context: Context, change: PreparedChange): Promise
   await waitForStack({ ...context, services, request: change.request });
 }
 
+/** Prints the closing line, unless only some services were started. */
 async function printResult(context: Context, change: PreparedChange): Promise<void> {
   const { facts, request } = change;
   if (request.services !== null) return;

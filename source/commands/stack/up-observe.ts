@@ -1,3 +1,7 @@
+/**
+ * The second part of `up --observe`: starts Prometheus, the exporters and Grafana as a Compose project of their own, and
+ * a `paws-top metrics` process on this machine for Prometheus to scrape.
+ */
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -50,6 +54,7 @@ export async function startObservability(context: UpContext): Promise<void> {
   progress.step('start');
   const startOptions = { project: project.name, signal, onDetail: progress.detail };
   if (hasGrafana) {
+    // Create Grafana's container without starting it, so that its files can be copied in first.
     await startComposeContainers(compose, ['up', '--no-start', '--no-build', 'grafana'], startOptions);
     await copyGrafanaFiles(compose, project.folder, signal);
   }

@@ -36,22 +36,23 @@ import { startProfile, startProject } from './up-change.ts';
  */
 export async function up(options: UpOptions): Promise<number> {
   const { stderr, env, folder = null } = options;
-  // Guess the project before connecting. It is `known` only for the included stack and for `--compose-file`. In the
-  // other cases, only the engine can tell which project a name or a folder means.
-  const presumed = folder === null ? await loadGivenProject(options) : null;
-  const known = meansIncludedStack(options) || options.composeFile !== null ? presumed : null;
-  if (known !== null) checkFlags(known, options);
-  if (presumed !== null) announceProject(stderr, presumed.name);
+  // Guess the project before connecting. The guess is certain only for the included stack and for `--compose-file`. In
+  // the other cases, only the engine can tell which project a name or a folder means.
+  const guessedProject = folder === null ? await loadGivenProject(options) : null;
+  const certainProject = meansIncludedStack(options) || options.composeFile !== null ? guessedProject : null;
+  if (certainProject !== null) checkFlags(certainProject, options);
+  if (guessedProject !== null) announceProject(stderr, guessedProject.name);
   stderr.write(await suggestFolder('up', options));
 
   const progress = createProgressReporter({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let setup: ComposeEngine | null = null;
   const connect = options.connect ?? connectPlatform;
-  const installer = await openEngineInstaller({ ...options, project: presumed, progress, connect });
+  const installer = await openEngineInstaller({ ...options, project: guessedProject, progress, connect });
   const interruptHint = `any containers already started will keep running; run ${folder === null ? '`paws-top up`' : 'the command'} again to continue`;
-  const withoutFile = folder ? 'folder' : 'labels';
-  const files = options.composeFile === null ? withoutFile : 'given';
+  // Where the Compose files of existing containers come from; see `FileChoice`.
+  const defaultFileChoice = folder ? 'folder' : 'labels';
+  const files = options.composeFile === null ? defaultFileChoice : 'given';
 
   const watches = options.watch === true && !options.dryRun;
   let startedProject = '';
@@ -66,19 +67,19 @@ export async function up(options: UpOptions): Promise<number> {
     const { platform } = setup;
     const listed = await retryOnce(() => listAllContainersOn(platform));
     const name = await selectProjectName(options, listed);
-    const { containers, platform: reader } = await requireDetails(platform, listed, name, options);
-    const { omitted = [] } = reader;
-    setup = { ...setup, platform: reader };
-    if (presumed === null) announceProject(stderr, name);
+    const { containers, platform: checkedPlatform } = await requireDetails(platform, listed, name, options);
+    const { omitted = [] } = checkedPlatform;
+    setup = { ...setup, platform: checkedPlatform };
+    if (guessedProject === null) announceProject(stderr, name);
     // On a Docker engine, only Swarm tasks are replaceable.
     if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
       throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
 
     const query = { project: name, folder, composeFile: options.composeFile, env, mayFetch: true };
-    const found = known?.isShipped
-      ? known
+    const found = certainProject?.isShipped
+      ? certainProject
       : await findComposeProject({ ...query, containers: [...containers, ...omitted] });
-    const project = found.isShipped ? (presumed ?? found) : found;
+    const project = found.isShipped ? (guessedProject ?? found) : found;
     checkFlags(project, options);
     if (watches) await assertNoOtherWatch(project.name, env);
     const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
@@ -88,7 +89,8 @@ export async function up(options: UpOptions): Promise<number> {
     startedProject = project.name;
     return 0;
   }).finally(async () => {
-    if (!options.signal?.aborted) await installer.cleanUp(); // after an interrupt, the next run deletes the root filesystem
+    // Remove the files of an image build that the installer began. After an interrupt, the next run removes them.
+    if (!options.signal?.aborted) await installer.cleanUp();
     setup?.platform.close();
   });
   if (code !== 0 || !watches) return code;
@@ -98,7 +100,10 @@ export async function up(options: UpOptions): Promise<number> {
   return watchInForeground({ ...options, project: startedProject, services, connect: () => connect(options) });
 }
 
-/** With `--allow-data-loss`, the returned platform leaves out the containers that cannot be inspected. */
+/**
+ * Returns the containers' details, and fails if one of the project's cannot be inspected. With `--allow-data-loss`, it
+ * instead returns a platform that leaves such containers out, and lists them in `omitted`.
+ */
 async function requireDetails(
   platform: ComposeEngine['platform'],
   listed: readonly ListedContainer[],

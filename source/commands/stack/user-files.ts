@@ -1,3 +1,4 @@
+/** Checks and applies the user's files at startup: `--compose-file`, `--vars-file`, `--config` and `.env`. */
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import process from 'node:process';
@@ -28,8 +29,8 @@ export function applyComposeFlags(
       sanitizeLine(`cannot use ${unusable} for --vars-file: it does not exist, or is not a regular file`),
     );
   // Reject a missing file, or its folder's name would select a project. Commands that load it report this themselves.
-  const namesProject = project === undefined && command !== 'heal' && !changesStack.includes(command);
-  if (namesProject && composeFile !== undefined && !isRegularFile(composeFile))
+  const takesProjectFromFile = project === undefined && command !== 'heal' && !changesStack.includes(command);
+  if (takesProjectFromFile && composeFile !== undefined && !isRegularFile(composeFile))
     throw new StackError(
       'usage.no-compose-file',
       sanitizeLine(`cannot use ${composeFile} for --compose-file: it does not exist, or is not a regular file`),
