@@ -37,11 +37,14 @@ export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly 
   const { app, appCommand, appWrite, appRead, appReadWithin: within, appHeader } = flags;
   const { appMethod: method, appBody: body, appStatus: status, appText: text } = flags;
   const headers = appHeader.length === 0 ? undefined : Object.fromEntries(appHeader.map(parseHeader));
+  // The options of the health checks in `--app`.
   const checkOptions = isUrl(appWrite) ? { status, text } : { method, body, status, text };
   const hasUrl = app.length > 0 || isUrl(appWrite) || isUrl(appRead);
-  const httpOptions = appWrite === undefined ? checkOptions : { ...checkOptions, text: undefined };
-  const hasCheckOptions = Object.values(httpOptions).some((value) => value !== undefined);
-  if ((hasCheckOptions && app.length === 0 && !isUrl(appWrite)) || (headers && !hasUrl))
+  // The text needs no URL if `--app-write` is given, because a command's output can be checked for it too.
+  const httpOnlyOptions = appWrite === undefined ? checkOptions : { ...checkOptions, text: undefined };
+  const hasHttpOnlyOptions = Object.values(httpOnlyOptions).some((value) => value !== undefined);
+  const hasOptionsWithoutUrl = hasHttpOnlyOptions && app.length === 0 && !isUrl(appWrite);
+  if (hasOptionsWithoutUrl || (headers && !hasUrl))
     fail(
       'a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text; a command takes its own options',
     );

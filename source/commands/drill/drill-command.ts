@@ -88,6 +88,8 @@ async function runAndPrintDrills(options: CommandDependencies): Promise<number> 
   let outcome: DrillRunResults;
 
   try {
+    // The file is resolved twice: here without a stack, only to learn what it targets, and later with the stack that
+    // was opened for those targets, which may know them by other names (`aliases`).
     const steps = file?.().steps ?? [{ kind: 'drill', drill: args[0] ?? '', limits: {} }];
     target = await openTarget(options, listSubjects(steps), signal);
     const { project, monitor, aliases } = target;
@@ -131,8 +133,8 @@ async function runAndPrintDrills(options: CommandDependencies): Promise<number> 
   }
 
   // No fault is left to undo, so let Ctrl+C end the command even if writing to stdout blocks.
-  const gaveUp = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);
-  return Promise.race([printDrillResults(outcome, flags, stdout), gaveUp.then(() => shellExitCodes.interrupted)]);
+  const stopWaiting = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);
+  return Promise.race([printDrillResults(outcome, flags, stdout), stopWaiting.then(() => shellExitCodes.interrupted)]);
 }
 
 /** These errors keep their own exit code. Any other, such as a request that the engine rejects, exits as `not-run`. */

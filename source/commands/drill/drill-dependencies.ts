@@ -20,6 +20,7 @@ export function createDrillControllerDependencies(options: ScreenDrillOptions): 
   return {
     ...createScopedDrills(options),
     apps,
+    // Tells how long a failed leader's lease in etcd has left.
     lease: createLeaseWatch(async () => {
       const access = await discoverMembers();
       const facts = await Promise.all(
@@ -27,6 +28,7 @@ export function createDrillControllerDependencies(options: ScreenDrillOptions): 
       );
       return facts.find((found) => found?.leaseLeftMs != null)?.leaseLeftMs ?? null;
     }),
+    /** Returns, for each system, a sentence that compares this run's downtime with that of earlier runs. */
     async compare(report) {
       // Ignore an unreadable state directory. The drill has already reported it when it tried to save its report.
       const history = await readDrillHistory(env, project, report.drill, maxComparedRuns).catch(

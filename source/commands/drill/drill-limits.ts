@@ -17,6 +17,7 @@ export function parseDrillLimits({ maxDowntime, maxLost }: Flags, drill: Drill, 
     const general = targets.findLast(({ system }) => system === null);
     for (const subject of subjects) {
       const named = targets.findLast(({ system }) => system === subject);
+      // A proxy gets only a limit that names it.
       const target = named ?? (proxyWriteSupportOf(subject) === null ? general : undefined);
       if (target !== undefined) limits[subject] = { ...limits[subject], ...target.limits };
     }

@@ -102,6 +102,7 @@ const toListedDrill = (drill: Drill, reasons: readonly DrillReason[]): ListedDri
 
 type Row = Pick<Drill, 'id' | 'does'>;
 
+/** The two names that `drill` accepts besides the ids of single drills. */
 const collections: readonly Row[] = [
   { id: 'random', does: 'Runs random drills that the stack can tolerate (see --steps and --seed).' },
   { id: 'suite', does: 'Runs every drill that applies to the stack, and prints one scorecard.' },

@@ -1,3 +1,4 @@
+/** Prints the results of `drill`, `measure` and `rehearse` in the requested format, and chooses the exit code. */
 import { writeFile } from 'node:fs/promises';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { reasonCodes, reasonTexts } from '../../drills/judge/reasons.ts';
@@ -52,6 +53,7 @@ export async function printDrillResults(outcome: DrillRunResults, flags: Flags, 
   );
 
   const [firstRun] = runs;
+  // In the JSON output, the failures of the sequence itself are called `broken`.
   const failureFields = { broken: reasonTexts(stepFailures), brokenCodes: reasonCodes(stepFailures) };
   const combined = { ...combineRuns(name, runs, problems), ...(stepFailures.length === 0 ? {} : failureFields) };
   const { verdict } = combined.summary;

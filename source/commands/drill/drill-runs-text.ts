@@ -1,3 +1,4 @@
+/** Formats several runs of one drill: the summary of `drill --repeat`, and the saved runs of `drill --history`. */
 import { formatAppRecovery, isAppFailing } from '../../application/app-result.ts';
 import * as format from '../../base/format.ts';
 import { median } from '../../base/median.ts';
@@ -43,6 +44,7 @@ function formatSystemSummary(summary: SystemSummary, runCount: number, opts: Tex
   const rows: Cell[][] = [];
   for (const [metric, name] of drillMetricLabels) {
     const spread = summary[metric];
+    // The time with two primaries gets a row only if there ever were two.
     if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) continue;
 
     const formatValue = metric === 'lost' ? format.formatCount : formatDrillDuration;

@@ -1,3 +1,4 @@
+/** Formats one drill for the terminal: its plan before it runs, and its report afterwards. */
 import { formatRemedies } from '../../application/app-result.ts';
 import * as format from '../../base/format.ts';
 import { overloadNotes } from '../../drills/observe/host-load.ts';
@@ -99,6 +100,7 @@ function headLines(report: DrillReport, isMeasurement: boolean, opts: TextOption
   const when = injectedAt === null ? `not injected` : `injected ${formatUtcTime(injectedAt)}`;
   const why = explainVerdict(report);
   const facts = [...listAppFacts(report), ...(isMeasurement ? [] : listSystemFacts(report))];
+  // Only a measurement has the field `command`. The user causes its failover, which leaves paws-top nothing to heal.
   const hasInjectedFault = injectedAt !== null && report.command === undefined;
   const healedText = healed ? 'yes' : 'NO: run paws-top heal';
 

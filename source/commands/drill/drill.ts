@@ -1,3 +1,7 @@
+/**
+ * Turns what `drill` was asked to run (one drill, a drill file, `suite` or `random`) into a sequence of steps, and runs
+ * them. The user confirms once for the whole sequence.
+ */
 import { describeCheckedApp, redactedAppName } from '../../application/app.ts';
 import type { WorkloadSettings } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
@@ -42,6 +46,7 @@ export type RunDrillsOptions = PlanningSession & {
   readonly confirm: TerminalPrompt;
 };
 
+/** How long a later drill of a sequence waits for the stack to be ready again. */
 const nextDrillTimeoutMs = 120_000;
 
 /** Runs the drills that the command line selects, one by one. @throws StackError `usage` if it selects none */
@@ -254,7 +259,8 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
 export function createProgressPrinter(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {
   let printedStep = '';
   // Track entries by text, not by index: the timeline is sorted by time, and late entries are inserted in the middle.
-  const printed = new Map<string, number>();
+  // The same text can occur several times, so count how often it has been printed.
+  const printedCounts = new Map<string, number>();
   return (progress) => {
     // Each part of the preparation is printed, because building an image can take a minute.
     const step = progress.stage === 'preparing' ? progress.waitsFor : progress.stage;
@@ -267,9 +273,9 @@ export function createProgressPrinter(stderr: { write(text: string): unknown }):
       const entry = `${source}: ${text}`;
       const times = (occurrences.get(entry) ?? 0) + 1;
       occurrences.set(entry, times);
-      if (times <= (printed.get(entry) ?? 0)) continue;
+      if (times <= (printedCounts.get(entry) ?? 0)) continue;
 
-      printed.set(entry, times);
+      printedCounts.set(entry, times);
       const sign = atMs >= 0 ? '+' : '';
       const offset = progress.injectedAt === null ? '' : `${sign}${formatDrillDuration(atMs)} `;
       stderr.write(`  ${offset}${entry}\n`);

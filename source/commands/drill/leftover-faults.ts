@@ -10,6 +10,7 @@ export async function healLeftoverFaults(
   isHeadless: boolean,
   log: (line: string) => void,
 ): Promise<readonly JournalEntry[]> {
+  // Cleanups, such as ending a console that was left open, also run for the screen, which asks only about faults.
   const cleansUp = flags.heal && !flags.readOnly;
   const heal = isHeadless && cleansUp;
   const project = flags.project ?? null;

@@ -1,4 +1,7 @@
-/** Plain (`docker run`) containers have no project, so a drill on the screen covers only those linked to its target. */
+/**
+ * Plans and runs the screen's drills, each within its own *scope*. Plain (`docker run`) containers have no project that
+ * groups them, so the scope of a drill on one of them is only the containers that are linked to its target.
+ */
 
 import type { DrillControllerDependencies } from '../../drills/controller.ts';
 import { narrowFacts } from '../../drills/plan/facts.ts';
@@ -27,6 +30,7 @@ export function createScopedDrills(
   const chooseScopeOf = (drill: Drill, state: StackState): StackScope =>
     chooseScope(state, listSubjects([{ kind: 'drill', drill, limits: {} }]), cluster ?? undefined);
 
+  /** Plans the drills that the menu offers for the selected member. */
   function planMenu(state: StackState, member: string | undefined): readonly DrillPlan[] {
     const running = narrowStateToSubjects(state, listSubjects([]));
     return listDrillsStartingAt(member, running).map((drill) => {
@@ -35,6 +39,7 @@ export function createScopedDrills(
     });
   }
 
+  /** Returns the shared runner with its options, or a new one if the drill's scope is only some plain containers. */
   function selectRunner({ drill }: DrillPlan) {
     const state = stackState();
     const scope = state && chooseScopeOf(drill, state);

@@ -1,4 +1,7 @@
-/** `drill suite`: runs every drill that applies, and prints one scorecard. */
+/**
+ * The command-line side of `drill suite`, which runs every drill that applies: reads its baseline, announces its plan
+ * and formats its scorecard. The parser of `--max-downtime` and `--max-lost` also serves `drill ID` and `measure`.
+ */
 
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { isUnknownRecord } from '../../base/fields.ts';
@@ -47,7 +50,10 @@ export async function prepareSuite(
   return planned;
 }
 
-/** Parses `--max-downtime` and `--max-lost`. Each is a comma-separated list of `VALUE` or `SYSTEM=VALUE`. */
+/**
+ * Parses `--max-downtime` and `--max-lost`. Each is a comma-separated list of `VALUE` or `SYSTEM=VALUE`. A *target* is
+ * one such entry here, and not the target of a fault. `scope` names the owner of `systems` in an error.
+ */
 export function parseTargets(
   { maxDowntime, maxLost }: Pick<Flags, 'maxDowntime' | 'maxLost'>,
   systems: readonly string[],

@@ -39,8 +39,8 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
   const { flags, env, stdout } = dependencies;
   if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
 
-  // Database addresses from the command line arrive joined in `flags.host`. Without any, the discovered stack is
-  // measured, and `label` is null.
+  // Database addresses from the command line arrive joined in `flags.host`, and their `label` takes the place of a
+  // project's name. Without any address, the discovered stack is measured, and `label` is null.
   const addresses = flags.host?.startsWith(startAddressPrefix) ? flags.host.split(startAddressSeparator) : [];
   const label = addresses.length === 0 ? null : labelAddresses(addresses, env);
   if (flags.history) {
@@ -59,7 +59,9 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
 
   const monitor = await dependencies.openDrillMonitor();
   try {
-    const target = await runUntilAborted(signal, () => openTarget(dependencies, addresses, label, monitor, signal));
+    const target = await runUntilAborted(signal, () =>
+      connectToMeasured(dependencies, addresses, label, monitor, signal),
+    );
     if (label === null) {
       announceProject(dependencies.stderr, target.context.project);
       await warnIfOtherProject(dependencies, target.context.project);
@@ -98,7 +100,7 @@ function parseSettleMs({ settle, timeout }: Flags): number {
 }
 
 /** Connects to the databases to measure. The monitor is kept only if it finds their cluster. @throws StackError */
-async function openTarget(
+async function connectToMeasured(
   { flags, env }: CommandDependencies,
   addresses: readonly string[],
   label: string | null,
@@ -110,9 +112,9 @@ async function openTarget(
   const platform = await connectPlatform({ host, env });
 
   async function discoverMembers() {
-    const stack = await runStackDiscovery(platform, await listForStack(platform, label ? null : project), {
-      project: label ? null : project,
-    });
+    // A label is not the name of a project that the platform knows.
+    const stackName = label ? null : project;
+    const stack = await runStackDiscovery(platform, await listForStack(platform, stackName), { project: stackName });
     return filterConnectionsByCluster(flags.cluster ?? null, listClientConnections(stack), monitor.latest());
   }
 
@@ -164,6 +166,7 @@ const isSafeToRepeat = ({ systems, codes = [] }: DrillReport): boolean =>
   systems.every(({ availability }) => availability?.ending !== 'unknown') &&
   !codes.some((code) => ['drill.command-failed', 'drill.not-settled', 'drill.too-many-writes'].includes(code));
 
+/** Measures up to `--repeat` times, and saves each report. It stops early after a run that is not safe to repeat. */
 async function repeatMeasurement(
   { flags, args, env, program, stdout, stderr, color }: CommandDependencies,
   options: Pick<MeasurementOptions, 'context' | 'openRoutes' | 'monitor' | 'settleMs' | 'apps' | 'workload' | 'signal'>,
