@@ -3,7 +3,6 @@ import { createReplicaNamer } from '../../base/replicas.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
 import { containerEventSourceOf, type Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
-
 import { describeExitCode, engineEventToChangeEvent, exitEventCode } from '../../stack/container-differences.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 
@@ -68,6 +67,7 @@ function labelStackEvents(engineEvents: readonly ContainerEvent[], snapshot: Sna
   }));
 }
 
+/** Describes the engine's events, and leaves out the network events that add nothing. */
 function describeLoggedEvents(
   labelled: readonly LabelledEvent[],
   findInitiator: InitiatorFinder,
@@ -141,6 +141,7 @@ function toEventInput(label: string, at: number, description: Description, by: s
   return { at, source: 'docker', subject: label, ...description, text, ...(by === undefined ? {} : { by }) };
 }
 
+/** Undefined if the container has been removed. */
 type ExistingContainer = Snapshot['containers'][number] | undefined;
 
 const findExistingContainer = ({ containerId, name }: ContainerEvent, { containers }: Snapshot): ExistingContainer =>
@@ -162,11 +163,11 @@ function describeEngineEvent(event: ContainerEvent, label: string, existing: Exi
   const name = withoutHostSuffix(event.name);
   const container = { ...runningDefaults, id: event.containerId, name, service: label, project };
   const live = engineEventToChangeEvent(network === undefined ? container : { ...container, network }, event);
-  // `live` is null for an event that the timeline omits. Its text begins with the label, which `toEventInput` adds
-  // back.
+  // `live` is null for an event that the timeline omits. Remove the label from its text, as `toEventInput` adds that.
   return live && { level: live.level, code: live.code, text: live.text.slice(label.length + 1) };
 }
 
+/** The container's state at the time of a past event is unknown, so it is described as if it had been running. */
 const runningDefaults = {
   role: null,
   state: 'running',

@@ -117,8 +117,7 @@ function createIncrementalFormatter(format: EventFormat): (view: TimelineView) =
     lastId = Math.max(lastId, events.at(-1)?.id ?? 0);
     if (incidents === previousIncidents) return lines;
 
-    // Stopping a project removes its open incidents from the list. Print an end for them, since their start was
-    // printed.
+    // Stopping a project removes its open incidents from the list. Their start was printed, so print an end too.
     const withdrawn = (previousIncidents ?? [])
       .filter(({ id, to }) => to === null && !incidents.some((incident) => incident.id === id))
       .map(

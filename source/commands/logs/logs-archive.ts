@@ -44,10 +44,11 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
   const sourceNumbers: number[] = [];
   let isPaused = false;
 
+  /** Archives a line that is not archived yet. If the writer has no room left, pauses all sources until it has written. */
   function sink(line: LogLine): void {
     const number = sourceNumbers[line.source];
     const source = number === undefined ? null : sources.get(number);
-    if (source === null || number === undefined || archiveEnds.get(source.container)?.has(line)) return;
+    if (source === null || number === undefined || archiveEnds.get(source.container)?.isArchived(line)) return;
 
     const hasRoom = writer.add({ ...line, source: number });
     if (hasRoom || isPaused) return;
@@ -107,16 +108,18 @@ function formatSizeLimit(bytes: number): string {
 
 const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 
+/** Where one container's archived log ends. */
 type ArchiveEnd = {
+  /** The time from which the log is requested again: `overlapMs` before the newest archived line. */
   readonly from: LogTimestamp;
   /** Whether a line is already archived. Must be called once per line, in log order. */
-  has(line: LogLine): boolean;
+  isArchived(line: LogLine): boolean;
 };
 
 /**
  * Reads the end of each container's archived log, keyed by container. A first pass finds the newest timestamp. A second
- * counts the lines in the `overlapMs` before it, which the engine will send again. Notes are left out, because paws-top
- * inserts them itself.
+ * counts the lines in the `overlapMs` before it, which the engine will send again. Lines of the kind `note` are left
+ * out, because they come from paws-top, and not from the engine.
  */
 async function readArchiveEnds(archive: LogArchive, signal: AbortSignal): Promise<ReadonlyMap<string, ArchiveEnd>> {
   const ends = new Map<string, ArchiveEnd>();
@@ -160,7 +163,7 @@ function computeLineKey({ ms, ns }: LogTimestamp, kind: LogLine['kind'], from: L
 function createArchiveEnd(from: LogTimestamp, counts: Map<number, number>): ArchiveEnd {
   return {
     from,
-    has({ kind, at }) {
+    isArchived({ kind, at }) {
       if (kind === 'note') return false;
       if (compareTimestamps(at, from) < 0) return true;
       if (counts.size === 0) return false;

@@ -40,6 +40,7 @@ export function createLogErrorReporter(print: (line: string) => void, follow: bo
 
   return {
     watch(follower, services) {
+      // One reporter can watch several followers in turn. `lastError` is this follower's, and `lastReported` is shared.
       let lastError: string | null = null;
       follower.subscribe(() => {
         updateTimeout(follower, services);

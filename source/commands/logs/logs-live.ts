@@ -1,3 +1,7 @@
+/**
+ * Reads the containers' logs from the engine for `paws-top logs`, and feeds them to the printer. A *source* is one
+ * container's log, and a *pass* is one request for a time range of all sources.
+ */
 import { setCancellableTimeout } from '../../base/wait.ts';
 import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/follow/following.ts';
 import { isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
@@ -47,36 +51,37 @@ const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 export async function readLiveLogs(options: LiveLogOptions): Promise<LogReadHandle> {
   const { services, since, tail, follow, print, signal, connect } = options;
   const platform = await connect();
-  const { ms: aheadMs } = await platform.skew();
-  const now = Math.round(Date.now() + aheadMs);
+  const { ms: clockSkewMs } = await platform.skew();
+  const engineNow = Math.round(Date.now() + clockSkewMs);
   const reconnect = reuseFirstConnection(platform, connect);
   const errorReporter = createLogErrorReporter(print, follow);
-  let current: Pass | null = null;
+  let currentPass: Pass | null = null;
   const openedAt = performance.now();
 
-  const read = (range: Omit<ReadRange, 'startedAt' | 'skippedMs'>): Promise<boolean> => {
-    const timing = { startedAt: Date.now() + aheadMs, skippedMs: performance.now() - openedAt };
-    current = startPass(options, reconnect, { ...range, ...timing }, errorReporter);
-    current.follower.select(services);
-    return current.done;
+  const read = (range: Omit<ReadRange, 'startedAt' | 'rescanMs'>): Promise<boolean> => {
+    const timing = { startedAt: Date.now() + clockSkewMs, rescanMs: performance.now() - openedAt };
+    currentPass = startPass(options, reconnect, { ...range, ...timing }, errorReporter);
+    currentPass.follower.select(services);
+    return currentPass.done;
   };
 
-  signal.addEventListener('abort', () => current?.follower.stop(), { once: true });
+  signal.addEventListener('abort', () => currentPass?.follower.stop(), { once: true });
 
   async function run(): Promise<boolean> {
     const from = since ?? epochStart;
     if (tail !== null) return read({ since: from, tail, follow });
     if (!follow) return read({ since: from, follow: false });
 
-    const boundary = { ms: now - settledMs, ns: 0 };
+    const boundary = { ms: engineNow - settledMs, ns: 0 };
     if (from.ms > boundary.ms) return read({ since: from, follow: true });
 
     const isComplete = await read({ since: from, until: boundary, follow: false });
+    // The second pass begins one nanosecond after the first one ends.
     return signal.aborted ? isComplete : read({ since: { ms: boundary.ms, ns: 1 }, follow: true });
   }
 
   const done = Promise.race([errorReporter.timedOut, run()]).finally(errorReporter.stop);
-  return { done, setPaused: (source, isPaused) => current?.setPaused(source, isPaused) };
+  return { done, setPaused: (source, isPaused) => currentPass?.setPaused(source, isPaused) };
 }
 
 type ReadRange = {
@@ -87,7 +92,7 @@ type ReadRange = {
   /** Start of this pass by the engine's clock, epoch ms. Newer lines are live, not backlog. */
   readonly startedAt: number;
   /** How long the earlier lines took to read. The engine scans them again, without output, before sending newer lines. */
-  readonly skippedMs: number;
+  readonly rescanMs: number;
 };
 
 type Pass = LogReadHandle & { readonly follower: HeadlessLogFollower };
@@ -124,6 +129,7 @@ function startPass(
       printer.sink(source === line.source ? line : { ...line, source });
       if (catchUpTimer === undefined) return;
       sourcesWithLines.add(source);
+      // A line from after the start of this pass shows that its source has sent all its past lines.
       if (line.at.ms < range.startedAt) lastPastLineAt = performance.now();
       else if (line.kind !== 'note') markCaughtUp(source);
     },
@@ -159,6 +165,7 @@ function startPass(
   });
   errorReporter.watch(follower, services);
 
+  /** Marks the sources that have been silent for long enough as caught up, and stops the timer once all of them are. */
   const markQuietSources = (): void => {
     const silentMs = performance.now() - lastPastLineAt;
     numbers.forEach((number) => {
@@ -198,8 +205,8 @@ function startPass(
 }
 
 /** Returns how long no past line must arrive before a source counts as caught up. */
-function quietLimitMs(range: ReadRange, isFollowed: boolean, isActive: boolean): number {
+function quietLimitMs(range: ReadRange, isFollowed: boolean, hasSentLine: boolean): number {
   if (!isFollowed) return quietMs.unfollowed;
-  if (isActive) return quietMs.nextLine;
-  return Math.min(quietMs.unfollowed, Math.max(quietMs.firstLine, range.skippedMs));
+  if (hasSentLine) return quietMs.nextLine;
+  return Math.min(quietMs.unfollowed, Math.max(quietMs.firstLine, range.rescanMs));
 }

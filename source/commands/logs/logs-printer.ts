@@ -7,8 +7,11 @@ import type { LogFormatter } from './logs-text.ts';
 export type LogPrinter = {
   /** Receives the lines of all sources, and opens a source on its first line if necessary. */
   readonly sink: LogSink;
+  /** Registers a source. Until it has caught up or ended, the other sources' lines wait for its earlier ones. */
   open(source: number): void;
+  /** Says that a source has sent all its past lines, and goes on with live ones. */
   caughtUp(source: number): void;
+  /** Says that a source will send no more lines. */
   end(source: number): void;
   /** Resolves when all received lines are printed. Every source must have ended or caught up. */
   finish(): Promise<void>;
@@ -32,6 +35,7 @@ const windowMs = 250;
 const flushIntervalMs = 50;
 /** Lines are filtered and printed in batches of this size. */
 const maxBatchBytes = 256 * 1024;
+/** With this much output waiting to be written, the merger releases no more lines. */
 const maxPendingBytes = 2 * 2 ** 20;
 
 /**
@@ -51,6 +55,7 @@ export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
   /** Resolves when the latest batch, and so every earlier one, has been written. */
   let printed: Promise<void> = Promise.resolve();
   let isScheduled = false;
+  /** Runs while the merger holds lines, to print them when their reordering window ends. */
   let timer: NodeJS.Timeout | null = null;
 
   /** Returns whether there is room for more lines. */

@@ -29,10 +29,14 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   const intended = flags.project ?? (await findIntendedProjectOn(platform, all)) ?? findLargestPossibleStack(all);
   const { name, containers } = chooseStack(all.filter(isInspected), intended);
   // Warn about a container that cannot be inspected, and read the others, unless the user asked for that one.
-  const failed = selectUninspected(all, name);
-  const isWanted = failed.some(({ container }) => services.includes(container.service ?? container.name));
-  if (failed.length > 0 && (isWanted || containers.length === 0)) throw createInspectionError(failed, 'try again');
-  for (const { container, failure } of failed) warnOnce(describeFailedInspection(container.name, failure));
+  const uninspectedContainers = selectUninspected(all, name);
+  const isAskedFor = uninspectedContainers.some(({ container }) =>
+    services.includes(container.service ?? container.name),
+  );
+  if (uninspectedContainers.length > 0 && (isAskedFor || containers.length === 0))
+    throw createInspectionError(uninspectedContainers, 'try again');
+  for (const { container, failure } of uninspectedContainers)
+    warnOnce(describeFailedInspection(container.name, failure));
 
   const available = assignLogReplicaNames(
     containers.map(({ details: { container } }) => ({
