@@ -1,3 +1,7 @@
+/**
+ * The program's entry point. It parses the command line, finds the stack, deals with the faults that an earlier run left,
+ * and then opens the screen or runs a command. Most modules are imported on first use, so that the program starts fast.
+ */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { debug } from './base/debug.ts';
@@ -41,7 +45,7 @@ function hasJsonFlag(argv: readonly string[]): boolean {
   return ownArgs.some((arg) => /^--json(=(true|yes|on|1))?$/i.test(arg));
 }
 
-/** Dispatches to a command or the terminal UI. Heavy modules are imported lazily. */
+/** Runs a command or the screen, and returns the exit code. */
 async function main(argv: readonly string[]): Promise<number> {
   // The shell's completion script calls `paws-top completion -- WORD…` when the user presses Tab.
   if (argv[0] === 'completion' && argv[1] === '--') {
@@ -51,7 +55,7 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
 
-  // The screen and a plain `status` are what users wait for most, and have nothing to parse.
+  // Skip loading the parser for the screen and for a plain `status`, which users wait for most.
   const isPlainStatus = argv.length === 1 && argv[0] === 'status';
   const parsed =
     argv.length === 0 || isPlainStatus
@@ -64,7 +68,7 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
 
-  // This is no refusal, because some commands need nothing that Windows lacks, such as `replay`.
+  // Only warn, because some commands, such as `replay`, work on Windows too.
   if (isNativeWindows)
     printNotice('native Windows is not supported. Run "wsl --install", and use paws-top inside WSL.');
 
@@ -78,7 +82,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const isHeadless = command !== null || !isInteractive;
   const leftoverFaults =
     command === 'heal' || command === 'trust' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
-  if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
+  if (command === null) return isInteractive ? runScreen(flags, leftoverFaults) : printReport(flags, []);
 
   const run = handlers[command];
   if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
@@ -96,6 +100,7 @@ async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
     const { applySslFlags } = await import('./commands/ssl-flags.ts');
     await applySslFlags(parsed.flags, env);
   }
+  // Tune V8: for speed in a command, and for low memory use on the screen.
   if (!isInteractive || command !== null) enableOptimizingCompiler();
   else stopYoungGenerationGrowth();
 
@@ -104,12 +109,12 @@ async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
   const flags = opensScreen ? await withSettings(parsed.flags, parsed.givenFlags, env) : parsed.flags;
 
   const { selectHosts } = await import('./commands/hosts.ts');
-  setComposeFlags(env, {});
+  setComposeFlags(env, {}); // clears the flags that were inherited from another paws-top process
   return selectHosts(startAddresses, flags, command, env, loadScreen);
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
-async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
+async function runScreen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
   const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
@@ -126,6 +131,7 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
   };
 
   const { readOnly, color, preferences } = flags;
+  // An unattended screen polls less often, unless the user has chosen the interval.
   const slowDownWhen = flags.hasFixedInterval ? undefined : monitor.slowDownWhen;
   const code = await runTerminalUi({ monitor, ...features, readOnly, color, preferences, onFirstFrame, slowDownWhen });
   await close(printNotice);
@@ -136,7 +142,7 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
 /** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
 async function replay(flags: ScreenFlags, [name]: readonly string[]): Promise<number> {
   if (name === undefined) throw new StackError('usage.missing-argument', 'replay requires a recording FILE, or "demo"');
-  if (flags.json || !isInteractive) return report({ ...flags, from: name }, []);
+  if (flags.json || !isInteractive) return printReport({ ...flags, from: name }, []);
 
   const [{ runTerminalUi }, { openReplay }, { systemClock }] = await Promise.all([
     import('./ui/run.tsx'),
@@ -194,6 +200,7 @@ async function down(flags: Flags, [argument]: readonly string[]): Promise<number
   return down({ ...options, volumes: flags.volumes, yesRemote: flags.yesRemote });
 }
 
+/** Returns the options that `up` and `down` share. */
 async function stackCommandOptions(command: 'up' | 'down', argument: string | undefined, flags: Flags) {
   const { parseStackArgument } = await import('./commands/stack/arguments.ts');
   const { dryRun, yes, service: services } = flags;
@@ -253,17 +260,19 @@ const withCommandDependencies =
 
 /** `status --line` first asks an open screen, so that it loads none of the monitoring code if one answers. */
 async function status(flags: Flags, args: readonly string[]): Promise<number> {
-  if (!flags.line) return report(flags, args);
+  if (!flags.line) return printReport(flags, args);
 
   const { askOpenScreens } = await import('./commands/status/ask-screen.ts');
   const answer = await askOpenScreens(flags, env);
-  if (answer === null) return report(flags, args);
+  if (answer === null) return printReport(flags, args);
 
   await write(process.stdout, `${answer.line}\n`);
   return answer.exitCode;
 }
 
-const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
+const printReport = withCommandDependencies(
+  async () => (await import('./commands/status/status-command.ts')).statusCommand,
+);
 const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) => Promise<number>>> = {
   up,
   down,
@@ -301,16 +310,18 @@ async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
 }
 
 async function heal(flags: Flags): Promise<number> {
-  const dependencies = async () => (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
+  const loadDependencies = async () =>
+    (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
   // Drills and actions start `heal --dead-man` as a watchdog process, which undoes their changes if they are killed.
   if (flags.deadMan !== undefined) {
+    // The flag's value says what to watch: either one cleanup, such as ending a console, or a drill's or action's changes.
     const args = JSON.parse(flags.deadMan) as WatchdogArguments | { readonly cleanup: JournalEntry };
     if ('cleanup' in args) {
       const { runCleanupWatchdog } = await import('./journal/cleanups.ts');
-      await runCleanupWatchdog(args.cleanup, { env, ...(await dependencies()) });
+      await runCleanupWatchdog(args.cleanup, { env, ...(await loadDependencies()) });
     } else {
       const { runWatchdog } = await import('./journal/watchdog.ts');
-      await runWatchdog({ ...args, env, loadDependencies: dependencies });
+      await runWatchdog({ ...args, env, loadDependencies });
     }
     return exit.done;
   }
@@ -325,7 +336,7 @@ async function heal(flags: Flags): Promise<number> {
   const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
   const findOwnProject = async () =>
     (await import('./commands/target/other-project.ts')).findProjectOfFolder({ flags, env });
-  return healCommand({ env, project: flags.project ?? null, findOwnProject, ...(await dependencies()), ...output });
+  return healCommand({ env, project: flags.project ?? null, findOwnProject, ...(await loadDependencies()), ...output });
 }
 
 /** Undoes the faults that an earlier run left, unless the screen will offer to. Returns those that remain. */

@@ -68,8 +68,9 @@ export async function openActionDependencies(
       const found = await findComposeProject({ ...options, containers: [...all, ...omitted], mayFetch: true });
       // Changing the included stack ends by waiting for a healthy verdict, which needs every container's details.
       if (found.isShipped && omitted.length > 0) throw createDetailsNeededError(omitted);
-      const isUnknown = found.isShipped && !all.some(({ container }) => container.project === project);
-      if (isUnknown && project === (await nameUnchosenProject(process.cwd(), env)))
+      // Do not let the included stack stand in for this folder's project, whose Compose file the user has yet to choose.
+      const isIncludedStackFallback = found.isShipped && !all.some(({ container }) => container.project === project);
+      if (isIncludedStackFallback && project === (await nameUnchosenProject(process.cwd(), env)))
         throw await createNoFileError('up', process.cwd(), env);
       return { project: found, containers: all, files: options.composeFile === null ? 'labels' : 'given' };
     },

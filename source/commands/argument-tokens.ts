@@ -29,7 +29,7 @@ const namesBySpelling = new Map<string, FlagName>([
   ['--vars-file', 'envFile'],
 ]);
 
-/** A single dash and a negative number are words. */
+/** Whether an argument is a flag. A single dash and a negative number are not; they count as words. */
 const isFlag = (arg: string): boolean => /^-\D/.test(arg);
 
 export function tokenizeArguments(argv: readonly string[]): ArgumentTokens {
@@ -56,6 +56,7 @@ function readFlag(arg: string, next: string | undefined): FlagToken {
   return { ...flag, value: next, typed: [arg, next] };
 }
 
+/** Whether the next argument is this flag's value. */
 function acceptsValue({ name, spelling }: FlagToken, next: string): boolean {
   // Consume an unknown flag's value. It may be a password, and an error about an unexpected word would quote it.
   if (name === null) return !isFlag(next) && !isNegated(spelling);

@@ -1,3 +1,7 @@
+/**
+ * Turns the command line into a command, its arguments, its flags and any server addresses, and rejects wrong usage.
+ * argument-tokens.ts splits the line, the library meow converts the flags' values, and this file validates the result.
+ */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import meow, { type TypedFlags } from 'meow';
@@ -93,12 +97,19 @@ export function parseArguments(
   const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [], envFile = [] } = flags;
   const pull = parsePullPolicy(tokens.flags);
   const logFlags = parseLogFlags(command, flags);
-  const parsed = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
+  const convertedFlags = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
 
   return {
     command,
     args: combineArguments(command, args, userCommand),
-    flags: { ...flags, ...parsed, envFile, pull, settle: resolveValue('settle'), listen: resolveValue('listen') },
+    flags: {
+      ...flags,
+      ...convertedFlags,
+      envFile,
+      pull,
+      settle: resolveValue('settle'),
+      listen: resolveValue('listen'),
+    },
     givenFlags,
     ...(startAddresses && { startAddresses }),
   };
@@ -150,7 +161,11 @@ function checkNotifyChannels(command: string | null, notify: readonly string[]):
     throw conflictingFlagsError(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
 }
 
-/** Returns the host or the start addresses that select the stack. @throws StackError `usage` if the flags conflict */
+/**
+ * Returns what selects the stack: an engine's `host`, or else *start addresses*, which are the servers from which the
+ * rest of each cluster is discovered. The list is empty if `--vars-file` supplies them, and null if there are none.
+ * @throws StackError `usage` if the flags conflict
+ */
 function parseStackSelection(
   command: string | null,
   flags: RawFlags,
@@ -161,31 +176,35 @@ function parseStackSelection(
   if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);
   const host = flags.config === undefined ? hostFlag : toMembersFileAddress(resolve(flags.config));
 
-  const starts = [...addresses];
-  if (flags.patroniConfig !== undefined) starts.push(toFileAddress(flags.patroniConfig));
-  const hasStart = starts.length > 0 || hasAddressFile(command, flags);
-  if (hasStart && (flags.envFile?.length ?? 0) > 1)
+  const startAddresses = [...addresses];
+  if (flags.patroniConfig !== undefined) startAddresses.push(toFileAddress(flags.patroniConfig));
+  const usesAddresses = startAddresses.length > 0 || hasAddressFile(command, flags);
+  if (usesAddresses && (flags.envFile?.length ?? 0) > 1)
     throw new StackError('usage.duplicate-flag', '--vars-file was given more than once');
   // `rehearse` may combine an address with --config, since it then reads only its request and settings from the file.
-  if (hasStart && (command === 'rehearse' ? hostFlag : host) !== undefined)
+  if (usesAddresses && (command === 'rehearse' ? hostFlag : host) !== undefined)
     throw conflictingFlagsError('cannot use an address, --vars-file or --patroni-config with --config or --host');
 
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(
     (name) => flags[name] !== undefined,
   );
-  if (kubernetesFlag !== undefined && (hasStart || flags.envFile?.length || hostFlag !== undefined))
+  if (kubernetesFlag !== undefined && (usesAddresses || flags.envFile?.length || hostFlag !== undefined))
     throw conflictingFlagsError(
       `cannot use ${formatFlagName(kubernetesFlag, command)} with an address, --vars-file, --patroni-config or --host`,
     );
-  return { host, startAddresses: hasStart ? starts : null };
+  return { host, startAddresses: usesAddresses ? startAddresses : null };
 }
 
-/** Whether `--vars-file` supplies addresses, as opposed to variables for Compose. */
+/**
+ * Whether `--vars-file` may supply addresses, as opposed to variables for Compose. For a command that only watches the
+ * stack, `isEnvFileForCompose` later reads a single file to settle that.
+ */
 function hasAddressFile(command: string | null, { envFile = [], composeFile, config }: RawFlags): boolean {
   if (envFile.length === 0) return false;
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
   if (command === null && composeFile !== undefined) return false;
   if (command === 'up' || command === 'down' || command === 'profile') return false;
+  // Addresses come from only one file. A watching command gives several to Compose; the caller rejects them otherwise.
   return envFile.length === 1 || !watchingCommands.includes(command);
 }
 
@@ -247,9 +266,9 @@ function separateAddresses(input: readonly string[]): Record<'addresses' | 'word
   if (input[0] === 'trust') return { addresses: [], words: input.map(toHostAndPort) };
 
   const schemeless = input.filter((word) => !word.includes('://'));
-  const name = findNameThatLooksLikeAddress(schemeless);
+  const fileOrTarget = findNameThatLooksLikeAddress(schemeless);
   const isWord = (word: string): boolean =>
-    schemeless.includes(word) && (word === name || !isAddressWithoutScheme(word));
+    schemeless.includes(word) && (word === fileOrTarget || !isAddressWithoutScheme(word));
   return { addresses: input.filter((word) => !isWord(word)), words: input.filter(isWord) };
 }
 
@@ -263,6 +282,7 @@ function findNameThatLooksLikeAddress(words: readonly string[]): string | undefi
 
   const wordAfter = (word: string): string | undefined => words[words.indexOf(word) + 1];
   const [firstArg] = args;
+  // A command that completes file names is one that takes a FILE.
   if (firstArg === undefined) return findCommand(command)?.completion === 'file' ? wordAfter(command) : undefined;
 
   const lacksTarget = command === 'break' && args.filter((word) => !word.includes('=')).length === 1;
@@ -275,7 +295,7 @@ function findNameThatLooksLikeAddress(words: readonly string[]): string | undefi
 
 /** If a URL stands for the TARGET of `break`, keeps only its host and port, which identify a container. */
 function shortenTargetUrl(input: readonly string[]): readonly string[] {
-  const [command, , target = '', ...options] = input;
+  const [command, _fault, target = '', ...options] = input;
   const isTarget = command === 'break' && target.includes('://') && options.every((word) => word.includes('='));
   const url = isTarget ? URL.parse(target) : null;
   return url?.port ? input.with(2, url.host) : input;

@@ -1,7 +1,10 @@
 import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
 
-/** Removes the endpoints of members that have lost their network, so that none is written to or taken for a leader. */
+/**
+ * Lists the members' connections as a client would have them. A member that has lost its network gets no endpoint,
+ * so that it is neither written to nor taken for a leader.
+ */
 export function listClientConnections({ topology, access }: DiscoveredStack): readonly MemberAccess[] {
   const lost = topology.containers.filter(({ networkLoss }) => networkLoss?.kind === 'network').map(({ name }) => name);
   return access.map((entry) =>

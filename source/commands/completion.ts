@@ -1,3 +1,4 @@
+/** Computes what the shell offers when the user presses Tab. The shells' own scripts are in completion-scripts.ts. */
 import { StackError } from '../base/errors.ts';
 import { withTimeout } from '../base/wait.ts';
 import { listTopics } from '../manual/manual.ts';
@@ -39,7 +40,7 @@ export async function completeArguments(typed: readonly string[], lookup: Comple
     .join('');
 }
 
-const flagsBySpelling = new Map(
+const flagNamesBySpelling = new Map(
   (Object.keys(flagTable) as FlagName[]).flatMap((name) => [
     [`--${toKebabCase(name)}`, name],
     [`--no-${toKebabCase(name)}`, name],
@@ -53,18 +54,19 @@ function parseTyped(typed: readonly string[]) {
   const tokens = typed.filter((token) => token !== '=').flatMap(splitFlagAndValue);
   const current = tokens.pop() ?? '';
   const kubectlSpellings = new Map<string, FlagName>([['-n', 'namespace']]);
+  // In `logs`, `--context` counts the lines around a match instead.
   if (!tokens.includes('logs')) kubectlSpellings.set('--context', 'kubeContext');
   const typedFlags: TypedFlags = {};
   const positionals: string[] = [];
   let flagAwaitingValue: FlagName | null = null;
 
   for (const token of tokens) {
-    const flag = kubectlSpellings.get(token) ?? flagsBySpelling.get(token);
+    const flag = kubectlSpellings.get(token) ?? flagNamesBySpelling.get(token);
     if (flagAwaitingValue !== null && !token.startsWith('--')) {
       typedFlags[flagAwaitingValue] = token;
       flagAwaitingValue = null;
     } else if (flag !== undefined) {
-      typedFlags[flag] = '';
+      typedFlags[flag] = ''; // marks the flag as typed; its value may follow
       flagAwaitingValue = flagTable[flag].type === 'boolean' ? null : flag;
     } else if (!token.startsWith('-')) positionals.push(token);
   }
@@ -81,6 +83,7 @@ function flagCandidates(command: string | null, typedFlags: TypedFlags): readonl
     .map((name) => [formatFlagName(name, command), flagHelpLine(name, command).description]);
 }
 
+/** Returns the candidates from a source, or else `file` or `directory` if the shell is to complete a path itself. */
 async function candidatesFor(
   source: CompletionSource | undefined,
   typedFlags: TypedFlags,

@@ -22,8 +22,9 @@ export function resolveFlagSpec(name: FlagName, command: string | null): FlagSpe
 /** Returns a flag as it is typed. A flag that is on by default is shown in its `--no-` form. */
 export function formatFlagName(name: FlagName, command: string | null): string {
   const { type, default: defaultValue, spelling = toKebabCase(name) }: FlagSpec = flagTable[name];
-  const isOn = (type === 'boolean' && defaultValue === true) || (name === 'follow' && command === 'logs');
-  return `--${isOn ? 'no-' : ''}${spelling}`;
+  // `logs` follows by default and `events` does not, so the table has no default for `follow`.
+  const isOnByDefault = (type === 'boolean' && defaultValue === true) || (name === 'follow' && command === 'logs');
+  return `--${isOnByDefault ? 'no-' : ''}${spelling}`;
 }
 
 export function toKebabCase(name: string): string {

@@ -1,7 +1,7 @@
 /**
  * Decides at startup where the stack is: on Kubernetes, at the addresses in a `--config` file or on the command line,
  * or on container engines. The result is returned as `flags.host`. It is also stored in `env`, so that the stack's
- * state directory can be found even while the engine is down.
+ * state directory can be found even while the engine is down. The entry point is `selectHosts`.
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -20,6 +20,7 @@ import { type Flags, findSelectingFile } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
 const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
+/** These commands do not connect to a stack. */
 const offlineCommands: readonly (string | null)[] = ['replay', 'keys', 'trust'];
 
 /** These match `kubernetes:` and `hosts:` outside of comments, to avoid loading the YAML parser. */
@@ -27,8 +28,9 @@ const kubernetesKeyPattern = /^[^#\r\n]*\bkubernetes["']?\s*:/m;
 const hostsKeyPattern = /^[^#\r\n]*\bhosts["']?\s*:/m;
 
 /**
- * Resolves the engine hosts from `--host`, or else from the project file in this directory. With a terminal, logs in
- * over ssh now, while ssh can still prompt. @throws StackError `usage` for an invalid address
+ * Selects a Kubernetes namespace, the `--config` file, or the engines from `--host` or else from the project file in
+ * this directory. It also applies the Compose flags and `./.env`. With a terminal, it logs in over ssh now, while ssh
+ * can still prompt. @throws StackError `usage` for an invalid address
  */
 export async function resolveEngineHosts(
   flags: Flags,
@@ -58,13 +60,13 @@ export async function resolveEngineHosts(
     throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
 
-  const remote = await selectEndpoints(host, env);
+  const remote = await storeSelectedEngines(host, env);
   if (isLive && remote.length > 0 && process.stdin.isTTY) await logInOverSsh(remote, command, env, loadScreen);
   return { ...flags, host };
 }
 
 /** Stores the selected engine addresses in `env`. Returns the candidates that are reached over ssh. */
-async function selectEndpoints(
+async function storeSelectedEngines(
   host: string | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly EngineAddressCandidate[]> {
@@ -114,6 +116,7 @@ export async function selectHosts(
   ...[flags, command, env, loadScreen]: Parameters<typeof resolveEngineHosts>
 ): Promise<Flags> {
   const { isEnvFileForCompose } = await import('./stack/user-files.ts');
+  // An empty list means that only `--vars-file` was given, which may turn out to be meant for Compose.
   if (startAddresses === undefined || (startAddresses.length === 0 && (await isEnvFileForCompose(flags, command, env))))
     return resolveEngineHosts(flags, command, env, loadScreen);
   return selectStartAddresses(startAddresses, flags, command, env);
@@ -133,19 +136,20 @@ export async function selectStartAddresses(
     );
 
   const { registerStartAddress } = await import('../config/start-address.ts');
-  let inFile: readonly string[] = [];
+  let addressesInFile: readonly string[] = [];
   let envFileVariables: NodeJS.ProcessEnv = {};
   const [envFile] = flags.envFile;
   if (envFile !== undefined) {
     const { loadEnvFile, readAddressVariables } = await import('../platform/static/env-addresses.ts');
     envFileVariables = await readAddressVariables(envFile, env);
-    inFile = await loadEnvFile(envFile, env, envFileVariables);
+    addressesInFile = await loadEnvFile(envFile, env, envFileVariables);
   }
 
-  const typedAddresses = [...typed, ...inFile];
+  const typedAddresses = [...typed, ...addressesInFile];
   const addresses = typedAddresses.map((address) => registerStartAddress(address, env));
   const host = [...new Set(addresses)].join(startAddressSeparator);
   env[selectedEngineEnvVar] = host;
+  // A command that starts a relay also needs the addresses as typed, with their passwords and driver options.
   const isRelayed = command === 'rehearse' || command === 'relay';
   return { ...flags, host, ...(isRelayed && { typedAddresses, envFileVariables }) };
 }
@@ -159,7 +163,7 @@ function announceLoginAndPreload(address: string, loadScreen: () => void): void 
   void import('../systems/find/stack-discovery.ts');
 }
 
-/** Picks the default socket that the engine connection will use. */
+/** Picks the default socket that the connection will use: the first that listens, or else the first that exists. */
 async function firstUsable(endpoints: readonly EngineAddressCandidate[]): Promise<readonly EngineAddressCandidate[]> {
   const present = endpoints.filter(({ address }) => existsSync(address.replace('unix://', '')));
   if (present.length > 1) {

@@ -1,3 +1,4 @@
+/** Decides at startup whether the stack is on Kubernetes, and in which context and namespace. Flags override the file. */
 import { resolve } from 'node:path';
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { warnOnce } from '../base/warnings.ts';
@@ -9,7 +10,8 @@ import { selectedEngineEnvVar } from '../platform/state-dir.ts';
 import { requireTrustedUses } from '../trust/found-file.ts';
 import { conflictingFlagsError, type Flags, findSelectingFile } from './flags.ts';
 
-async function readSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
+/** Returns the `kubernetes` section of the project file. A file that was found, and not named, must be trusted first. */
+async function readFileSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
   const path = findSelectingFile(flags);
   if (path === undefined) return undefined;
   const { parseProjectFile } = await import('../config/project-file.ts');
@@ -35,7 +37,7 @@ export async function selectKubernetes(
 ): Promise<Flags | null> {
   const { kubeContext, namespace, kubeconfig } = flags;
   // Each journal entry names its own platform, so an invalid file must not stop `heal`.
-  const fileSelection = await readSelection(flags, env).catch(
+  const fileSelection = await readFileSelection(flags, env).catch(
     command === 'heal' ? fallbackOnStackError(undefined) : undefined,
   );
   const hasFlag = (kubeContext ?? namespace ?? kubeconfig) !== undefined;
@@ -66,6 +68,7 @@ export async function selectKubernetes(
     kubeconfig,
   };
   const target = await selectNamespace(selection, env).catch((error: unknown) => {
+    // As above, `heal` goes on if only the project file is at fault.
     if (command !== 'heal' || hasFlag || !(error instanceof StackError)) throw error;
     warnOnce(`${error.message}; ignoring the project file's kubernetes setting and continuing to heal`);
     return null;
@@ -74,6 +77,7 @@ export async function selectKubernetes(
 
   // Log in now, while a credential plugin can still prompt on the terminal. The first request reports any failure.
   if (process.stdin.isTTY) await target.logIn().catch(fallbackOnStackError(null));
+  // From here on, the namespace is treated like an engine with one project, and `--config` like a trusted project file.
   const host = target.address;
   env[selectedEngineEnvVar] = host;
   if (config !== undefined) {

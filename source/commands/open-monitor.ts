@@ -1,3 +1,4 @@
+/** Assembles a monitor for the screen or for a command: it connects the flags to the platform, discovery and probes. */
 import { debug, ignoreError } from '../base/debug.ts';
 import type { Topology } from '../base/topology.ts';
 import { readComposeFlags } from '../config/startup.ts';
@@ -81,12 +82,16 @@ export function openMonitor({
     Pick<StackScope, 'containers'>;
   readonly env: NodeJS.ProcessEnv;
 }): Monitor {
-  // Finds the drill that caused a container's event. This stand-in is replaced below, once the drill tracker has
-  // loaded.
+  // Finds the drill that caused a container's event. It finds none until the drill tracker has loaded, below.
   let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
   const host = flags.host ?? null;
-  let engine = '';
-  const readOrigin = (): CleanupOrigin => ({ project: monitor.store.get()?.snapshot.stack ?? '', host, engine });
+  let engineAddress = '';
+  /** Tells a watchdog in which stack and on which engine it must remove the heartbeat's test writes. */
+  const readOrigin = (): CleanupOrigin => ({
+    project: monitor.store.get()?.snapshot.stack ?? '',
+    host,
+    engine: engineAddress,
+  });
   const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
   const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat };
@@ -96,7 +101,7 @@ export function openMonitor({
     async connect() {
       const { connectPlatform } = await import('../platform/connect.ts');
       const platform = await connectPlatform({ host, env });
-      engine = platform.address;
+      engineAddress = platform.address;
       return platform;
     },
     discover,
@@ -143,6 +148,7 @@ export function openMonitor({
       findInitiator = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }
+  // Start to answer `status --line` once the monitor has published its first state.
   if (sharesVerdict) {
     const unsubscribe = monitor.store.subscribe(async () => {
       unsubscribe();
@@ -153,6 +159,10 @@ export function openMonitor({
   return isContinuous ? outliveInternalErrors(monitor) : monitor;
 }
 
+/**
+ * Creates the monitor's `discover`, which remembers the stack that it has found, so that later calls stay with it.
+ * `selectStack` names the stack that a command in another folder would select, for `status --line`.
+ */
 function createDiscovery(
   flags: Pick<Flags, 'project'> & Pick<StackScope, 'containers'>,
   {
@@ -161,13 +171,16 @@ function createDiscovery(
     ignoresUntrustedFiles,
   }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles'>>,
 ) {
+  /** Once set, discovery selects these containers without a Compose project, and no Compose project. */
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
   let hasFoundStack = false;
   let watch: ProjectWatch | undefined;
+  /** What the previous discovery was given; null before the first one. */
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
   const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected) => {
-    // A project that appears while we watch is starting. Without its files, that start would open incidents.
+    // A continuous monitor does not usually wait for Compose to parse the project's files. It does while it waits for a
+    // stack to appear: such a project is starting, and without its files, that start would open incidents.
     const awaitsStack = latest !== null && !hasFoundStack;
     const skipSlowCompose = isContinuous && !awaitsStack;
     latest = { platform, details };
@@ -178,8 +191,8 @@ function createDiscovery(
     }
 
     // Stay with the stack that was found first, unless a Compose file has been chosen on the screen.
-    const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
-    const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose, watch };
+    const keptStack = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
+    const options = { project: flags.project ?? keptStack, plainContainers, skipSlowCompose, watch };
     const discovered = await runStackDiscovery(platform, details, { ...options, uninspected });
     await maskPasswordsOf(discovered.topology, details);
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
@@ -199,6 +212,7 @@ function createDiscovery(
   return { discover, selectStack };
 }
 
+/** Registers the variables of the stack's containers, so that their passwords are masked in every log line. */
 async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
   const { setStackVariables } = await import('../base/redact/log-redactor.ts');
   const ids = new Set(containers.map(({ id }) => id));

@@ -1,3 +1,4 @@
+/** Connects the screen's features, such as drills, actions, consoles and logs, to the code that implements them. */
 import { ignoreError } from '../base/debug.ts';
 import { fallbackOnStackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
@@ -55,6 +56,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const drills = flags.readOnly ? null : await createScreenDrills(options);
   let logs: LogPipeline | null = null;
   const recording = createRecordingControls({ env, store: monitor.store, project, version, now: Date.now });
+  // `--notify` names at most one way to notify in the terminal. Its other values are receivers of alerts.
   const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
   const hasAlertReceivers = flags.notify.some((channel) => channel !== notify);
   const stopAlerts = hasAlertReceivers ? await startAlerts(options) : null;
@@ -63,7 +65,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const { redirectWarnings } = await import('../base/warnings.ts');
   redirectWarnings((text) => monitor.addEvent({ ...warningEvent, at: Date.now(), text }));
 
-  const watch = flags.readOnly ? () => null : loadWatchIfDeclared(options);
+  const getFileWatcher = flags.readOnly ? () => null : loadFileWatcherIfDeclared(options);
   schedulePastEventsLoad(options);
   warnIfIncludedStackStandsIn(options);
   if (flags.host === undefined) suggestAddressesIfNothingIsFound(options);
@@ -71,7 +73,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   return {
     dependencies: {
       drills,
-      actions: drills === null ? null : await createScreenActions(options, drills, watch),
+      actions: drills === null ? null : await createScreenActions(options, drills, getFileWatcher),
       attach: flags.readOnly ? null : createLazyAttachController(options),
       ...(await createScreenConsoles(options)),
       doctor: await createScreenDoctor(options),
@@ -93,7 +95,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
     mouse: flags.mouse,
     async close(print) {
       logs?.close();
-      await Promise.all([stopRecordingOnExit(recording, print), stopAlerts?.(), watch()?.close(print)]);
+      await Promise.all([stopRecordingOnExit(recording, print), stopAlerts?.(), getFileWatcher()?.close(print)]);
     },
   };
 }
@@ -103,8 +105,9 @@ async function startAlerts(options: ScreenDependenciesOptions): Promise<() => Pr
   return startBackgroundNotifiers(options.monitor, options);
 }
 
+/** Creates the controller that traces or rehearses a running container. It loads and connects on first use. */
 function createLazyAttachController(options: ScreenDependenciesOptions): AttachController {
-  const open = once(async () => {
+  const open = memoizeUnlessFailed(async () => {
     const { openAttachController } = await import('./trace/attach-controller.ts');
     return openAttachController(options, () => projectNameOf(options) || null);
   });
@@ -189,7 +192,7 @@ function suggestAddressesIfNothingIsFound({ env, monitor }: ScreenDependenciesOp
 }
 
 /** Returns a getter for the file watcher, which is null until the project is seen to declare `develop.watch`. */
-function loadWatchIfDeclared(options: ScreenDependenciesOptions): () => ScreenWatch | null {
+function loadFileWatcherIfDeclared(options: ScreenDependenciesOptions): () => ScreenWatch | null {
   const { flags, env, monitor } = options;
   let watch: ScreenWatch | null = null;
   const unsubscribe = monitor.store.subscribe(async () => {
@@ -234,7 +237,10 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
   });
 }
 
-/** Loads the general actions after the first poll, and each system's actions when that system first appears. */
+/**
+ * Loads the general actions after the first poll, and each system's actions when that system first appears. Returns a
+ * function that lists the actions that have loaded so far.
+ */
 export function followActionCatalogue(store: Monitor['store']): () => readonly Action[] {
   let catalogue: readonly Action[] = [];
   let seenSystems: readonly SystemName[] | null = null;
@@ -288,7 +294,7 @@ function loadBuiltInActionsLazily(monitor: Monitor): () => readonly Action[] {
 async function createScreenActions(
   options: ScreenDependenciesOptions,
   drills: DrillController,
-  watch: () => ScreenWatch | null,
+  getFileWatcher: () => ScreenWatch | null,
 ): Promise<ActionController> {
   const { createActionController } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
@@ -303,7 +309,7 @@ async function createScreenActions(
   const listActions = loadBuiltInActionsLazily(monitor);
   return createActionController({
     currentStack,
-    builtInActions: () => watch()?.extend(listActions()) ?? listActions(),
+    builtInActions: () => getFileWatcher()?.extend(listActions()) ?? listActions(),
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
       const system = subject === null ? null : systemOfMember(monitor.store.get()?.snapshot ?? null, subject);
@@ -350,7 +356,7 @@ async function createScreenConsoles(
   const { flags, env, monitor } = options;
   const { createSessionMonitor } = await import('../sessions/sessions.ts');
   const latest = () => monitor.store.get();
-  const open = once(async () => {
+  const open = memoizeUnlessFailed(async () => {
     const { openConsoleDependencies } = await import('./console-dependencies.ts');
     return openConsoleDependencies({
       // Skip containers that cannot be inspected. The verdict already reports them.
@@ -403,7 +409,7 @@ async function createScreenConsoles(
 }
 
 function createPasswordPrompts(monitor: Monitor): PasswordPrompts {
-  const load = once(() => import('../systems/find/typed-passwords.ts'));
+  const load = memoizeUnlessFailed(() => import('../systems/find/typed-passwords.ts'));
   return {
     async list() {
       const { listPasswordQuestions } = await load();
@@ -419,7 +425,7 @@ function createPasswordPrompts(monitor: Monitor): PasswordPrompts {
 }
 
 /** Memoizes `make`, but retries after a failure: an unreachable engine may be back on the next call. */
-function once<T>(make: () => Promise<T>): () => Promise<T> {
+function memoizeUnlessFailed<T>(make: () => Promise<T>): () => Promise<T> {
   let cached: Promise<T> | null = null;
   return () => {
     cached ??= make().catch((error: unknown) => {

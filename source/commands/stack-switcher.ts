@@ -52,6 +52,7 @@ export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.Proces
       }
     },
     restartOnExit(flags) {
+      // `process.argv[1]` is the path of this program, which is kept as the first word.
       const args = [...process.execArgv, '--', ...withoutSelectingFlags(process.argv.slice(1)), ...flags];
       process.once('exit', () => replaceProcess(process.execPath, args, env));
     },

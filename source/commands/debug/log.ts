@@ -21,6 +21,7 @@ const ordinaryWords = [...systemNames, 'postgresql', 'password', 'default', 'loc
 
 /** `append` receives whole lines, and must not throw. */
 export function createDebugLog(append: (line: string) => void): ClosableDebugLog {
+  /** For `writeIfNew`: the text that was last written under each key. */
   const lastTexts = new Map<string, string>();
   const pending = new Set<PendingRequest>();
   const secrets = new Set<string>();

@@ -40,6 +40,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
   const signal = flags.observe
     ? AbortSignal.any([createInterruptSignal(), await acquireMetricsProcessLock(store, env, flags.project)])
     : createInterruptSignal();
+  // After each poll, update the counters and log a change of the verdict. `level` is null until the first poll.
   let level: Level | null = null;
   store.subscribe(() => {
     const view = store.get();

@@ -12,9 +12,7 @@ import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { cacheDir } from '../../base/cache-dir.ts';
 
-/**
- * Set by the build, to detect a stale cache. V8 compares only the source's length (src/snapshot/code-serializer.cc).
- */
+/** Set by the build, to detect a stale cache. V8 compares only the source's length (src/snapshot/code-serializer.cc). */
 declare const STATUS_SCRIPT_HASH: string;
 
 /** The cache is rewritten at this age, to add functions that earlier runs did not need. */
@@ -95,4 +93,6 @@ process.once('exit', (code) => {
 });
 
 const importMeta = { url: pathToFileURL(filename).href, dirname: import.meta.dirname };
-script.runInThisContext()(load, importMeta, import.meta.dirname);
+// The script evaluates to a function of `require`, `import.meta` and `__dirname`, whose body is cli.ts.
+const runCli = script.runInThisContext();
+runCli(load, importMeta, import.meta.dirname);

@@ -63,22 +63,26 @@ async function serve(socket: Socket, options: Options): Promise<void> {
   if (answer !== null) socket.write(JSON.stringify(answer));
 }
 
+/** Returns null if this screen's verdict could differ from the one that the asking process would reach by itself. */
 async function findAnswer(question: VerdictQuestion, options: Options): Promise<VerdictAnswer | null> {
   const { monitor, flags, env, selectStack } = options;
   if (question.settings !== describeVerdictSettings(flags, env)) return null;
 
+  // Select the stack as the asker would: with its Compose variables, and without this process's `npm start` or flags.
   const shared = Object.entries(env).filter(([name]) => !/^(COMPOSE|npm)_/.test(name));
   const askerEnv = { ...Object.fromEntries(shared), ...question.composeVariables };
   setComposeFlags(askerEnv, {});
   const stack = question.project ?? (await selectStack(askerEnv, question.folder));
   const before = monitor.store.get();
   if (before === null || before.report.stack !== stack) return null;
+  // `status --heartbeat` sends a test write to every leader, which the screen's heartbeat may not do.
   if (flags.heartbeat && !isCoveredByHeartbeat(before.report, flags.cluster)) return null;
 
   const isOld = Math.abs(Date.now() - before.snapshot.at) > maxAgeMs;
   if (isOld || before.isIdle || isWaitingForAnswers(before.snapshot)) await monitor.refresh({ membersOnly: true });
 
   const { report, snapshot, awaitsInspection } = monitor.store.get() ?? before;
+  // Until the first inspection has ended, the verdict says nothing about the clients.
   if (report.engine.state !== 'connected' || (awaitsInspection && hasMonitoredTargets(snapshot))) return null;
   return { line: formatStatusLine(report), exitCode: verdictExitCodes[report.verdict.level] };
 }

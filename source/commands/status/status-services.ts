@@ -81,6 +81,7 @@ export function summarizeServices(report: Report, options: TextOptions): string[
   return shown.length === services.length ? lines : [...lines, `  and ${services.length - shown.length} more`];
 }
 
+/** Whether the container is a member of a cluster with several members. */
 function hasPeers({ role, name }: ContainerRow, report: Report): boolean {
   if (role === null || role === 'backend') return false;
   return clustersIn(report, role).some(
@@ -100,6 +101,7 @@ function formatCount(containers: readonly ContainerRow[], options: TextOptions):
   return formatHeading('containers', null, [`${running}/${containers.length} running`], options);
 }
 
+/** Whether the container has not been started, or is a job that has finished. Neither is a problem. */
 const isAtRest = ({ isNotStarted, serviceState }: ContainerRow): boolean =>
   isNotStarted === true || serviceState === 'finished';
 const isAbnormal = (row: ContainerRow): boolean =>

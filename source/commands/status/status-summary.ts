@@ -55,6 +55,7 @@ function narrowEvidenceToProblems(report: Report): Report {
   return { ...report, evidence: { ...evidence, links, entryPoints, limits, errors: [], failovers: [], unchecked: [] } };
 }
 
+/** Whether a resource is worth showing: it has no known limit, is filling up, or is at least half used. */
 const mayRunOut = ({ used, limit, fullInMs }: LimitRow): boolean =>
   limit === null || fullInMs !== null || used >= limit / 2;
 

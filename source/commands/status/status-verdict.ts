@@ -1,3 +1,8 @@
+/**
+ * Formats the verdict for `status`. Findings come in groups, each with its root causes and their consequences. Two kinds
+ * of *facts* are printed with a cause: its own evidence, and the group's *context*, such as related log lines. The limits
+ * on lines keep the fix near the top of the output.
+ */
 import { clip } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import { type Finding, fixOf } from '../../model/finding.ts';
@@ -79,7 +84,7 @@ function findFindingForContext(group: CauseGroup, reasons: readonly Finding[]): 
 const toFactKey = (text: string): string =>
   /^(?:[^,]+ ago, )?\S+ log(?:s|ged): (.*)/.exec(text)?.[1]?.replace(/\w*\d\w*/g, '') ?? text;
 
-/** Chooses each group's context (related facts, such as log lines), leaving out any that was already shown. */
+/** Chooses each group's context, leaving out any fact that was already shown. */
 function chooseContexts(groups: readonly CauseGroup[]): ReadonlyMap<CauseGroup, readonly string[]> {
   const shown = new Set<string>();
   const contexts = new Map<CauseGroup, readonly string[]>();
@@ -154,7 +159,7 @@ function groupLines(
   for (const root of roots) {
     const cause = labelled(level, levelColours[level], wrap(root.text, options), options);
     const maxLines = root.fix === undefined ? maxContextLines : maxEvidenceLines;
-    const found = (root.evidence ?? []).map((text) =>
+    const evidenceBlocks = (root.evidence ?? []).map((text) =>
       labelled('found', 'dim', wrapEvidence(text, options, maxLines), options),
     );
 
@@ -167,13 +172,14 @@ function groupLines(
       fixParts.flatMap((part) => wrap(part, options)),
       options,
     );
-    const facts =
+    // The group's context is shown once, under its first root cause.
+    const contextBlocks =
       root === roots[0]
         ? context.map((text) => labelled('context', 'dim', wrapEvidence(text, options, maxContextLines), options))
         : [];
     // A general fix for the finding's code goes last. A fix specific to this finding goes near the top.
-    if (root.fix === undefined) lines.push(...cause, ...found.flat(), ...facts.flat(), ...fixLines);
-    else lines.push(...placeFix(cause, [...found, ...facts], fixLines));
+    if (root.fix === undefined) lines.push(...cause, ...evidenceBlocks.flat(), ...contextBlocks.flat(), ...fixLines);
+    else lines.push(...placeFix(cause, [...evidenceBlocks, ...contextBlocks], fixLines));
   }
 
   const effects = consequences.flatMap(({ text }) => labelled('effect', 'dim', wrap(text, options), options));
@@ -192,6 +198,7 @@ function chooseFix(finding: Finding, report: Report): string {
 
 const wrap = (text: string, { width }: TextOptions): string[] => wrapWords(text, width - indent.length);
 
+/** Wraps text to at most `maxLines` lines, and clips the last one. */
 function wrapEvidence(text: string, options: TextOptions, maxLines: number): string[] {
   const lines = wrap(text, options);
   const rest = lines.splice(maxLines - 1).join(' ');

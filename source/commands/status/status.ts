@@ -23,6 +23,7 @@ export type LiveStatusOptions = PrintReportOptions & {
 export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatusOptions): Promise<number> {
   const sampling = waitMs === null ? sampleReport(monitor) : waitForOkReport(monitor, waitMs);
   const report = await sampling.catch((error: unknown) => {
+    // After a bug in paws-top, the monitor publishes a report with the verdict `unknown`. Print that instead of failing.
     const view = monitor.store.get();
     if (view?.snapshot.internalErrors === undefined) throw error;
     return view.report;

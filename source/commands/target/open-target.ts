@@ -31,6 +31,7 @@ export type OpenTarget = StackScope & {
   readonly aliases: ReadonlyMap<string, string>;
 };
 
+/** Where the targets were found. `project` is set only if the command must switch to that stack. */
 type Location = Pick<OpenTarget, 'aliases'> & { readonly project?: string | undefined };
 
 /** Starts monitoring the target, and prints the name of its project. @throws StackError `usage`, `no-engine` */
@@ -54,6 +55,7 @@ export async function openTarget(
     await poll();
     // Without an engine, a drill fails at once with the connection's own error. `break` waits for the stack.
     if (purpose === 'run a drill' && monitor.latest()?.snapshot.engine.state !== 'connected') {
+      // Connect only to throw that error.
       const platform = await connectPlatform({ host: flags.host ?? null, env: dependencies.env });
       platform.close();
     }
@@ -86,25 +88,26 @@ async function locate(
   subjects: Subjects,
   state: StackState | null,
 ): Promise<Location> {
-  const here = { aliases: new Map<string, string>() };
-  if (state === null || isWithoutEngine(state.snapshot)) return here;
+  const inSelectedStack = { aliases: new Map<string, string>() };
+  if (state === null || isWithoutEngine(state.snapshot)) return inSelectedStack;
 
-  const unknown = subjects.references.filter((reference) => systemOfMemberName(reference, state) === null);
-  const lacking = subjects.targeted.filter((system) => membersOf(state.snapshot, system).length === 0);
-  if (unknown.length === 0 && lacking.length === 0) return here;
+  // A reference is a target that the user gave by name, id or address. `targeted` lists the systems targeted by role.
+  const unknownReferences = subjects.references.filter((reference) => systemOfMemberName(reference, state) === null);
+  const missingSystems = subjects.targeted.filter((system) => membersOf(state.snapshot, system).length === 0);
+  if (unknownReferences.length === 0 && missingSystems.length === 0) return inSelectedStack;
   assertValidProjectFiles(state.snapshot);
 
   const listing = await listEngine(dependencies).catch(fallbackOnStackError({ all: [], engineHost: null }));
-  const location = locateContainers(unknown, listing);
+  const location = locateContainers(unknownReferences, listing);
   // If any target is in the selected stack, stay there, because its name may mean another container elsewhere.
-  if (unknown.length < subjects.references.length) return { aliases: location.aliases };
-  if (unknown.length > 0) return location;
+  if (unknownReferences.length < subjects.references.length) return { aliases: location.aliases };
+  if (unknownReferences.length > 0) return location;
 
   // Switch to the included stack if it has the missing systems, so that the manual's examples work from any folder.
   const [largest] = listStacks(listing.all);
   const shippedRoles = largest?.containers.filter(({ details }) => details.origin.isShipped).map(({ role }) => role);
-  const hasSystems = lacking.every((system) => shippedRoles?.some((role) => role === system));
-  return hasSystems ? { ...here, project: largest?.name } : here;
+  const hasSystems = missingSystems.every((system) => shippedRoles?.some((role) => role === system));
+  return hasSystems ? { ...inSelectedStack, project: largest?.name } : inSelectedStack;
 }
 
 /** Finds containers by name, id or published address. Service names are skipped, since any project may use them. */

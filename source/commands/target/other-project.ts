@@ -1,3 +1,4 @@
+/** Guards against a command acting on another stack than the one that the user's current folder suggests. */
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
@@ -20,6 +21,7 @@ export async function warnIfOtherProject(
   // `isEngine` is false on Kubernetes and for servers given by address, which have no Compose project to compare.
   const isEngine = all.some(({ origin }) => !origin.isNamespaced);
   if (!isEngine || (await findOwnProject(all, env)) === project) return;
+  // Accept the project that the user probably means, unless it is the included stack standing in for the folder's own.
   const isIncluded = all.some(({ container, origin }) => container.project === project && origin.isShipped);
   if (!isIncluded && (await findIntendedProject(all, env)) === project) return;
 

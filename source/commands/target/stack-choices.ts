@@ -17,6 +17,7 @@ export function listStackChoices(all: readonly ContainerDetails[], current: Sele
 
   const [plain] = listStacks(all.filter(({ container }) => container.project === null));
   if (plain !== undefined) {
+    // Plain containers are named after their network, and a Compose project may have that name too.
     const isNameTaken = all.some(({ container }) => container.project === plain.name);
     choices.push(...listPlainChoices(plain, isNameTaken ? plainStackName : plain.name));
   }
@@ -26,6 +27,7 @@ export function listStackChoices(all: readonly ContainerDetails[], current: Sele
     .map((choice) => ({ label: choice.label, flags: toFlags(choice) }));
 }
 
+/** Offers each plain container that is a database as a stack of its own, and then all plain containers together. */
 function listPlainChoices({ containers }: ContainerGroup, project: string): readonly Choice[] {
   const choices: Choice[] = [];
   for (const entry of containers) {

@@ -9,14 +9,15 @@ export function createStatementQueue() {
     add(statements: readonly LiveStatement[], now: number): void {
       for (const statement of statements) {
         const entry = waiting.get(statement.number);
+        // An update of a statement that has already been printed is dropped.
         if (entry !== undefined) entry.statement = statement;
         else if (!statement.isUpdate) waiting.set(statement.number, { statement, since: now });
       }
     },
-    /** Removes statements in the order sent, stopping at the first uncommitted one that was added after `oldest`. */
-    take(oldest: number): readonly LiveStatement[] {
+    /** Removes and returns statements in the order sent, up to the first uncommitted one added after `heldAfter`. */
+    take(heldAfter: number): readonly LiveStatement[] {
       const entries = [...waiting.values()].sort((a, b) => a.statement.number - b.statement.number);
-      const firstHeld = entries.findIndex(({ statement, since }) => statement.fate === 'open' && since > oldest);
+      const firstHeld = entries.findIndex(({ statement, since }) => statement.fate === 'open' && since > heldAfter);
       const due = entries.slice(0, firstHeld < 0 ? entries.length : firstHeld).map(({ statement }) => statement);
       for (const { number } of due) waiting.delete(number);
       return due;
@@ -97,6 +98,7 @@ export function formatTextLines(
     const time = `${date.toTimeString().slice(0, 8)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
     const duration = `${durationMs.toFixed(1)} ms`;
     const rowCount = rows === null ? '' : plural(rows, 'row');
+    // Indent the statements between a transaction's first one and its COMMIT or ROLLBACK.
     const isInside = transaction !== null && all[index - 1]?.transaction === transaction && first.role !== 'end';
     const repeats = count === 1 ? '' : `${ascii ? 'x' : '×'}${count} `;
     const note = first.error === null ? fateNotes[first.fate] : `  (error ${first.error})`;

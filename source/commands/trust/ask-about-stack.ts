@@ -57,7 +57,10 @@ export async function askAboutAddresses(context: StartContext): Promise<void> {
   else await askAboutMembers(() => discoverFromAddresses(startAddresses, null));
 }
 
-/** Discovers the selected stack, which records its containers' addresses. Returns its project file, or null. */
+/**
+ * Discovers the selected stack, and returns its project file or null. As a side effect, discovery records the addresses of
+ * the stack's own containers, which a project file may use without the user's consent.
+ */
 export async function noteSelectedStack(
   flags: Flags,
   env: NodeJS.ProcessEnv,
@@ -85,12 +88,15 @@ function hasCertificates({ systems, apps }: ProjectFile, context: StartContext):
 /** Asks about the project file at `path`. It contacts the engine only if the file has something to ask about. */
 export async function askAboutFoundFile(path: string, context: StartContext): Promise<void> {
   const { flags, command, env } = context;
-  const nearest = await readFile(path, env).catch(fallbackOnStackError(null));
+  const nearestFile = await readFile(path, env).catch(fallbackOnStackError(null));
   const uses: readonly FileUse[] = mayDrill(context) ? ['members', 'app', 'rehearse'] : ['members'];
-  if (nearest === null || !(hasCertificates(nearest, context) || (await needsQuestion(nearest, uses, env)))) return;
+  if (nearestFile === null) return;
+
+  const mayNeedQuestion = hasCertificates(nearestFile, context) || (await needsQuestion(nearestFile, uses, env));
+  if (!mayNeedQuestion) return;
 
   const file = await noteSelectedStack(flags, env, uses);
   if (file !== null) await askAboutServersIn(file, context);
   // Ask now for `up`: the file applies once the first container exists, when progress output would hide a question.
-  else if (command === 'up' && !flags.dryRun) await isUseAllowed(nearest, 'members', env);
+  else if (command === 'up' && !flags.dryRun) await isUseAllowed(nearestFile, 'members', env);
 }

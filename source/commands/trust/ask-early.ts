@@ -31,12 +31,16 @@ async function mentions(path: string, pattern: RegExp): Promise<boolean> {
   return pattern.test(await readText(path).catch(fallbackOnStackError('')));
 }
 
-/** Whether an address, or a configuration that is read with it, asks for TLS. PostgreSQL has libpq's rules. */
+/**
+ * Whether an address, or a configuration that is read with it, may ask for TLS. PostgreSQL's own TLS does not count,
+ * because paws-top follows libpq's rules there, and asks no question.
+ */
 async function mayCheckCertificates(address: string, env: NodeJS.ProcessEnv): Promise<boolean> {
   const uri = address.slice(startAddressPrefix.length);
   if (/^(rediss:|etcds:|https:|redis:.*ssl)/.test(uri)) return true;
   if (/^(redis|etcd):/.test(uri)) return false;
 
+  // Patroni's or etcd's settings may turn TLS on. They come from variables, or from the file of `--patroni-config`.
   const hasVariables = Object.keys(env).some((name) => /^(PATRONI|ETCDCTL_)/.test(name));
   if (hasVariables || !uri.startsWith('file:')) return hasVariables;
   const path = decodeURIComponent(uri.slice('file://'.length).replace(/#.*/, ''));
@@ -60,6 +64,7 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
   const { flags, command, env, opensScreen } = context;
   if (findTerminal(env) === null) return;
   env[startupEnvVarNames.hasUser] = '1';
+  // `status --line` may run in a shell's prompt, where it must never wait for an answer.
   if (flags.line) return holdQuestions();
 
   const isOffline = flags.from !== undefined || flags.history || withoutEarlyQuestions.includes(command);
@@ -73,6 +78,7 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
     return;
   }
   if (flags.config !== undefined) {
+    // A `$` begins a variable, whose value may ask for TLS.
     if (await mentions(flags.config, /tls|ssl|https:|rediss:|\$/)) await (await load()).askAboutAddresses(context);
     return;
   }
@@ -81,7 +87,12 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
   const keys = [...systemNames, ...(opensScreen ? ['app', 'rehearse'] : [])];
   // Matches a key such as `redis:` at the start of a line, or inside `{ … }`.
   const keyPattern = new RegExp(`(^|[{,]\\s*)["']?(${keys.join('|')})["']?\\s*:`, 'm');
-  if (path !== undefined && (await mentions(path, keyPattern))) await (await load()).askAboutFoundFile(path, context);
-  // Otherwise discover the stack, whose project file may be in another folder.
-  else if (timedCommands.includes(command)) await (await load()).noteSelectedStack(flags, env, ['members']);
+  if (path !== undefined && (await mentions(path, keyPattern))) {
+    const { askAboutFoundFile } = await load();
+    await askAboutFoundFile(path, context);
+  } else if (timedCommands.includes(command)) {
+    // Discovery asks about the stack's own project file, which may be in another folder.
+    const { noteSelectedStack } = await load();
+    await noteSelectedStack(flags, env, ['members']);
+  }
 }
