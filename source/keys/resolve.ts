@@ -31,6 +31,6 @@ const stackChangingIntents: ReadonlySet<KeyIntent['ui']> = new Set(
   keyBindings.filter(({ changesStack }) => changesStack === true).map(({ intent }) => intent.ui),
 );
 
-/** Whether a binding applies only when logs are available. */
+/** Whether a binding applies only when logs are available. `toggle` and `all` are keys of the log's checkbox menus. */
 export const isLogBinding = ({ scope, intent }: KeyBinding): boolean =>
   scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';

@@ -21,7 +21,10 @@ export const keyScopes = [
 ] as const;
 export type KeyScope = (typeof keyScopes)[number];
 
-/** The action that a key requests, as data. */
+/**
+ * What a key requests, as data. `ui` is the intent's name. The `help` texts in bindings.ts say what each intent does.
+ * For example, `hold` pauses the display, `break` opens the drills, and `stopped` shows or hides stopped containers.
+ */
 export type KeyIntent =
   | { readonly ui: 'move'; readonly by: number }
   | { readonly ui: 'page'; readonly by: number }
@@ -70,11 +73,11 @@ export type KeyBinding = {
   readonly changesStack?: true;
   /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
   readonly isOptionalPane?: true;
-  /** The user's configuration may take this binding's key for another binding, as the key was once unused. */
+  /** This binding gives up its key if the user's settings assign it to another, as the key was once unused. */
   readonly yieldsKey?: true;
   /** The binding is not offered on a platform without this capability. */
   readonly needs?: UserCapability;
-  /** The binding is offered without that capability if a members file has the command for this kind of fault. */
+  /** The binding is offered even without `needs` if the user has a command that injects this kind of fault. */
   readonly orFaultCommand?: 'stop';
   /**
    * The footer hint. In a narrow terminal, hints with a low priority are dropped first. Set `keys` and `label` to

@@ -10,10 +10,12 @@ const ambiguousChords: readonly string[] = ['ctrl+h', 'ctrl+i', 'ctrl+j', 'ctrl+
 /** These scopes are active together with the others. */
 const outerScopes: readonly KeyScope[] = ['global', 'list', 'past'];
 
+/** Whether two bindings can be active at the same time, and so must not share a key. */
 const scopesOverlap = (a: KeyBinding, b: KeyBinding): boolean =>
   a.scope === b.scope || outerScopes.includes(a.scope) || outerScopes.includes(b.scope);
 
-function findProblem(binding: KeyBinding, chord: string, all: readonly KeyBinding[]): string | null {
+/** Returns why the user may not assign `chord` to `binding`, or null if they may. */
+function findChordProblem(binding: KeyBinding, chord: string, all: readonly KeyBinding[]): string | null {
   const isPrintable = toPrintableChar(chord) !== null && chord !== ' ';
   const isControl = /^ctrl\+[a-z]$/.test(chord) && !ambiguousChords.includes(chord);
   if (!isPrintable && !isControl && !isNamedChord(chord))
@@ -54,8 +56,10 @@ export function addUserKeys(
       return { id, problem: `unknown key binding${suggestion}` };
     }
 
-    const problem = chords.map((chord) => findProblem(binding, chord, changed)).find((text) => text !== null);
+    const problem = chords.map((chord) => findChordProblem(binding, chord, changed)).find((text) => text !== null);
     if (problem !== undefined) return { id, problem };
+
+    // A binding with `yieldsKey` is no conflict. It loses the keys that the user has chosen for this one.
     for (const [otherIndex, other] of changed.entries()) {
       if (other.yieldsKey && scopesOverlap(binding, other))
         changed[otherIndex] = { ...other, chords: other.chords.filter((chord) => !chords.includes(chord)) };
