@@ -21,12 +21,12 @@ import { needsTypedConfirmation, requiredConfirmationText } from './state-action
 export function ConfirmActionDialog({ layer }: { readonly layer: ActionDialog }) {
   const { action, targets, preview, top, index, typed, error } = layer;
   const isRefused = preview?.refused != null;
-  const isTyped = needsTypedConfirmation(layer);
+  const needsTyping = needsTypedConfirmation(layer);
   const footer = (
     <>
-      {!isTyped && <Paragraphs bullet={bullets.warning}>{error}</Paragraphs>}
+      {!needsTyping && <Paragraphs bullet={bullets.warning}>{error}</Paragraphs>}
       {!isRefused && <Choices labels={preview?.choices.map(({ label }) => label) ?? []} selected={index} />}
-      {!isRefused && isTyped && (
+      {!isRefused && needsTyping && (
         <TypedConfirmation expected={requiredConfirmationText(layer)} purpose="confirm" typed={typed} error={error} />
       )}
     </>
@@ -46,6 +46,7 @@ const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span
 
 type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
 
+/** Shows what an action will do. An effect that is already shown as a loss or as a row of the table is not repeated. */
 const Plan = ({ effects, losses = [], isQuestion, table, diff, commands, danger, skipped }: PlanProps) => (
   <>
     <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
@@ -72,7 +73,8 @@ function ServiceTable({ rows }: Pick<PlanTable, 'rows'>) {
   const measure = (cell: 'service' | 'action') =>
     Math.min(Math.floor(columns / 3), Math.max(...all.map((row) => widthOf(row[cell]))));
   const widths = { service: measure('service'), action: measure('action'), reason: 0 };
-  widths.reason = columns - widths.service - widths.action - 6;
+  const indentAndGaps = 6;
+  widths.reason = columns - widths.service - widths.action - indentAndGaps;
   return (
     <Box flexDirection="column" paddingLeft={2} marginBottom={lines < 16 ? 0 : 1}>
       {all.map((row, index) => (
@@ -111,16 +113,16 @@ export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
   if (progress === null) return <Panel title={[span('no action is running', 'faint')]} />;
 
   const { action, targets, steps, stage, startedAt, output = [] } = progress;
-  // A failure's output is shown in full. Otherwise half the screen stays visible, with the action's effect.
-  const isFull = stage === 'failed' && output.length > 0;
-  const maxLines = isFull ? lines : Math.max(8, Math.ceil(lines / 2)) - 2;
+  // A failure's output is shown in full. Otherwise half the screen stays visible, to show the action's effect on it.
+  const showsWholeOutput = stage === 'failed' && output.length > 0;
+  const maxLines = showsWholeOutput ? lines : Math.max(8, Math.ceil(lines / 2)) - 2;
   const footer = <Outcome {...progress} now={now} />;
   const formatTime = (at: number) => padToWidth(`+${((at - startedAt) / 1000).toFixed(1)} s`, 8, 'right');
   return (
     <Dialog title={actionTitleSpans(action.label, targets)} top={top} maxLines={maxLines} footer={footer}>
       <Lines lines={steps.flatMap(({ at, text }) => labelledLines(`${formatTime(at)}  `, [text], columns))} />
-      {isFull && <Paragraphs bullet={outputBullet}>{output}</Paragraphs>}
-      {!isFull && <Lines lines={output.map((line) => [outputBullet, span(sanitizeText(line), 'faint')])} />}
+      {showsWholeOutput && <Paragraphs bullet={outputBullet}>{output}</Paragraphs>}
+      {!showsWholeOutput && <Lines lines={output.map((line) => [outputBullet, span(sanitizeText(line), 'faint')])} />}
     </Dialog>
   );
 }

@@ -18,9 +18,13 @@ import { actionMenuItemsFor, profileAndStackMenuItems } from './action-menu-item
 import type { ActionMenuItem, MenuCommand, MenuDrill, MenuEntry } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
+/**
+ * The menu has three kinds of entries: actions, commands (which stand for an intent) and drills. The layer's `of` says
+ * what it lists: all entries for the selected rows (its `subjects`), the Compose profiles, or a given list of commands.
+ */
 type MenuLayer = LayerOfKind<'actions'>;
 
-/** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
+/** Returns the actions that match the typed text. This is the only place where the menu evaluates availability. */
 function visibleActionMenuItems(layer: MenuLayer, { actions, view }: MenuModel): readonly ActionMenuItem[] {
   if (actions === null || view === null || layer.of === 'commands' || layer.note === loadingProfilesText) return [];
   const all =
@@ -35,7 +39,7 @@ type PlainEntry = Omit<MenuCommand, 'intent'>;
 const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
   searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
 
-/** Returns the drills of the selected member, which follow the actions. They are planned only in the drill menu. */
+/** Returns the drills of the selected member. Only the drill menu checks whether they can run. */
 function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: MenuModel): readonly MenuDrill[] {
   const member = subjects.length === 1 ? subjects[0]?.member : null;
   if (drills === null || view === null || member == null) return [];
@@ -49,7 +53,10 @@ function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: 
   return filterEntries(all, filter);
 }
 
-/** Lists the entries: suggested actions first, then the project file's commands, and unavailable actions last. */
+/**
+ * Lists the entries. For a single row, the actions that it needs now come first, and unavailable actions last. A
+ * search, several rows and the clients pane keep the plain order.
+ */
 function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
   const { subjects, filter, of } = layer;
   const { view, state } = model;
@@ -95,8 +102,9 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
     const isAction = 'action' in entry;
     const badge = isAction ? drawBadge(entry, model) : [];
     const isAvailable = !isAction || entry.unavailableReason === null;
+    const startsGroup = groups[index] !== groups[index - 1];
     const label: Spans = [
-      span(padToWidth(groups[index] === groups[index - 1] ? '' : (groups[index] ?? ''), 11), 'faint'),
+      span(padToWidth(startsGroup ? (groups[index] ?? '') : '', 11), 'faint'),
       span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
     ];
     const description = sanitizeText(isAction ? summarizeItem(entry, model, innerWidth) : entry.description);

@@ -62,8 +62,8 @@ export function toActionMenuItem(
   const targets = targetsFor(action, subjects, stackState);
   if (targets.length === 0) return null;
 
-  // An action is blocked if a system that it involves has several clusters and none is selected. The servers of some
-  // systems, such as plain PostgreSQL, may be unrelated; those count only for an action on a cluster.
+  // An action is blocked if a system that it changes has several clusters and none is selected. A system that often has
+  // nothing to do with the rest of the stack, such as plain PostgreSQL, counts only for an action on a cluster.
   const involvedSystems = targets
     .map(({ system }) => system)
     .filter((system) => action.scope === 'cluster' || !systemByName(system ?? '')?.mayBeUnrelated);

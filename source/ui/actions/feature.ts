@@ -92,6 +92,8 @@ export const actionsFeature: Feature = {
 };
 
 type ActionContext = FeatureContext & { readonly actions: ActionController };
+/** What a confirmation dialog asks about. */
+type DialogSubject = Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>;
 
 /** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
 function perform(context: ActionContext, intent: KeyIntent): boolean | KeyIntent {
@@ -103,7 +105,7 @@ function perform(context: ActionContext, intent: KeyIntent): boolean | KeyIntent
       openMenu(context, 'profiles');
       return true;
     case 'act':
-      act(context, intent);
+      openFirstAvailableAction(context, intent);
       return true;
     case 'action-stop':
       // The outcome is reported through the action's progress.
@@ -222,7 +224,7 @@ function openMenuItem(context: ActionContext, item: ActionMenuItem, input = ''):
 }
 
 /** Opens the first action in the intent that is available. If none is, shows why the first one cannot run. */
-function act(context: ActionContext, intent: Extract<KeyIntent, { ui: 'act' }>): void {
+function openFirstAvailableAction(context: ActionContext, intent: Extract<KeyIntent, { ui: 'act' }>): void {
   const { actions, monitor, state, setState, layout, view } = context;
   const stackState = monitor.store.get();
   if (stackState === null) return;
@@ -241,7 +243,11 @@ function act(context: ActionContext, intent: Extract<KeyIntent, { ui: 'act' }>):
   else setState(withStatusMessage(state(), `this action does not apply to ${names}`));
 }
 
-function confirm({ actions, dependencies, monitor, state, setState }: ActionContext, dialog: ActionDialog): void {
+/** Starts the dialog's action, unless the confirmation is incomplete, a drill runs or the engine is unreachable. */
+function startConfirmedAction(
+  { actions, dependencies, monitor, state, setState }: ActionContext,
+  dialog: ActionDialog,
+): void {
   const next = submitActionDialog(state(), dialog);
   if (next.choice === null || dialog.preview === null) {
     setState(next.state);
@@ -273,6 +279,7 @@ function accept(context: ActionContext): boolean | KeyIntent {
     case 'actions': {
       const entry = layout().menuEntries[top.index];
       if (entry === undefined) return true;
+      // An entry is a command (with an `intent`), an action, or else a drill.
       if ('intent' in entry) return entry.intent;
 
       const member = top.subjects[0]?.member ?? undefined;
@@ -288,7 +295,7 @@ function accept(context: ActionContext): boolean | KeyIntent {
       return true;
     }
     case 'action':
-      if (!openVariant(context, top.preview?.choices[top.index]?.id)) confirm(context, top);
+      if (!openVariant(context, top.preview?.choices[top.index]?.id)) startConfirmedAction(context, top);
       return true;
     default:
       return false;
@@ -296,5 +303,3 @@ function accept(context: ActionContext): boolean | KeyIntent {
 }
 
 const hasProfiles = (actions: ActionController): boolean => actions.list().some(({ scope }) => scope === 'profile');
-
-type DialogSubject = Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>;

@@ -36,7 +36,7 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
 /** The layers in which actions can be run on the selected row. `undefined` stands for the overview. */
 const rowLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
 
-/** Whether actions are available and the top layer allows running them on a row. */
+/** Whether actions can be run on the selected row. The rows of statements and errors are no members or containers. */
 export const canActOnRow = ({ actions, layers, pane }: UiState): boolean =>
   actions && rowLayers.has(layers.at(-1)?.kind) && (layers.length > 0 || (pane !== 'statements' && pane !== 'errors'));
 
@@ -60,12 +60,13 @@ export function openActionMenuOrProgress(
   state: UiState,
   of: 'selection' | 'profiles',
   subjects: readonly RowTarget[],
-  stage: ScreenLayout['action'],
+  runStatus: ScreenLayout['action'],
   note: string | null = null,
 ): UiState {
-  const top = state.layers.at(-1)?.kind;
-  if (stage !== null && top === 'action-progress') return closeTopLayer(state);
-  if (stage !== null) return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
+  const topKind = state.layers.at(-1)?.kind;
+  if (runStatus !== null && topKind === 'action-progress') return closeTopLayer(state);
+  if (runStatus !== null)
+    return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
   return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
 
@@ -120,17 +121,17 @@ export function needsTypedConfirmation({
 
 /** Returns the text that the open dialog of a drill or an action asks for; null if there is none. */
 export function findRequiredText({ layers }: UiState): string | null {
-  const top = layers.at(-1);
-  if (top?.kind === 'confirm') return top.plan.missing.length === 0 ? top.plan.confirm : null;
-  return top?.kind === 'action' && needsTypedConfirmation(top) ? requiredConfirmationText(top) : null;
+  const topLayer = layers.at(-1);
+  if (topLayer?.kind === 'confirm') return topLayer.plan.missing.length === 0 ? topLayer.plan.confirm : null;
+  return topLayer?.kind === 'action' && needsTypedConfirmation(topLayer) ? requiredConfirmationText(topLayer) : null;
 }
 
 /** Handles Tab in the dialog. Enter is still needed. */
 export function fillInRequiredText(state: UiState): UiState {
-  const top = state.layers.at(-1);
+  const topLayer = state.layers.at(-1);
   const typed = findRequiredText(state);
-  if (typed === null || (top?.kind !== 'confirm' && top?.kind !== 'action')) return state;
-  return replaceTopLayer(state, { ...top, typed, error: null });
+  if (typed === null || (topLayer?.kind !== 'confirm' && topLayer?.kind !== 'action')) return state;
+  return replaceTopLayer(state, { ...topLayer, typed, error: null });
 }
 
 /** Handles Enter in the dialog. Returns the next state and the ID of the choice to run, or null to run nothing. */
