@@ -1,3 +1,4 @@
+/** The clients pane: who is connected to which server, and whose connection fails. */
 import { formatCount, formatList, plural } from '../../base/format.ts';
 import { isOwnClient, type Link } from '../../model/link.ts';
 import type { StackView } from '../../model/view.ts';
@@ -20,12 +21,13 @@ type ClientRow = Pick<Link, 'client' | 'state' | 'connections'> & {
 function toRow(link: Link | undefined, group: ClientConnectionGroup | undefined): ClientRow {
   const client = link?.client ?? group?.client ?? '';
   const server = group?.member ?? link?.member ?? link?.address ?? '';
-  const isLinkCurrent = link !== undefined && (group === undefined || link.state === 'failing');
+  // Open sessions show that the client is connected, which overrides any state of the link except `failing`.
+  const usesLinkState = link !== undefined && (group === undefined || link.state === 'failing');
   return {
     key: [client, server, link?.variable].join('\n'),
     client,
     server,
-    state: isLinkCurrent ? link.state : 'connected',
+    state: usesLinkState ? link.state : 'connected',
     connections: group?.connections ?? link?.connections ?? null,
     login: link?.login ?? formatList(group?.logins ?? []),
     sessions: group?.states.join(', ') ?? '',
@@ -51,10 +53,12 @@ function listClients({ report }: StackView, activity: PaneOptions['activity']): 
 
 const isFailing = ({ state }: ClientRow): boolean => state === 'failing';
 
+/** Whether the client's server has failed or stopped leading, and the client has not reconnected. */
 const isLost = ({ link, sessions }: ClientRow): boolean => link?.lostAt !== undefined && sessions === '';
 
 /** Failing clients come first, then connected, idle and stopped ones. Among equals, the stack's applications lead. */
 function rankOf(row: ClientRow): number {
+  // The states are 2 apart, so that this bonus of 1 only orders the rows within a state.
   const bonus = Number(row.link?.kind === 'application');
   if (isFailing(row) || isLost(row)) return 6 + bonus;
   if (row.state === 'connected') return 4 + bonus;

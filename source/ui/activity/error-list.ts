@@ -11,6 +11,7 @@ const sameErrorMs = 2_000;
 export const isRecentError = ({ isOngoing, lastAt }: ErrorRow, now: number): boolean =>
   isOngoing || now - lastAt < recentMs;
 
+/** Returns the polled sessions and statements. Null means not loaded yet, and undefined that this view has none. */
 export const readLiveActivity = ({ state, sessions = null }: ModelPart<'sessions'>): PaneOptions['activity'] =>
   state.sessions && !state.replay && state.past === null ? sessions : undefined;
 
@@ -25,6 +26,7 @@ export function listErrors(model: ModelPart<'sessions' | 'logFeed'>): readonly L
   const isLive = state.past === null && !state.isPaused;
   const logged = (logFeed?.listErrors() ?? []).filter(({ firstAt }) => isLive || firstAt <= at);
   const diagnosed = [...(view.report.evidence?.errors ?? []), ...(readLiveActivity(model)?.errors ?? [])];
+  // An error that is in both lists is shown once, as the diagnosed row with the stack trace from the application's log.
   const errors = [
     ...diagnosed.map((row) => ({ ...row, listStack: logged.find((error) => isSameError(row, error))?.listStack })),
     ...logged.filter((error) => !diagnosed.some((row) => isSameError(row, error))).map(toErrorRow),

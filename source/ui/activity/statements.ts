@@ -1,3 +1,4 @@
+/** The busiest statements, both as a pane of the overview and as a tab of the sessions screen. */
 import { formatAge, formatElapsed, formatList, formatRate, missingValue, plural } from '../../base/format.ts';
 import type { Pane } from '../../systems/contract/pane.ts';
 import type { SessionsState, StatementRow } from '../../systems/contract/sessions.ts';
@@ -27,6 +28,7 @@ function formatMean(ms: number | null): string {
 function formatCalls({ callsPerSecond, source }: StatementRow): string {
   if (callsPerSecond === 0) return missingValue;
   const rate = callsPerSecond < 0.1 ? callsPerSecond.toFixed(2) : formatRate(callsPerSecond);
+  // Samples miss most short calls, so their rate is only a lower bound.
   return source === 'samples' ? `${rate}+` : rate;
 }
 
@@ -35,6 +37,7 @@ function formatShare(share: number | null): string {
   return share < 0.005 ? '<1%' : `${Math.round(100 * share)}%`;
 }
 
+/** Returns how many running calls of the statement are waiting for another session. */
 const countBlocked = ({ current }: StatementRow): number => (current?.blockedBy.length ? current.count : 0);
 
 /** Replaces a long column list, as ORMs write it, so that the table's name stays visible: `SELECT … FROM orders`. */
@@ -109,11 +112,12 @@ export const buildStatementsPane: Pane['content'] = ({ report }, { activity, fil
 
   const { statements = [], readFailures, notes = [] } = activity;
   const rows = applyFilter(filter, statements, ({ member, text }) => `${member} ${text}`);
-  const servers = [report.postgres, report.patroni, report.redis].reduce(
+  const serverCount = [report.postgres, report.patroni, report.redis].reduce(
     (sum, part) => sum + (part?.members.length ?? 0),
     0,
   );
-  const columns = servers > 1 || report.clusters !== undefined ? [memberColumn, ...statementColumns] : statementColumns;
+  const columns =
+    serverCount > 1 || report.clusters !== undefined ? [memberColumn, ...statementColumns] : statementColumns;
   const nothingSeen = activity.tracedClient
     ? `${noStatements} from ${sanitizeText(activity.tracedClient)}`
     : noStatements;
