@@ -22,6 +22,7 @@ export class Boundary extends Component<BoundaryProps, BoundaryState> {
 
   override componentDidUpdate(previous: BoundaryProps, before: BoundaryState): void {
     const isNewFrame = previous.children !== this.props.children;
+    // Do not retry in the update that has just caught the error, because the same children would fail again.
     if (isNewFrame && before.hasFailed && this.state.hasFailed) this.setState({ hasFailed: false });
   }
 

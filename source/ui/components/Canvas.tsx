@@ -25,6 +25,7 @@ import { Area, type AreaSize, ThemeContext } from './Area.tsx';
 export const WriterContext = createContext<Pick<RowWriter, 'setComposer' | 'awaitRender' | 'invalidate'> | null>(null);
 /** False while a canvas hands the `<Rows>` to the writer itself. */
 export const InkDrawsRowsContext = createContext(true);
+/** The lines of each `<Rows>`, by the empty box that keeps their place in Ink's layout. */
 export const rowsByBox = new WeakMap<DOMElement, readonly string[]>();
 
 /** A draft frame is not sent to the terminal. It is rendered only to update the layout that the next key needs. */
@@ -38,6 +39,7 @@ export function Canvas({ columns, lines, isDraft, children }: CanvasProps) {
   const writer = use(WriterContext);
   const { encode } = use(ThemeContext);
   const root = useRef<DOMElement>(null);
+  // The children whose `<Rows>` could not be inserted. The next frame has new children, and so tries again.
   const [childrenForInk, setChildrenForInk] = useState<ReactNode>(null);
   const inkDrawsRows = writer === null || childrenForInk === children;
   const windowSize = useWindowSize();
@@ -84,6 +86,7 @@ function insertRows(root: DOMElement, inkLines: readonly string[], columns: numb
   const shown = placed.filter(({ visible }) => !isEmpty(visible));
   const inkTexts = shown.filter(({ node }) => isText(node));
   const boxes = shown.filter(({ node }) => rowsByBox.has(node)).sort((a, b) => a.bounds.left - b.bounds.left);
+  // Each row is built from left to right. `text` is its finished part, which reaches up to the column `end`.
   const rows = inkLines.map((ink) => ({ ink, text: '', end: 0 }));
 
   for (const { node, bounds, visible } of boxes) {
@@ -105,6 +108,6 @@ function insertRows(root: DOMElement, inkLines: readonly string[], columns: numb
 function hasCharacters(line: string, from: number, to: number): boolean {
   if (line === '') return false;
   const plain = stripVTControlCharacters(line);
-  const beside = sliceStyledLine(plain, 0, from) + sliceStyledLine(plain, to, widthOf(plain));
-  return beside.replaceAll(' ', '') !== plain.replaceAll(' ', '');
+  const withoutRange = sliceStyledLine(plain, 0, from) + sliceStyledLine(plain, to, widthOf(plain));
+  return withoutRange.replaceAll(' ', '') !== plain.replaceAll(' ', '');
 }

@@ -15,6 +15,9 @@ type FrameProps = Pick<FrameOptions, 'title' | 'corner' | 'edge' | 'gutter'> & {
   readonly targetAt?: TargetLookup;
 };
 
+/** The columns that the widest style of frame takes for its border and padding. */
+export const maxFrameColumns = 4;
+
 /** Returns the room inside a frame that fills the area. */
 export function useFrameInside(): AreaSize {
   const { columns, lines } = useArea();
@@ -26,11 +29,12 @@ export function Frame({ rows, isSelected, targetAt, ...options }: FrameProps) {
   const area = useArea();
   const { columns } = useFrameInside();
   const theme = use(ThemeContext);
+  const leftBorderColumns = (area.columns - columns) / 2;
   const painted = rows.map((row, index) =>
     typeof row === 'string' ? row : (isSelected?.(index) ? paintSelectedLine : paintLine)(row, columns, theme),
   );
   return (
-    <MouseArea targetAt={(row, column) => targetAt?.(row - 1, column - (area.columns - columns) / 2) ?? null}>
+    <MouseArea targetAt={(row, column) => targetAt?.(row - 1, column - leftBorderColumns) ?? null}>
       <Rows lines={drawFrame({ ...options, ...area, frame: use(FrameStyleContext) }, painted, theme)} />
     </MouseArea>
   );

@@ -1,9 +1,10 @@
-/** An array of lines, or an object that builds only the requested lines on demand. */
 import { type Spans, span } from '../../text/spans.ts';
 import { clampIndex } from '../layers.ts';
 import { Frame, filterSpans, useFrameInside } from './Frame.tsx';
 import { useKeyLayout } from './key-layout.ts';
 import { toLayerTarget } from './MouseArea.tsx';
+
+/** An array of lines, or an object that builds only the requested lines on demand. */
 export type LazyLines = { readonly length: number; slice(from: number, to: number): readonly Spans[] };
 
 /** A range of lines; `to` is exclusive. */
@@ -30,6 +31,7 @@ type ScrollViewProps = {
   readonly rowAt?: (line: number) => number;
 };
 
+/** A frame whose lines the keys and the mouse wheel scroll. */
 export function ScrollView({ title, lines, position, selected, rowAt }: ScrollViewProps) {
   const { from, to, corner } = useScroll(lines.length, position);
   const isSelected = (row: number) => selected !== undefined && from + row >= selected.from && from + row < selected.to;
