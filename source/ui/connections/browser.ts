@@ -6,7 +6,7 @@ import { drawPorts } from '../overview/service-cells.ts';
 
 type Context = Pick<FeatureContext, 'env' | 'write' | 'dependencies'>;
 
-/** Opens the first link of a service's row, or copies it if the user's browser is elsewhere. Returns what it did. */
+/** Opens the first link of a service's row, or copies it if the user's browser is elsewhere. Returns a message. */
 export async function browseService(
   row: ContainerRow | undefined,
   { env, write, dependencies }: Context,
@@ -21,8 +21,9 @@ export async function browseService(
   await setClipboard(url, env, write);
   if (!isOverSsh(env)) return `copied ${url} to the clipboard, because no browser could be started`;
   const { hostname, port, protocol } = new URL(url);
-  const number = port || (protocol === 'https:' ? 443 : 80);
-  return `copied ${url} to the clipboard${hostname === 'localhost' ? `; forward it with ssh -L ${number}:localhost:${number}` : ''}`;
+  const portNumber = port || (protocol === 'https:' ? 443 : 80);
+  const hint = hostname === 'localhost' ? `; forward it with ssh -L ${portNumber}:localhost:${portNumber}` : '';
+  return `copied ${url} to the clipboard${hint}`;
 }
 
 function chooseOpener(env: Context['env']): string | null {

@@ -22,7 +22,10 @@ import type { HandoverSession } from './terminal-handover.ts';
 
 const canBrowse = ({ replay, isByAddress }: UiState): boolean => !replay && !isByAddress;
 
-/** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
+/**
+ * Opens consoles and runs the project file's commands, both of which temporarily take over the terminal. Also lists
+ * connection strings, and opens a service in the browser.
+ */
 export const connectionsFeature: Feature = {
   keys: {
     connections: {
@@ -50,10 +53,11 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
 
   const showNote = (text: string): void => setState(withStatusMessage(state(), text));
 
-  const open = async (service: ConsoleFinder, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
+  const openConsole = async (service: ConsoleFinder, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
     if (isBusy) return;
 
     isBusy = true;
+    // A built-in console's kind is a string, such as `shell`. Any other kind is a command from the project file.
     const command = typeof kind === 'string' ? null : kind.name;
     setState(command === null ? withoutStatusMessage(state()) : withStatusMessage(state(), `starting ${command} …`));
     const focusAtRequest = identifyFocus(state());
@@ -76,7 +80,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     }
   };
 
-  const refresh = (service: ConnectionStringSource): void => {
+  const refreshConnectionStrings = (service: ConnectionStringSource): void => {
     service.refresh().then(
       () => setState(finishLoadingConnectionStrings(state(), null)),
       (error: unknown) => setState(finishLoadingConnectionStrings(state(), toProblem(error).message)),
@@ -91,22 +95,22 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
   };
 
   const openOnSelectedRow = (service: ConsoleFinder, requested: ConsoleKind): void => {
-    const top = state().layers.at(-1);
+    const topLayer = state().layers.at(-1);
     // A console opens on the selected row only; marked rows are ignored.
     const subject = selectedTarget(state(), layout(), view());
-    const isContainerRow = selectedPaneAndKey(state(), layout())?.pane === 'containers' && top?.kind !== 'log';
+    const isContainerRow = selectedPaneAndKey(state(), layout())?.pane === 'containers' && topLayer?.kind !== 'log';
     // In the containers pane, the client key opens the cluster's tool, such as patronictl, if the system has one.
     const kind = requested === 'client' && isContainerRow ? 'cluster' : requested;
 
     if (subject === null) setState(withStatusMessage(state(), 'select a member or container to open a console'));
-    else void open(service, kind, subject);
+    else void openConsole(service, kind, subject);
   };
 
   const performConsoleIntent = (service: ConsoleFinder, intent: KeyIntent): boolean => {
-    const top = state().layers.at(-1);
-    if (intent.ui === 'accept' && top?.kind === 'project-command') {
+    const topLayer = state().layers.at(-1);
+    if (intent.ui === 'accept' && topLayer?.kind === 'project-command') {
       setState(closeTopLayer(state()));
-      void open(service, top.command, top.target);
+      void openConsole(service, topLayer.command, topLayer.target);
       return true;
     }
     if (intent.ui !== 'console') return false;
@@ -122,13 +126,13 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       if (consoles !== null && performConsoleIntent(consoles, intent)) return true;
       if (connections === null) return false;
 
-      const top = state().layers.at(-1);
+      const topLayer = state().layers.at(-1);
       // The reducer opens the dialog; this only refreshes its list.
-      if (intent.ui === 'connections' && top?.kind !== 'connections') refresh(connections);
-      if (top?.kind !== 'connections' || (intent.ui !== 'accept' && intent.ui !== 'copy')) return false;
+      if (intent.ui === 'connections' && topLayer?.kind !== 'connections') refreshConnectionStrings(connections);
+      if (topLayer?.kind !== 'connections' || (intent.ui !== 'accept' && intent.ui !== 'copy')) return false;
 
       const list = connections.list();
-      const chosen = list[Math.min(top.index, list.length - 1)];
+      const chosen = list[Math.min(topLayer.index, list.length - 1)];
       if (chosen !== undefined) copy(chosen).catch((error: unknown) => showNote(toProblem(error).message));
       return true;
     },
@@ -143,6 +147,7 @@ async function browse(context: FeatureContext): Promise<string> {
   return browseService(row, context);
 }
 
+/** Opens the dialog that confirms a command from the project file, or shows why the command cannot run. */
 function askToRun(state: UiState, { command, target }: Extract<KeyIntent, { of: 'command' }>): UiState {
   if (target.container !== null) return toggleLayer(state, { kind: 'project-command', command, target, top: 0 });
   const hint = 'start it, or correct the name in the project file';

@@ -43,6 +43,7 @@ export function listOneOffShell({ view }: MenuModel, row: RowTarget): readonly M
   return [{ group: 'container', name: 'Shell', description, intent: { ui: 'console', of: 'shell' } }];
 }
 
+/** Returns `row` if it belongs to the command's service, else null. Without a row, prefers a running container. */
 function chooseTarget({ service }: ProjectCommand, { snapshot }: StackView, row?: RowTarget): RowTarget | null {
   const containers = snapshot.containers.filter((container) => [container.service, container.name].includes(service));
   if (row !== undefined) return containers.some(({ name }) => name === row.container) ? row : null;
@@ -51,14 +52,17 @@ function chooseTarget({ service }: ProjectCommand, { snapshot }: StackView, row?
   return { name: chosen ? displayName(chosen) : service, system: null, member: null, container: chosen?.name ?? null };
 }
 
+/** Formats the command line. If it is a list of words, those that are empty or have spaces or quotes are quoted. */
 const formatRun = ({ run }: ProjectCommand): string =>
   typeof run === 'string'
     ? run.trimEnd()
     : run.map((word) => (/^[^\s"']+$/.test(word) ? word : JSON.stringify(word))).join(' ');
 
+const shellSyntaxPattern = /^["']?\$|\$\(|[`;|&\n]/;
+
 /** Masks literal secrets. Values with shell syntax, such as `$VAR` or `$(cmd)`, stay visible to show what will run. */
 function maskSecrets(text: string): string {
-  const literals = findSecrets(text).filter(({ start, end }) => !/^["']?\$|\$\(|[`;|&\n]/.test(text.slice(start, end)));
+  const literals = findSecrets(text).filter(({ start, end }) => !shellSyntaxPattern.test(text.slice(start, end)));
   return maskSpans(text, literals, '***');
 }
 

@@ -1,3 +1,4 @@
+/** State changes for the menu of connection strings, and for the status message, which all features use. */
 import { replaceTopLayer, type UiState, updateTopLayer } from '../layers.ts';
 
 /** Shows the result of copying a connection string until the next key press. */

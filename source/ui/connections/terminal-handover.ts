@@ -1,3 +1,4 @@
+/** Lends the terminal to another program, such as psql, and repairs whatever modes that program leaves behind. */
 import { openSync } from 'node:fs';
 import { setImmediate as tick } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
@@ -39,6 +40,7 @@ type Options = {
   readonly modes: string;
   /** The modes to restore only after Ink is back in raw mode. */
   readonly rawModes?: string;
+  /** Saves and restores the terminal driver's settings. Defaults to stty. */
   readonly settings?: TtySettingsAccessor;
   readonly openInput?: () => ReadStream;
 };
@@ -54,7 +56,7 @@ export const disableMouseAndFocusReports = '\x1b[?9;1000;1001;1002;1003;1004;100
 /** Send this only in raw mode: some terminals report their focus at once, and the report would be echoed. */
 export const enableFocusReports = '\x1b[?1004h';
 
-/** Restores the terminal modes that the next program expects. */
+/** Restores the terminal modes that the next program expects: no reports, and line wrap on. */
 export const defaultTerminalModes = `${disableMouseAndFocusReports}\x1b[?7h`;
 /**
  * Sets the modes the UI needs. Line wrap is off: if the terminal measures a line wider than we do and wraps it, all
@@ -80,7 +82,9 @@ const resetSequence = [
 export function createTerminalHandover(options: Options): TerminalHandover {
   const { stdin, stdout, pacer, modes, rawModes = '' } = options;
   let { settings } = options;
+  /** The handover in progress, or null while paws-top has the terminal. */
   let session: { readonly abort: AbortController; readonly ended: Promise<void>; restore(): void } | null = null;
+  /** Ends the pending `waitForEnter`, if there is one. */
   let endEnterWait: (() => void) | null = null;
 
   /** Waits for Enter on a second stream, so that Ink's input stream stays untouched. */
@@ -111,14 +115,14 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       while (session !== null) await session.ended;
       const abort = new AbortController();
       const { promise: ended, resolve } = Promise.withResolvers<void>();
-      let saved: string | null = null;
+      let savedSettings: string | null = null;
       // There is nothing to restore until the program has the terminal. After that, `restore` acts only once.
       let isRestored = true;
 
       const restore = (): void => {
         if (isRestored) return;
         isRestored = true;
-        if (saved !== null) settings?.restore(saved);
+        if (savedSettings !== null) settings?.restore(savedSettings);
         // The program may have stopped in the middle of a line, where the shell's prompt would later appear.
         stdout.write(`${resetSequence}${modes}\r\n`);
       };
@@ -136,7 +140,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
           await tick();
           stdin.pause();
           await tick();
-          saved = settings?.save() ?? null;
+          savedSettings = settings?.save() ?? null;
           isRestored = false;
           stdout.write(defaultTerminalModes);
           try {
