@@ -12,6 +12,7 @@ import { createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf, wrapText } from '../../text/text.ts';
 import { ThemeContext, useArea } from '../components/Area.tsx';
+import { maxFrameColumns } from '../components/Frame.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { containerKeyOf } from '../overview/containers.ts';
@@ -27,9 +28,10 @@ export function DetailPage({ layer, ...model }: LayerProps<'detail'> & ModelPart
   const body = useArea();
   const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : parseMemberRowKey(layer.key);
   const filter = createTextFilter(layer.filter);
-  const graphArea = { columns: body.columns - 4, lines: body.lines, braille: use(ThemeContext).braille };
-  const drawGraphs = (owners: readonly GraphTarget[]): readonly Spans[] =>
-    view === null ? [] : drawMetricGraphs(view, owners, state.graphSpan, filter, graphArea);
+  const lineColumns = body.columns - maxFrameColumns;
+  const graphArea = { columns: lineColumns, lines: body.lines, braille: use(ThemeContext).braille };
+  const drawGraphs = (targets: readonly GraphTarget[]): readonly Spans[] =>
+    view === null ? [] : drawMetricGraphs(view, targets, state.graphSpan, filter, graphArea);
 
   let sections: readonly DetailSection[] = [];
   if (view !== null) {
@@ -40,22 +42,23 @@ export function DetailPage({ layer, ...model }: LayerProps<'detail'> & ModelPart
   }
 
   // On a tall screen all graphs are grouped for comparison. Otherwise each graph appears in its own section.
-  const measured: readonly DetailSection[] =
+  const metricSections: readonly DetailSection[] =
     body.lines >= minLinesForGroupedGraphs
       ? [{ graphs: sections.flatMap(({ graphs }) => graphs), blocks: [] }, ...sections.map(withoutGraphs)]
       : sections;
   // A container's configuration is known only for the present.
   const target = view !== null && state.past === null ? findRowTarget(view, layer.pane, layer.key) : null;
   const isDescribed = description !== undefined && description.container === target?.container;
-  const described = { graphs: [], blocks: isDescribed ? description.blocks : [] };
-  const shown = subject.system === null && !layer.leadsWithGraphs ? [described, ...measured] : [...measured, described];
+  const configuration = { graphs: [], blocks: isDescribed ? description.blocks : [] };
+  const leadsWithConfiguration = subject.system === null && !layer.leadsWithGraphs;
+  const shown = leadsWithConfiguration ? [configuration, ...metricSections] : [...metricSections, configuration];
   const width = nameWidth(shown, body.columns);
   const lines = shown.flatMap(({ graphs, blocks }) => [
     ...drawGraphs(graphs),
-    ...blocks.flatMap((block) => blockLines(block, filter, width, body.columns - 4)),
+    ...blocks.flatMap((block) => blockLines(block, filter, width, lineColumns)),
   ]);
-  const owner = (subject.system && systems[subject.system]) || paneById(layer.pane);
-  const title = titleSpans(subject.name, owner.title);
+  const systemOrPane = (subject.system && systems[subject.system]) || paneById(layer.pane);
+  const title = titleSpans(subject.name, systemOrPane.title);
   const none = [[span('no details to show', 'faint')]];
   return <ScrollView title={title} lines={lines.length === 0 ? none : lines} position={layer} />;
 }
@@ -67,6 +70,9 @@ type DetailSection = { readonly graphs: readonly GraphTarget[]; readonly blocks:
 const withoutGraphs = ({ blocks }: DetailSection): DetailSection => ({ graphs: [], blocks });
 
 const isEntry = (entry: DetailEntry | DetailTable): entry is DetailEntry => Array.isArray(entry);
+
+/** The blank columns of an entry: two before its name, and two between the name and the value. */
+const entryPadding = 4;
 
 /** Returns a common width for all names, so that the values line up. */
 function nameWidth(sections: readonly DetailSection[], columns: number): number {
@@ -92,7 +98,7 @@ function blockLines(block: DetailBlock, filter: TextFilter, width: number, colum
 function entryLines([name, value]: DetailEntry, width: number, columns: number): readonly Spans[] {
   const label = sanitizeText(name);
   if (widthOf(label) > width) return [[span(`  ${label}`, 'faint')], ...entryLines(['', value], width, columns)];
-  return wrapText(sanitizeText(value, maxValueLength), columns - width - 4).map((line, index) => [
+  return wrapText(sanitizeText(value, maxValueLength), columns - width - entryPadding).map((line, index) => [
     span(`  ${padToWidth(index === 0 ? label : '', width)}  `, 'faint'),
     span(line),
   ]);
@@ -111,8 +117,8 @@ function tableLines(title: string, table: DetailTable, filter: TextFilter, width
     Math.max(widthOf(field), ...cells.map((row) => widthOf(row[index] ?? ''))),
   );
   const needed = widths.reduce((sum, field) => sum + field + 2, 0) - 2;
-  const fitsBesideName = needed <= columns - width - 4;
-  const indent = fitsBesideName ? width + 4 : 4;
+  const fitsBesideName = needed <= columns - width - entryPadding;
+  const indent = fitsBesideName ? width + entryPadding : entryPadding;
   if (needed > columns - indent) {
     const inline = (row: readonly string[]) => row.map((value, at) => `${table.fields[at]} ${value}`).join(', ');
     return rows.flatMap((row, at) => entryLines([at === 0 ? table.name : '', `· ${inline(row)}`], width, columns));

@@ -37,6 +37,7 @@ function formatRange(lowest: number, highest: number, unit: MetricUnit): string 
   return low === high ? '' : `  ${low} – ${high}${suffix}`;
 }
 
+/** The member or the container whose metrics are drawn. */
 export type GraphTarget =
   | { readonly system: SystemName; readonly name: string }
   | { readonly system: null; readonly container: { readonly name: string; readonly id: string } };
@@ -66,14 +67,14 @@ function chooseGraphHeight({ lines }: GraphArea): number {
 const shortSpansMinutes = [1, 2, 5];
 
 /** Shortens the 10-minute span while there is little history, which would otherwise be a sliver at the right edge. */
-function fitSpan(view: StackView, owners: readonly GraphTarget[], timeSpan: TimeSpan): { name: string; ms: number } {
+function fitSpan(view: StackView, targets: readonly GraphTarget[], timeSpan: TimeSpan): { name: string; ms: number } {
   const whole = { name: spanNames[timeSpan], ms: spanMs[timeSpan] };
   if (timeSpan !== '10m') return whole;
 
   let historyMs = 0;
-  for (const owner of owners) {
-    for (const { key } of trackedMetrics[owner.system ?? 'containers']) {
-      const { points, stepMs } = view.history.graph(`${key}:${nameOf(owner)}`, timeSpan);
+  for (const target of targets) {
+    for (const { key } of trackedMetrics[target.system ?? 'containers']) {
+      const { points, stepMs } = view.history.graph(`${key}:${nameOf(target)}`, timeSpan);
       const first = points.findIndex((point) => point !== null);
       if (first >= 0) historyMs = Math.max(historyMs, (points.length - first) * stepMs);
     }
@@ -82,26 +83,27 @@ function fitSpan(view: StackView, owners: readonly GraphTarget[], timeSpan: Time
   return minutes === undefined ? whole : { name: plural(minutes, 'minute'), ms: minutes * 60_000 };
 }
 
-const nameOf = (owner: GraphTarget): string => (owner.system === null ? metricRowKeyOf(owner.container) : owner.name);
+const nameOf = (target: GraphTarget): string =>
+  target.system === null ? metricRowKeyOf(target.container) : target.name;
 
 /** Draws a graph for each metric that has data in the time span. Up to three graphs are placed side by side. */
 export function drawMetricGraphs(
   view: StackView,
-  owners: readonly GraphTarget[],
+  targets: readonly GraphTarget[],
   timeSpan: TimeSpan,
   filter: TextFilter,
   area: GraphArea,
 ): readonly Spans[] {
-  const fitted = fitSpan(view, owners, timeSpan);
+  const fitted = fitSpan(view, targets, timeSpan);
   const title = `History ── ${fitted.name}`;
   const graphsPerRow = chooseGraphsPerRow(area);
   const columns = Math.floor((area.columns - 2 - gap * (graphsPerRow - 1)) / graphsPerRow);
   const graphHeight = chooseGraphHeight(area);
 
   const graphs: { metric: MetricDefinition; plot: Plot; value: number | null; to: number }[] = [];
-  for (const owner of owners) {
-    const name = nameOf(owner);
-    const kind = owner.system ?? 'containers';
+  for (const target of targets) {
+    const name = nameOf(target);
+    const kind = target.system ?? 'containers';
     const metrics: readonly MetricDefinition[] = trackedMetrics[kind];
     const latest = readMetricValues(view.report, kind, name);
 

@@ -1,3 +1,4 @@
+/** Finds the *target* of a row, which is the member or container that an action, a console or a log applies to. */
 import type { Container, SystemName } from '../../base/topology.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
@@ -75,7 +76,9 @@ export const listedMemberTargets = (view: StackView): readonly RowTarget[] =>
     .flatMap((system) => membersOf(view, system).map((member) => memberTarget(system, member)))
     .filter(({ container }) => container === '');
 
-/** Finds a target by member, service or container name, as used in events and logs. */
+/**
+ * Finds a target by member, service or container name, as used in events and logs. `likelySystem` is searched first.
+ */
 export function findTargetByName(view: StackView, name: string, likelySystem?: string): RowTarget | null {
   for (const system of [...systemNames.filter((candidate) => candidate === likelySystem), ...systemNames]) {
     const member = membersOf(view, system).find((member) => member.name === name);
