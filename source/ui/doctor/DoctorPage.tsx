@@ -6,6 +6,7 @@ import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
+import { maxFrameColumns } from '../components/Frame.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import type { LayerProps, ScreenModel } from '../frame/screen.ts';
 
@@ -19,7 +20,7 @@ export function DoctorPage({ layer, doctor, now }: LayerProps<'doctor'> & Pick<S
   if (isRunning || error !== null)
     title.push(span(' ── ', 'faint'), span(isRunning ? 'checking …' : 'failed', 'strong'));
 
-  const width = useArea().columns - 4;
+  const width = useArea().columns - maxFrameColumns;
   const waitText = 'Checking the host and the stack. This takes a few seconds.';
   const lines: Spans[] = [];
   if (error !== null && !isRunning) lines.push(...markedLines('bad', error, width), []);
