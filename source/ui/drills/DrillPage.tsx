@@ -51,6 +51,7 @@ export function DrillPage({ layer, view, now, progress, report }: LayerProps<'dr
 
   const timelineRoom = Math.max(0, inside.lines - sectionLines.length);
   const [heading = [], ...entries] = timeline;
+  // The timeline needs two lines to be of use: its heading and one entry.
   const newest = timelineRoom < 2 || timeline.length === 0 ? [] : [heading, ...entries.slice(-(timelineRoom - 1))];
 
   // `layer.top` is the first visible line, or null until the user scrolls.
@@ -65,7 +66,7 @@ export function DrillPage({ layer, view, now, progress, report }: LayerProps<'dr
   return <Frame title={titleSpans('Drill', id)} corner={corner} rows={shown} targetAt={() => toLayerTarget()} />;
 }
 
-/** The timeline's heading and newest entries, and the blank lines between the sections. */
+/** The lines that the diagram leaves for the timeline's heading and newest entries, and the gaps between sections. */
 const reservedLines = 9;
 const minTimelineLines = 3;
 
@@ -77,18 +78,21 @@ function withTopology(sections: readonly Section[], topology: Topology, { column
   return isShown ? sections.toSpliced(index, 0, diagram) : sections;
 }
 
-/** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
+/**
+ * Builds the sections of a running drill. A held fault is not measured, and so has only a status. The lanes are the
+ * charts of the test writes. Their first line, the legend, is dropped if the screen is too short.
+ */
 function progressSections(progress: DrillProgress, now: number, { columns, lines }: AreaSize): Section[] {
-  if (progress.plan.drill.isHeldByUser) return [headLines(progress, now, columns)];
+  if (progress.plan.drill.isHeldByUser) return [drawStatusLines(progress, now, columns)];
 
   const rows = drillRowsFromProgress(progress, now);
-  const before = [
-    headLines(progress, now, columns),
+  const aboveLanes = [
+    drawStatusLines(progress, now, columns),
     [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
   ];
   const lanes = drawLiveLanes(rows, progress, columns);
-  const fits = before.flat().length + lanes.length < lines;
-  return [...before, fits ? lanes : lanes.slice(1)].filter((section) => section.length > 0);
+  const fits = aboveLanes.flat().length + lanes.length < lines;
+  return [...aboveLanes, fits ? lanes : lanes.slice(1)].filter((section) => section.length > 0);
 }
 
 /** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
@@ -100,7 +104,7 @@ function reportSections(report: DrillReport, columns: number, progress: DrillPro
   ].filter((part) => part.length > 0);
 }
 
-function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
+function drawStatusLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
   const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
   const status = [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])]];
   const line = (since: Spans) => joinSpans([...status, [...elapsed, ...since]], ' · ');

@@ -16,8 +16,10 @@ export function drawLiveLanes(rows: readonly DrillSystemRow[], progress: DrillPr
   const injected = progress.injectedAt !== null;
   const lanes = [];
   for (const { system, lane, counts, predicted, phases } of rows) {
-    const isAwaited = injected && phases.writableMs === null;
-    if (lane) lanes.push({ name: systemTitle(system), lane, counts, predicted: isAwaited ? predicted : undefined });
+    // The predicted end of the outage is drawn only until writes resume.
+    const isWaitingForWrites = injected && phases.writableMs === null;
+    if (lane)
+      lanes.push({ name: systemTitle(system), lane, counts, predicted: isWaitingForWrites ? predicted : undefined });
   }
   for (const { name, lane } of progress.clientLanes ?? []) lanes.push({ name: sanitizeText(name), lane });
   if (lanes.length === 0) return [];
@@ -28,8 +30,8 @@ export function drawLiveLanes(rows: readonly DrillSystemRow[], progress: DrillPr
     { columns, injected, untilMs },
   );
   const nameWidth = Math.max(...rows.map(({ system }) => systemTitle(system).length));
-  const strips = lanes.map(({ lane, predicted }) => drawWriteChart(lane, axis, predicted));
-  const lines = [drawLegend(strips, columns)];
+  const charts = lanes.map(({ lane, predicted }) => drawWriteChart(lane, axis, predicted));
+  const lines = [drawLegend(charts, columns)];
 
   for (const [index, { name, counts }] of lanes.entries()) {
     const heading = joinSpans([[span(name.padEnd(nameWidth), 'strong')], ...countSpans(counts)], '  ');
@@ -37,7 +39,7 @@ export function drawLiveLanes(rows: readonly DrillSystemRow[], progress: DrillPr
     const gap = columns - spansWidth([...heading, scale]);
     const showsScale = index === 0 && columns >= 76 && gap > 0;
     lines.push(showsScale ? [...heading, span(' '.repeat(gap)), scale] : heading);
-    lines.push(strips[index] ?? []);
+    lines.push(charts[index] ?? []);
   }
   return injected ? [...lines, drawTimeAxis(axis)] : lines;
 }
@@ -61,18 +63,18 @@ export function drawResultLanes(
     options,
   );
   const label = (name: string) => span(`${padToWidth(name, nameWidth)}  `, 'strong');
-  const strips = lanes.map(({ lane }) => drawWriteChart(lane, axis));
+  const charts = lanes.map(({ lane }) => drawWriteChart(lane, axis));
 
   return [
-    drawLegend(strips, columns),
-    ...lanes.map(({ name }, index) => [label(name), ...(strips[index] ?? [])]),
+    drawLegend(charts, columns),
+    ...lanes.map(({ name }, index) => [label(name), ...(charts[index] ?? [])]),
     [label(''), ...drawTimeAxis(axis)],
   ];
 }
 
 /** Draws the legend of the symbols in the charts. If space is short, the most obvious entries are left out. */
-function drawLegend(strips: readonly Spans[], columns: number): Spans {
-  const drawn = strips
+function drawLegend(charts: readonly Spans[], columns: number): Spans {
+  const drawn = charts
     .flat()
     .map(({ text }) => text)
     .join('');

@@ -53,15 +53,15 @@ export const drillsFeature: Feature = {
     const { dependencies, clock, state, setState, layout, view } = context;
     const { drills } = dependencies;
     const effects = drillEffects(context);
-    const hold = createHoldEffects(context, effects.refresh);
-    /** The member whose row was selected when `!` was pressed. The menu then hides that row. */
+    const heldFault = createHeldFaultEffects(context, effects.refresh);
+    /** The member whose row was selected when `!` was pressed. It is read before the menu covers the overview. */
     let member: string | undefined;
 
     return {
-      start: hold.start,
+      start: heldFault.start,
       perform({ ui }) {
         member = ui === 'break' ? (selectedTarget(state(), layout(), view())?.member ?? undefined) : undefined;
-        if (ui === 'heal') return hold.release();
+        if (ui === 'heal') return heldFault.release();
         return ui === 'accept' && effects.accept();
       },
       afterIntent(before, after) {
@@ -76,6 +76,7 @@ export const drillsFeature: Feature = {
           if (isDone) effects.refresh();
         }, [isDone, effects.refresh]);
         useEffect(effects.updatePrerequisites);
+        // If a drill was chosen in the action menu, open its confirmation as soon as the drill menu has planned it.
         useEffect(() => {
           if (state().layers.at(-1)?.kind !== 'drills') return;
           const next = confirmChosenDrill(state(), layout());
@@ -121,15 +122,15 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
 
   const heal = (controller: DrillController): void => {
     setState(setHealDialogStage(state(), 'healing', []));
-    const id = isDrillRunning(controller) ? (controller.progress.get()?.plan.drill.id ?? null) : null;
+    const runningId = isDrillRunning(controller) ? (controller.progress.get()?.plan.drill.id ?? null) : null;
 
-    const healing = async () => {
-      if (id !== null) await controller.stop();
+    const stopAndHeal = async () => {
+      if (runningId !== null) await controller.stop();
       const messages = await controller.heal();
-      return id === null ? messages : [`Stopped and healed the drill ${id}.`, ...messages];
+      return runningId === null ? messages : [`Stopped and healed the drill ${runningId}.`, ...messages];
     };
 
-    healing()
+    stopAndHeal()
       .catch((error: unknown) => [toProblem(error).message])
       .then((messages) => setState(setHealDialogStage(state(), 'done', messages)))
       .finally(refresh);
@@ -200,8 +201,14 @@ function useProgress(drills: DrillController | null, clock: Clock, isVisible: bo
   return drills?.progress.get() ?? null;
 }
 
-/** Handles a fault that the user keeps in place (holds): its release and its end. Also follows the leader's lease. */
-function createHoldEffects({ dependencies: { drills }, monitor, state, setState }: FeatureContext, onEnd: () => void) {
+/**
+ * Releases a held fault, and reports when it has ended. While a failover waits for the leader's lease to expire, this
+ * also keeps the reading of that lease current, from which the screen counts down to the failover.
+ */
+function createHeldFaultEffects(
+  { dependencies: { drills }, monitor, state, setState }: FeatureContext,
+  onEnd: () => void,
+) {
   function reportEnd(): void {
     const progress = drills?.progress.get();
     if (!progress?.plan.drill.isHeldByUser || progress.stage !== 'done') return;
@@ -223,6 +230,7 @@ function createHoldEffects({ dependencies: { drills }, monitor, state, setState 
     /** Releases the held fault without asking for confirmation. Returns false if there is none. */
     release(): boolean {
       const progress = drills?.progress.get();
+      // For as long as the fault is in place, its stage is `recovering`.
       if (!progress?.plan.drill.isHeldByUser || progress.stage !== 'recovering') return false;
       drills?.release?.();
       return true;

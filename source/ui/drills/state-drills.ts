@@ -36,21 +36,19 @@ export function drillBusyReason(drills: Pick<DrillController, 'progress'> | null
  * status of the current drill, or null if there is none.
  */
 export function toggleDrillScreen(state: UiState, layout: ScreenLayout, drill: string | null = null): UiState {
-  const top = state.layers.at(-1)?.kind;
+  const topKind = state.layers.at(-1)?.kind;
   if (drill !== null && layout.drill !== 'running')
-    return toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drills', drill, filter: '' });
+    return toggleLayer(withoutDrillLayers(state), { kind: 'drills', drill, filter: '' });
   if (layout.drill === null)
-    return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
-  if (top === 'drill') return closeDrillScreen(state, layout);
-  return toggleLayer(withoutDrillLayers(state, top), { kind: 'drill', top: null });
+    return toggleLayer(withoutDrillLayers(state, topKind), { kind: 'drills', drill: null, filter: '' });
+  if (topKind === 'drill') return closeDrillScreen(state, layout);
+  return toggleLayer(withoutDrillLayers(state, topKind), { kind: 'drill', top: null });
 }
 
-/**
- * Removes the drill layers, so that they do not stack up. The kind `top` is kept, so that `toggleLayer` can close it.
- */
-function withoutDrillLayers(state: UiState, top: Layer['kind'] | undefined): UiState {
+/** Removes the drill layers, so that they do not stack up. `keptKind` stays, so that `toggleLayer` can close it. */
+function withoutDrillLayers(state: UiState, keptKind?: Layer['kind']): UiState {
   const kinds: readonly Layer['kind'][] = ['drills', 'confirm', 'drill'];
-  return { ...state, layers: state.layers.filter(({ kind }) => kind === top || !kinds.includes(kind)) };
+  return { ...state, layers: state.layers.filter(({ kind }) => kind === keptKind || !kinds.includes(kind)) };
 }
 
 /** Puts the drills of a member first, if the drill menu is on top. */
@@ -65,11 +63,11 @@ export function chooseDrill(state: UiState, layout: ScreenLayout, drill: string,
 
 /** Opens the confirmation for the drill from `chooseDrill` once the plans have loaded; else returns the same state. */
 export function confirmChosenDrill(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
-  if (top?.kind !== 'drills' || !top.isChosen || layout.plans.length === 0) return state;
+  const topLayer = state.layers.at(-1);
+  if (topLayer?.kind !== 'drills' || !topLayer.isChosen || layout.plans.length === 0) return state;
 
-  const menu = replaceTopLayer(state, { ...top, isChosen: false });
-  return layout.plans.some(({ drill }) => drill.id === top.drill) ? openDrillConfirmation(menu, layout) : menu;
+  const menu = replaceTopLayer(state, { ...topLayer, isChosen: false });
+  return layout.plans.some(({ drill }) => drill.id === topLayer.drill) ? openDrillConfirmation(menu, layout) : menu;
 }
 
 export const toggleHealDialog = (state: UiState): UiState =>
@@ -84,8 +82,8 @@ export const selectedDrillPlan = (drill: string | null, plans: readonly DrillPla
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
 export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
-  const plan = top?.kind === 'drills' ? selectedDrillPlan(top.drill, layout.plans) : undefined;
+  const topLayer = state.layers.at(-1);
+  const plan = topLayer?.kind === 'drills' ? selectedDrillPlan(topLayer.drill, layout.plans) : undefined;
   return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, top: 0, typed: '', error: null });
 }
 
@@ -117,21 +115,22 @@ export function submitDrillConfirmation(
   state: UiState,
   plan: DrillPlan | undefined,
 ): { state: UiState; start: DrillPlan | null } {
-  const top = state.layers.at(-1);
-  if (top?.kind !== 'confirm') return { state, start: null };
+  const topLayer = state.layers.at(-1);
+  if (topLayer?.kind !== 'confirm') return { state, start: null };
   if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is not known yet'), start: null };
-  if (targetIds(plan) !== targetIds(top.plan)) {
-    const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
-    return { state: replaceTopLayer(state, { ...top, plan, top: 0, typed: '', error }), start: null };
+  if (targetIds(plan) !== targetIds(topLayer.plan)) {
+    const error = { kind: 'moved', from: formatDrillTargets(topLayer.plan) } as const;
+    return { state: replaceTopLayer(state, { ...topLayer, plan, top: 0, typed: '', error }), start: null };
   }
+  // `missing` lists the drill's unmet preconditions, which the dialog then shows.
   if (plan.missing.length > 0)
-    return { state: replaceTopLayer(state, { ...top, plan, top: 0, error: null }), start: null };
-  if (top.typed.trim() !== plan.confirm) {
-    return { state: replaceTopLayer(state, { ...top, plan, error: { kind: 'wrong' } }), start: null };
+    return { state: replaceTopLayer(state, { ...topLayer, plan, top: 0, error: null }), start: null };
+  if (topLayer.typed.trim() !== plan.confirm) {
+    return { state: replaceTopLayer(state, { ...topLayer, plan, error: { kind: 'wrong' } }), start: null };
   }
   // The user holds a fault in order to watch its effects elsewhere, so return to the view beneath the menu.
-  if (plan.drill.isHeldByUser) return { state: withoutDrillLayers(state, undefined), start: plan };
-  return { state: toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drill', top: null }), start: plan };
+  if (plan.drill.isHeldByUser) return { state: withoutDrillLayers(state), start: plan };
+  return { state: toggleLayer(withoutDrillLayers(state), { kind: 'drill', top: null }), start: plan };
 }
 
 /** Shows in the confirmation dialog why the drill did not start. */
