@@ -33,6 +33,7 @@ export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & 
   const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentRowKey(id))];
   const selectedIndex = keys.indexOf(selectedEventKey(state, keys) ?? '');
 
+  /** Draws the row `keys[index]`, which is an event or, after all events, an incident. */
   function drawRow(index: number, isExpanded: boolean): readonly Spans[] {
     const event = events[index];
     if (event !== undefined)
@@ -47,6 +48,7 @@ export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & 
   }
 
   const emptyMessage = view?.events.length ? 'no event matches' : 'no events since paws-top started';
+  // The lines between the events and the incidents.
   const divider: Spans[] = events.length === 0 ? [[span(emptyMessage, 'faint')]] : [];
   if (incidents.length > 0) divider.push([], [span('Incidents', 'strong')]);
   const linesOf = (index: number): LineRange => {
@@ -55,7 +57,8 @@ export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & 
   };
   useKeyLayout({ keys, linesOf });
 
-  // There can be thousands of events, so rows are stored as indexes and drawn only when visible.
+  // Each entry is one line. There can be thousands of events, so a row is stored as its index in `keys`, and is drawn
+  // only when visible. All other lines, including those of the selected row, are stored already drawn.
   const entries: (number | Spans)[] = [...keys.keys(), ...reasonLines(filter, model, columns)];
   entries.splice(events.length, 0, ...divider);
   const selected = linesOf(selectedIndex);
