@@ -6,6 +6,7 @@ import { labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts
 import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 import { useArea } from '../components/Area.tsx';
+import { maxFrameColumns } from '../components/Frame.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import { listVerdictReasons } from '../frame/Header.tsx';
 import type { LayerProps, ModelPart, ScreenModel } from '../frame/screen.ts';
@@ -39,7 +40,7 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   const empty = [[span(model.view?.awaitsInspection ? stillChecking : noProblems)]];
   if (shown === undefined) return <ScrollView title={titleSpans('Cause and fix')} lines={empty} position={layer} />;
 
-  const width = body.columns - 4;
+  const width = body.columns - maxFrameColumns;
   function drawField(label: string, texts: readonly string[], style: Style = 'plain'): readonly Spans[] {
     const paragraphs = texts.flatMap((text) => text.split('\n'));
     const lines = labelledLines(label.padEnd(labelColumns), paragraphs, width, style);
@@ -71,6 +72,7 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   return <ScrollView title={title} lines={lines} position={layer} />;
 }
 
+/** Returns the shown cause's fix as text to copy, and what Enter offers to do about it. Null if no cause is shown. */
 export function findShownFix(
   layer: LayerOfKind<'finding'>,
   model: ScreenModel,

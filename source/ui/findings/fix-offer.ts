@@ -40,6 +40,7 @@ const actionsByCode: Readonly<Record<string, readonly string[]>> = {
   'pgbouncer.database-paused': ['pgbouncer.resume'],
 };
 
+/** Returns what Enter does on the finding's page. Null if there is nothing, or if this view does not allow it. */
 export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'drills'>): FixOffer | null {
   const offer =
     findRelease(finding, model) ??
@@ -49,7 +50,7 @@ export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'dri
   return offer !== null && blockedIntentReason(model.state, offer.intent) === null ? offer : null;
 }
 
-/** Offers to release a fault that the user keeps in place (holds). It blocks all actions, and keeps the member down. */
+/** Offers to release a held fault on the finding's member. It keeps the member down, and blocks all actions. */
 function findRelease(finding: Finding, { view, drills }: ModelPart<'drills'>): FixOffer | null {
   const progress = drills?.progress;
   if (view === null || !progress?.plan.drill.isHeldByUser || progress.stage !== 'recovering') return null;
@@ -65,6 +66,7 @@ function findCommand({ code }: Finding, { state }: ModelPart): FixOffer | null {
   return needsPassword ? { label: 'Type the password', intent: { ui: 'password' } } : null;
 }
 
+/** Offers to send an application's failed GET request again, which shows whether the problem is gone. */
 function findRepeat(finding: Finding, { view, state }: ModelPart): FixOffer | null {
   if (finding.failedRequest === undefined || view === null || !state.actions || state.past !== null) return null;
   if (findPublishedService(finding, view) === undefined) return null;
@@ -74,18 +76,20 @@ function findRepeat(finding: Finding, { view, state }: ModelPart): FixOffer | nu
 function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): FixOffer | null {
   if (view === null || actions === null) return null;
 
+  // The ID of the database session that the fix ends, or '' if the fix is another action.
   const session = systemByName(finding.system)?.sessionToEnd?.(finding, view.snapshot) ?? '';
   const ids =
     session === ''
       ? (actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [])
       : [`${finding.system}.end-session`];
   const subjects = listSubjects(finding, view);
+  const isStart = ids === startActions;
   const areSeveralAbsent = countAbsent(view) > 1;
   // Do not offer to start a container whose own error is in the finding's evidence, because it would fail again.
-  if (ids === startActions && !areSeveralAbsent && quotesOwnError(finding, subjects)) return null;
+  if (isStart && !areSeveralAbsent && quotesOwnError(finding, subjects)) return null;
 
   // If several members are absent, prefer to start them together. Started singly, they may overwrite each other's data.
-  const preferred = ids === startActions && areSeveralAbsent ? [startAll, ...ids] : ids;
+  const preferred = isStart && areSeveralAbsent ? [startAll, ...ids] : ids;
   for (const action of preferred.flatMap((id) => actions.list().filter((candidate) => candidate.id === id))) {
     const item = toActionMenuItem(action, subjects, view);
     if (item === null || item.unavailableReason !== null) continue;

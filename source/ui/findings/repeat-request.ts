@@ -11,7 +11,7 @@ export function findPublishedService({ member }: Finding, { report }: StackView)
   return report.containers.find((row) => formatContainerLabel(row) === member && row.state === 'running' && row.ports);
 }
 
-/** Sends a finding's failed request again, and says what became of it. */
+/** Sends a finding's failed request again, and returns a message for the user. A certain success is also recorded. */
 export async function repeatFailedRequest(
   finding: Finding,
   { view, loaded, dependencies }: Pick<FeatureContext, 'view' | 'loaded' | 'dependencies'>,
@@ -28,7 +28,8 @@ export async function repeatFailedRequest(
 
   const { sendAppRequest } = await import('../../application/app.ts');
   const { origin } = new URL(url);
-  // The path is appended as text, so that `//host` cannot choose another server. With a status, no redirect is followed.
+  // The path is appended as text, so that `//host` cannot choose another server.
+  // Giving an expected `status` keeps `sendAppRequest` from following redirects.
   const answer = await sendAppRequest({ url: origin + failed.path, status: 200 }, timeoutMs, () => true);
   if ('failure' in answer) return `${origin} did not answer ${finding.failedRequest}: ${answer.failure.text}`;
 
