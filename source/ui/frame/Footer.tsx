@@ -40,7 +40,8 @@ export function Footer({ rowKeys, ...model }: FooterModel & { readonly rowKeys: 
   const { lacks, faults } = view?.snapshot.engine ?? {};
   const panes = Object.values(panesInStack(view, state.pane)).map((page) => page.map(({ id }) => id));
   const mainIntents = listMainIntents(model, columns);
-  const facts = JSON.stringify([
+  // All that the hints depend on, apart from the other dependencies below, as a string that can be compared.
+  const memoKey = JSON.stringify([
     row,
     input,
     mainIntents,
@@ -50,14 +51,14 @@ export function Footer({ rowKeys, ...model }: FooterModel & { readonly rowKeys: 
     hasCauseToShow(model),
     hasProfiles(model),
   ]);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings a new model, but rarely other keys
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings a new model, but the hints rarely change
   return useMemo(
     () => <StatusLines lines={[fitHints(listUsefulKeys(model, row, mainIntents), columns, theme, input)]} />,
-    [state, columns, theme, actions?.progress, facts],
+    [state, columns, theme, actions?.progress, memoKey],
   );
 }
 
-/** Drops the least important hints until the rest fit. */
+/** Drops the least important hints until the rest fit after `before`, which is the filter being typed. */
 function fitHints(bindings: readonly KeyBinding[], columns: number, theme: Theme, before: Spans): Spans {
   const width = columns - 2 - (before.length === 0 ? 0 : spansWidth(before) + gap.length);
   let hints = bindings.map((binding) => {
@@ -104,7 +105,9 @@ function hintSpans(binding: KeyBinding, theme: Theme): Spans {
 
 type SelectedRow = {
   readonly suggestions: readonly Suggestion[];
+  /** Whether the key that traces a client applies to the row. */
   readonly isClient: boolean;
+  /** False if the row has no container, or if the containers pane has no row. */
   readonly exists: boolean;
 };
 
@@ -128,6 +131,7 @@ const containerIntents: readonly KeyIntent['ui'][] = ['topology', 'console', 'gr
  * While a row has suggested actions, these keys get a higher priority, so that the suggestions do not displace them.
  */
 const rowPriorities: Partial<Record<KeyIntent['ui'], number>> = { logs: 84, actions: 83, move: 82 };
+/** The priorities of the first, second and third suggestion. */
 const suggestionPriorities = [91, 81, 71];
 
 /** Puts the keys of the suggested actions first, and drops those that the row has no use for. */
@@ -143,6 +147,7 @@ function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): 
   return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
 }
 
+/** Whether the page "Cause and fix" has anything to show. During the user's own start, problems are expected. */
 function hasCauseToShow({ view, start }: FooterModel): boolean {
   if (start) return false;
   const { level = 'ok', reasons = [] } = view?.report.verdict ?? {};
@@ -165,6 +170,7 @@ function listMainIntents({ view, state }: ModelPart, columns: number): readonly 
   return hasMonitoredTargets(view.snapshot) ? ['logs', 'break', 'profiles'] : ['profiles'];
 }
 
+/** Lists the bindings that deserve a hint now, with the labels and priorities that suit the current state. */
 function listUsefulKeys(
   model: FooterModel,
   row: SelectedRow,

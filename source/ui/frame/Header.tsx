@@ -1,3 +1,4 @@
+/** Draws the screen's first line, and the reasons for the verdict that are shown below it and on other pages. */
 import { clip, formatBytes, formatDuration, formatList, formatPercent } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { type Finding, isFailureNote, shownLevelOf } from '../../model/finding.ts';
@@ -59,10 +60,10 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
   if (view === null) return line([span('paws-top', 'strong'), span('  looking for the stack', 'faint')], time);
 
   const { report } = view;
-  const wait = describeWait(view, options);
+  const pending = describePendingVerdict(view, options);
 
   /** Returns the indicators on the right, such as REC and PAUSED. `pick` chooses one of the wordings of each. */
-  const marksWith = (pick: (marks: readonly Spans[]) => Spans | undefined): Spans[] => [
+  const pickIndicators = (pick: (wordings: readonly Spans[]) => Spans | undefined): Spans[] => [
     pick(options.activity) ?? [],
     pick(recordingWordings) ?? [],
     pick(historyWordings) ?? [],
@@ -72,20 +73,20 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
     options.refreshing ? [span('polling', 'strong')] : [],
   ];
 
-  const marks = marksWith((wordings) => wordings[0]);
-  if (view.isIdle) marks.push([span('idle', 'faint')]);
-  if (options.readOnly) marks.push([span('read-only', 'faint')]);
-  const shorterMarks = marksWith((wordings) => wordings[1] ?? wordings[0]);
-  const shortestMarks = marksWith((wordings) => wordings.at(-1));
+  const indicators = pickIndicators((wordings) => wordings[0]);
+  if (view.isIdle) indicators.push([span('idle', 'faint')]);
+  if (options.readOnly) indicators.push([span('read-only', 'faint')]);
+  const shorterIndicators = pickIndicators((wordings) => wordings[1] ?? wordings[0]);
+  const shortestIndicators = pickIndicators((wordings) => wordings.at(-1));
 
-  const verdict = wait?.title ?? drawVerdict(report);
+  const verdict = pending?.title ?? drawVerdict(report);
   const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
   const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
   const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
-  const right = [...marks, wait === null ? usageSpans(report) : [], time];
+  const right = [...indicators, pending === null ? usageSpans(report) : [], time];
 
   // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
-  const tolerance = wait?.wordings ?? toleranceWordings(report, 'all');
+  const tolerance = pending?.wordings ?? toleranceWordings(report, 'all');
   const [longTolerance = [], shortTolerance = []] = tolerance;
   const fullLeft = joinSpans([verdict, fullLabel, longTolerance], '   ');
   const fullRight = joinSpans(right, '  ');
@@ -95,15 +96,15 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
     { label: fullLabel, right },
     { label: joinSpans([stack, profile], ' · '), right },
     { label: [], right },
-    { label: stack, right: [...marks, time] },
+    { label: stack, right: [...indicators, time] },
   ];
   const rightSides = [
-    [...marks, time],
-    marks,
-    [...shorterMarks, time],
-    shorterMarks,
-    [...shortestMarks, time],
-    shortestMarks,
+    [...indicators, time],
+    indicators,
+    [...shorterIndicators, time],
+    shorterIndicators,
+    [...shortestIndicators, time],
+    shortestIndicators,
   ];
   const noTolerance: readonly Spans[] = [[]];
 
@@ -112,7 +113,7 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
     for (const text of [longTolerance, shortTolerance]) candidates.push({ left: [verdict, label, text], right });
   }
   // The narrow candidates omit the stack's name. They show the tolerance of all systems, of unhealthy ones, or of none.
-  for (const wordings of [tolerance, wait?.wordings ?? toleranceWordings(report, 'unhealthy'), noTolerance]) {
+  for (const wordings of [tolerance, pending?.wordings ?? toleranceWordings(report, 'unhealthy'), noTolerance]) {
     for (const right of rightSides) {
       for (const text of wordings) candidates.push({ left: [joinSpans([verdict, text], '  ')], right });
     }
@@ -125,12 +126,16 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
 }
 
 /**
- * Shown instead of the verdict and the tolerance while the stack starts or is checked. `wordings` are longest first.
+ * Shown while the stack starts or is checked. `title` replaces the verdict, and `wordings` replace the tolerance. Like
+ * all wordings in this file, they are alternatives for the same text, longest first.
  */
-type Wait = { readonly title: Spans; readonly wordings: readonly Spans[] };
+type PendingVerdict = { readonly title: Spans; readonly wordings: readonly Spans[] };
 
-function describeWait({ report, awaitsInspection }: StackView, { start = null }: HeaderStatus): Wait | null {
-  const toWait = (title: string, ...texts: readonly string[]): Wait => ({
+function describePendingVerdict(
+  { report, awaitsInspection }: StackView,
+  { start = null }: HeaderStatus,
+): PendingVerdict | null {
+  const toPending = (title: string, ...texts: readonly string[]): PendingVerdict => ({
     title: [waitingMark, span(` ${title}`, 'strong')],
     wordings: texts.map((text) => [span(sanitizeText(text))]),
   });
@@ -138,13 +143,13 @@ function describeWait({ report, awaitsInspection }: StackView, { start = null }:
   if (start !== null) {
     const [first, ...others] = start.waitsFor;
     const awaited = report.containers.some(({ state }) => state === 'running') ? 'the last checks' : 'the containers';
-    if (first === undefined) return toWait('STARTING', `waiting for ${awaited}`);
+    if (first === undefined) return toPending('STARTING', `waiting for ${awaited}`);
     const more = others.length === 0 ? '' : ` +${others.length}`;
-    return toWait('STARTING', `waiting for ${formatList(start.waitsFor)}`, `waiting for ${first}${more}`);
+    return toPending('STARTING', `waiting for ${formatList(start.waitsFor)}`, `waiting for ${first}${more}`);
   }
   // OK also means that the clients work, so it is not shown until they have been checked.
   if (awaitsInspection && report.verdict.level === 'ok')
-    return toWait('CHECKING', 'the clients are not checked yet', 'clients not checked yet');
+    return toPending('CHECKING', 'the clients are not checked yet', 'clients not checked yet');
   return null;
 }
 
@@ -236,7 +241,7 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
   });
 }
 
-/** During a start, the first reason is shown as a step, without a warning and without a fix. */
+/** During a start that the user began, the first reason is shown as a step, without a warning and without a fix. */
 export const listStartLines = ({ step }: OwnStart): readonly Spans[] =>
   step === null ? [] : [[waitingMark, span(` ${sanitizeText(textWithEvidence(step))}`)]];
 
@@ -253,7 +258,10 @@ export const reasonSpans = (reason: Finding): Spans => [
   span(sanitizeText(textWithEvidence(reason))),
 ];
 
-/** Returns the verdict reasons, root causes first. A lost engine connection comes first, because the other reasons may then be stale. */
+/**
+ * Returns the verdict's reasons, root causes first. If the engine is not connected, a reason that says so replaces
+ * those of the engine. It comes first, because the other reasons may be stale.
+ */
 export function listVerdictReasons(view: StackView, now: number): readonly Finding[] {
   const { engine, verdict } = view.report;
   if (engine.state === 'connected') return orderByCause(verdict.reasons);

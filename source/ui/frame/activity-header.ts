@@ -1,3 +1,4 @@
+/** Shows running drills and actions on every screen: their status in the header, and the notices below it. */
 import { plural } from '../../base/format.ts';
 import type { DrillVerdict } from '../../model/drills/report.ts';
 import type { FailoverWait } from '../../model/presence.ts';
@@ -84,18 +85,20 @@ export function pendingQuitMessage({ drills, trace }: Pick<ScreenModel, 'drills'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';
 }
 
+/** Lists the timers that a failover is waiting for, such as the lease of a leader that has failed. */
 export function listFailoverWaits(state: StackState | null): readonly FailoverWait[] {
   if (state === null || state.report.verdict.level === 'ok') return [];
 
   return Object.values<System>(systems).flatMap(({ failoverWait }) => failoverWait?.(state) ?? []);
 }
 
-/** The banners shown while the user keeps (holds) a fault in place, and while a failover waits for a timer. */
+/** Returns the banner of a held fault, and a countdown for each timer that a failover is waiting for. */
 function listFaultBanners({ drills, view, now, state }: ScreenModel): readonly string[] {
   const hold = describeHold(drills?.progress ?? null);
   const banners = hold === null ? [] : [hold];
   const lease = state.past === null ? drills?.lease : null;
   for (const { timer, event, failedAt, estimatedEndAt } of listFailoverWaits(view)) {
+    // A lease that was read after the failure gives the exact end. Any other end is an estimate.
     const isMeasured = timer === 'lease' && lease != null && lease.readAt >= failedAt;
     const seconds = Math.round(((isMeasured ? lease.endsAt : estimatedEndAt) - now) / 1_000);
     if (seconds >= 0) banners.push(`${event} in ${seconds} s${isMeasured ? '' : ' (estimate)'}`);

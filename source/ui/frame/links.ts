@@ -1,3 +1,4 @@
+/** Makes lines into terminal hyperlinks to the graphs in the included stack's Grafana or Prometheus. */
 import type { StackComponent } from '../../base/events.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Incident } from '../../model/incident.ts';
@@ -11,7 +12,7 @@ type IncidentPeriod = Pick<Incident, 'system' | 'from' | 'to'>;
 
 const minuteMs = 60_000;
 
-/** Turns a line into a hyperlink to the graphs for the incident's period, if the `observe` services are running. */
+/** Turns a line into a hyperlink to the graphs for the incident's period, if Grafana or Prometheus is running. */
 export function linkToIncidentGraphs(spans: Spans, view: LinkView | null, incident: IncidentPeriod): Spans {
   if (view?.snapshot.graphs === undefined) return spans;
 
@@ -25,6 +26,7 @@ export function linkToIncidentGraphs(spans: Spans, view: LinkView | null, incide
 
   // The port may come from an untrusted recording, so force it to a number.
   const link = `http://127.0.0.1:${Number(graphs.port)}/${path}`;
+  // Only the line's words become the link, and not its blanks or its styled parts, such as marks and times.
   return spans.map((span) => (/\w/.test(span.text) && span.style === 'plain' ? { ...span, link } : span));
 }
 

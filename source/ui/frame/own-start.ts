@@ -63,6 +63,7 @@ export function findOwnStart({ view, state, actions }: ModelPart<'actions'>): Ow
   const haveRun = new Set(
     snapshot.containers.filter((current) => hasRunSince(before, current)).map(({ name }) => name),
   );
+  // The containers that this start brings up: they were not alive before it, and have since run or are still to run.
   const awaited = report.containers.filter(
     (row) => !row.isNotStarted && !wereAlive.has(row.name) && (haveRun.has(row.name) || isRequested(row, progress)),
   );
@@ -106,7 +107,7 @@ const isUnready = ({ serviceState, state, isJob }: ContainerRow): boolean =>
 function isPartOfStart(problem: Finding, awaited: readonly ContainerRow[], { containers }: Report): boolean {
   const { system, code, level, member, isLasting } = problem;
   if (isLasting) return false;
-  // A failed inspection is expected, because an engine that starts many containers at once answers late.
+  // A container's details may fail to be read, because an engine that starts many containers at once answers late.
   if (isAboutNothingRunning(problem) || code === 'engine.container-not-inspected') return true;
 
   if (code === 'containers.starting' || code === 'containers.not-running') {

@@ -21,8 +21,9 @@ export function layOutTableRows(sections: readonly TableSection[], columns: numb
 }
 
 /**
- * Returns the first page if it contains the selection, and otherwise centres the selection. The top heading stays
- * visible. `showsEnd` applies only without a selection. `position` says which rows these are, unless all fit.
+ * Returns the rows that fit in `lines`: the first page if it contains the selection, and otherwise a page centred on
+ * the selection. Without a selection, `showsEnd` chooses the last page. The top heading stays visible. `position` is a
+ * text such as `5–12 of 40`, and is empty if all rows fit.
  */
 export function visibleTableRows(rows: readonly Row[], selected: string | undefined, lines: number, showsEnd: boolean) {
   if (rows.length <= lines) return { rows, position: [] };

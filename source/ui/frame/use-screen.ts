@@ -49,7 +49,7 @@ export function useScreen(props: ScreenProps) {
   const recentErrors = useSyncExternalStore(internalErrors.subscribe, internalErrors.get);
 
   const at = timeTravel?.position().at ?? clock.now();
-  const polled = (): SessionsState | null => sessions?.latest.get() ?? null;
+  const polledSessions = (): SessionsState | null => sessions?.latest.get() ?? null;
 
   const actionsModel = () => actions && { list: actions.list, progress: actions.progress.get() };
 
@@ -76,7 +76,7 @@ export function useScreen(props: ScreenProps) {
     doctor,
     projectCommands: dependencies.consoles?.listCommands?.() ?? [],
     services: dependencies.services,
-    sessions: loaded.current.trace?.withExactFigures(polled(), view, uiState) ?? polled(),
+    sessions: loaded.current.trace?.withExactFigures(polledSessions(), view, uiState) ?? polledSessions(),
   });
 
   const [layoutParts] = useState<LayoutParts>(() => new Set());
@@ -128,7 +128,10 @@ export function useScreen(props: ScreenProps) {
   return { context, effects, layoutParts, isDraft, model: buildModel(state) };
 }
 
-/** Key handlers read and change `latest` at once. React's state follows when the pacer allows a frame. */
+/**
+ * Keeps two copies of the UI state. Key handlers read and change `latest` at once. React renders `storedState`, which
+ * follows when the pacer allows a frame. A *draft* is a render before that, which is not sent to the terminal.
+ */
 function useUiState({ dependencies, opensOnTopology, pacer, renderNow }: ScreenProps) {
   const [storedState, setState] = useState<UiState>(() => ({
     ...initialUiState,
@@ -137,7 +140,8 @@ function useUiState({ dependencies, opensOnTopology, pacer, renderNow }: ScreenP
   }));
   const [isDraft, setIsDraft] = useState(false);
   const latest = useRef(storedState);
-  // Null after the exit, when `renderNow` would mount the screen again.
+  // The state of the last render. React resets it to null on unmounting, after which `renderNow` must not be called,
+  // because it would mount the screen again.
   const rendered = useRef<UiState>(null);
   useImperativeHandle(rendered, () => storedState);
 
@@ -146,7 +150,7 @@ function useUiState({ dependencies, opensOnTopology, pacer, renderNow }: ScreenP
       setState(latest.current);
       setIsDraft(false);
     });
-  /** Each key must see the layout after the previous one, even if both arrive before the next frame. */
+  /** Renders a draft, so that a key sees the layout after the previous key, even if no frame lies between. */
   function renderLatest(): void {
     if (rendered.current === null || rendered.current === latest.current) return;
     setState(latest.current);

@@ -42,15 +42,16 @@ export function useClockRedraw(clock: Clock, store: MonitorStore): void {
       draw();
     };
 
-    const wait = () => {
+    // Each update of the store postpones the next tick until the following update is overdue.
+    const postponeTick = () => {
       cancel();
       const view = store.get();
       const updateIntervalMs = view?.isIdle ? view.snapshot.intervalMs : 1000;
       cancel = clock.after(updateIntervalMs + updateGraceMs, tick);
     };
 
-    wait();
-    const unsubscribe = store.subscribe(wait);
+    postponeTick();
+    const unsubscribe = store.subscribe(postponeTick);
     return () => {
       unsubscribe();
       cancel();

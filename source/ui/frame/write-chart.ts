@@ -1,3 +1,4 @@
+/** Draws the test writes of a drill as one-line charts (lanes) on a shared time axis. A column is one time step. */
 import { classifySlices, type LaneCell, laneCells } from '../../drills/report/lane-view.ts';
 import type { WriteHistogram } from '../../model/drills/ledger.ts';
 import type { DowntimePrediction } from '../../model/drills/report.ts';
@@ -5,7 +6,7 @@ import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 
 export const faultBar = span('│', 'strong');
 
-/** A lane is one chart of test writes. `untilMs` extends the axis, so that the lanes can grow up to that time. */
+/** `untilMs` extends the axis, so that the lanes can grow up to that time. */
 type AxisOptions = { readonly columns: number; readonly injected: boolean; readonly untilMs?: number };
 
 /** What each column of a chart shows: the nth step since the fault (negative before it), the fault itself, or nothing. */
