@@ -19,6 +19,8 @@ import { withoutLogMessage } from '../logs/state-logs.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 import { blockedIntentReason, canControlPlayback, isHistoryLayerOnTop, withDisplayedTime } from './state-history.ts';
 
+const withoutMessages = (state: UiState): UiState => withoutStatusMessage(withoutLogMessage(state));
+
 /** Browses the stack's history, replays recordings and makes new ones. */
 export const historyFeature: Feature = {
   keys: {
@@ -88,7 +90,7 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
     const before = travel.position();
     navigate();
     const after = travel.position();
-    const next = withDisplayedTime(withoutStatusMessage(withoutLogMessage(state())), displayedHistoryTime(travel));
+    const next = withDisplayedTime(withoutMessages(state()), displayedHistoryTime(travel));
     setState(hasMoved(before, after) ? next : withStatusMessage(next, message));
   };
 
@@ -126,13 +128,14 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
     }
 
     travel.goTo(moment);
-    const next = withDisplayedTime(withoutStatusMessage(closeTopLayer(state())), displayedHistoryTime(travel));
+    const withoutEventsPage = withoutStatusMessage(closeTopLayer(state()));
+    const next = withDisplayedTime(withoutEventsPage, displayedHistoryTime(travel));
     setState({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
   };
 
   const controlPlayback = (control: () => void): void => {
     control();
-    setState(withoutStatusMessage(withoutLogMessage(state())));
+    setState(withoutMessages(state()));
   };
 
   const performTimeIntent = (travel: TimeTravel, intent: KeyIntent, shown: ScreenLayout): boolean => {
@@ -150,7 +153,7 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
         controlPlayback(() => travel.play?.changeSpeed(intent.by));
         return true;
       case 'report':
-        setState(toggleReport(withoutStatusMessage(withoutLogMessage(state()))));
+        setState(toggleReport(withoutMessages(state())));
         return true;
       case 'now':
         move(travel, travel.toNow, '');
@@ -208,7 +211,7 @@ const toggleReport = (state: UiState): UiState =>
 const shortPath = (path: string, home: string | undefined): string =>
   home !== undefined && path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
 
-/** While time is advancing, `at` can change by itself, so it is compared only when time stands still. */
+/** Whether a key has changed the position. While time advances, `at` changes by itself, so it is not compared then. */
 function hasMoved(before: TimePosition, after: TimePosition): boolean {
   return before.isAdvancing !== after.isAdvancing || (!after.isAdvancing && before.at !== after.at);
 }
