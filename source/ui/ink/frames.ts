@@ -2,6 +2,7 @@
 const modePattern = /^(\x1b\[\?\d+[hl])*$/;
 /** Matches the sequences, such as `ESC[2K`, with which Ink erases the previous frame (log-update.js). */
 const erasePattern = /^(\x1b\[[\d;]*[AGHJK])+/;
+/** Matches Ink's markers for synchronized output. They are dropped, because the row writer sends its own. */
 const synchronizationPattern = /^\x1b\[\?2026[hl]$/;
 const enterAlternateScreen = '\x1b[?1049h';
 const leaveAlternateScreen = '\x1b[?1049l';
@@ -25,7 +26,8 @@ export function divertFrames(stdout: NodeJS.WriteStream, { onFrame, onLeave }: F
       hasLeft = true;
       onLeave();
     }
-    if (modePattern.test(text)) return synchronizationPattern.test(text) || stdout.write(text, onWritten);
+    if (synchronizationPattern.test(text)) return true;
+    if (modePattern.test(text)) return stdout.write(text, onWritten);
 
     onFrame(text.replace(erasePattern, ''));
     return true;

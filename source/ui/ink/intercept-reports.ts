@@ -1,9 +1,10 @@
 import { createTerminalInputParser, type InputChunk } from '../../keys/input.ts';
 
 /**
- * Patches `stdin.read` to filter out terminal reports. Ink would treat some of them as keys, and would drop an Esc that
- * is immediately followed by other input. Reports keep their order among the keys, and identical consecutive ones are
- * merged, because the wheel scrolls faster than the UI draws. Returns a function that removes the patch.
+ * Patches `stdin.read` to filter out the reports that the terminal sends by itself, such as mouse events. Ink would
+ * treat some of them as keys, and would drop an Esc that is immediately followed by other input. Reports keep their
+ * order among the keys, and identical consecutive ones are merged, because the wheel scrolls faster than the UI draws.
+ * Returns a function that removes the patch.
  */
 export function interceptTerminalReports(
   stdin: NodeJS.ReadStream,
@@ -14,13 +15,15 @@ export function interceptTerminalReports(
   const read = stdin.read;
   const chunks: InputChunk[] = [];
   let timer: NodeJS.Timeout | undefined;
+  /** Identifies the current wait, so that a `setImmediate` that is already queued can tell that it was cancelled. */
   let currentWait: object | null = null;
 
   const cancelWait = (): void => {
     clearTimeout(timer);
     currentWait = null;
   };
-  const wait = (ms: number): void => {
+  /** Waits for the rest of an incomplete sequence. If none arrives, passes on what the parser has held back. */
+  const waitForRest = (ms: number): void => {
     const token = {};
     currentWait = token;
     timer = setTimeout(() => {
@@ -65,7 +68,7 @@ export function interceptTerminalReports(
     cancelWait();
     chunks.push(...parser.push(data));
     const timeoutMs = parser.pendingTimeoutMs();
-    if (timeoutMs !== null) wait(timeoutMs);
+    if (timeoutMs !== null) waitForRest(timeoutMs);
     return takeNextKeys() ?? '';
   };
   return () => {
