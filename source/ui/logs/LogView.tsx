@@ -21,15 +21,16 @@ import type { LogLayer } from './log-types.ts';
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function LogView({ layer, logs, view: stack, state, now, logFeed }: LogPageProps) {
+function LogView({ layer, logs, view: stackView, state, now, logFeed }: LogPageProps) {
   const theme = use(ThemeContext);
   const display = state.logDisplay;
   const body = useArea();
   const inside = useFrameInside();
   const { buffer, finder, follower } = logs;
-  const view = filterLog(layer, display.context, logs);
+  const filtered = filterLog(layer, display.context, logs);
 
-  // Only check whether there is a status line. The hidden-match hint (null here) never changes the answer.
+  // The page's height depends on whether there is a status line. That line's hint about a match that is out of sight
+  // is not known yet, but it appears only during a search, which has a status line anyway.
   const hasStatus = logStatusLine(layer, display, logs, null).length > 0;
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 
@@ -44,9 +45,10 @@ function LogView({ layer, logs, view: stack, state, now, logFeed }: LogPageProps
     .map(({ source }) => source)
     .filter((source) => isLogSourceSelected(source, layer.services));
 
-  const gutter = createLogGutter(shownSources, stamps, body.columns, stack);
+  const gutter = createLogGutter(shownSources, stamps, body.columns, stackView);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
+  // The search pattern, or null if there is no valid one.
   const pattern = finder.state?.error === null ? finder.state.pattern : null;
   const painter = useMemo(() => {
     const containerOf = (index: number) =>
@@ -54,8 +56,9 @@ function LogView({ layer, logs, view: stack, state, now, logFeed }: LogPageProps
     const maskSecrets = (source: number, line: string) => logFeed?.maskSecrets(containerOf(source) ?? '', line) ?? line;
     return createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, maskSecrets });
   }, [buffer, finder, follower, logFeed, display, theme, columns, rows, shift, pattern]);
+  // A note is a line that paws-top has added, such as "restarted". It never wraps.
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
-  const page = layOutLogPage(layer, buffer, view, rows, heightOf);
+  const page = layOutLogPage(layer, buffer, filtered, rows, heightOf);
 
   const marked = new Set(layer.marked.filter((line) => buffer.contains(line)).map((line) => line.slot));
   const isSearching = pattern !== null;
@@ -87,7 +90,7 @@ function LogView({ layer, logs, view: stack, state, now, logFeed }: LogPageProps
   }
 
   const { title, corner } = logTitleAndPosition(layer, logs, findPageRange(page, buffer), body.columns - 2);
-  const log = { ids: idsOf(page, buffer), ...view.layout };
+  const log = { ids: idsOf(page, buffer), ...filtered.layout };
   useKeyLayout({ log, lines: buffer.size, page: Math.max(1, page.slots.length - 1), services: logServiceNames(logs) });
   const targetAt = (row: number) => toLayerTarget(row >= 0 && row < rows ? lineIndexByRow[page.above + row] : -1);
   return <Frame title={title} corner={corner} rows={content} targetAt={targetAt} />;

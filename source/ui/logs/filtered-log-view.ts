@@ -47,6 +47,7 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
     return shownLevels === null || shownLevels.has(buffer.level(slot) ?? 'info') || buffer.kind(slot) === 'note';
   };
 
+  /** Iterates over the lines that pass the service and level filters. */
   function plainWalk(from: number, direction: 1 | -1): PositionIterator {
     let position = from;
     const isUnfiltered = sources === null && shownLevels === null;
@@ -74,8 +75,9 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
   function contextWalk(from: number, direction: 1 | -1, contextLines: number): PositionIterator {
     let position = from;
     let lastReturned = from;
+    // How many more lines are shown as the context after the last match.
     let contextLeft = remainingContext(from, direction, contextLines);
-    // A stack. The match is pushed first, so that the context that leads up to it is returned before it.
+    // The positions to return next, last one first. A match is pushed before the context that leads up to it.
     const queued: number[] = [];
 
     /** Queues the match at `position` and the context lines before it that have not been returned yet. */

@@ -54,7 +54,7 @@ export function createLogEffects(context: LogEffectsContext) {
   return {
     model: createLogsModel(context.logs),
     perform: (intent: KeyIntent, layout: ScreenLayout): boolean => perform(context, intent, layout),
-    follow: (before: UiState, after: UiState): UiState => follow(context.logs, before, after),
+    follow: (before: UiState, after: UiState): UiState => syncStreamsAndSearch(context.logs, before, after),
     scrollToPendingTime: (layout: ScreenLayout): void => scrollToPendingTime(context, layout),
   };
 }
@@ -118,7 +118,7 @@ function perform(context: LogEffectsContext, intent: KeyIntent, layout: ScreenLa
  * Reacts to a state change: streams only the visible services (none while the log is closed) and keeps the search
  * in sync with the typed text. Returns the state to store.
  */
-function follow(logs: LogPipeline, before: UiState, after: UiState): UiState {
+function syncStreamsAndSearch(logs: LogPipeline, before: UiState, after: UiState): UiState {
   const previousLog = findLogLayer(before);
   const currentLog = findLogLayer(after);
   if (previousLog === currentLog) return after;
@@ -156,7 +156,7 @@ function scrollToPendingTime({ logs, state, setState }: LogEffectsContext, layou
   if (!needsMove && !isBacklogRead) return;
 
   const moved = needsMove ? moveToLogLine(state(), line, layout.log) : state();
-  // The lines read so far do not count as new.
+  // The title counts the lines that arrive after `pausedAt` as new. The lines of the backlog are not.
   const pausedAt = logs.buffer.counts.added;
   if (isBacklogRead) {
     const message = startsLaterMessage(layout.log, targetTime);
@@ -166,6 +166,7 @@ function scrollToPendingTime({ logs, state, setState }: LogEffectsContext, layou
   }
 }
 
+/** Whether the services' earlier lines have all been read: a stream has reached the present, and none is behind. */
 function hasReadBacklog(logs: LogPipeline, services: readonly string[] | null): boolean {
   const states = logs.follower.sources
     .filter(({ source }) => isLogSourceSelected(source, services))
@@ -260,6 +261,7 @@ function startsLaterMessage(layout: LogLayout, ms: number): string | null {
   return oldest !== null && oldest > ms ? `the log buffer starts at ${formatTimeOfDay(oldest)}` : null;
 }
 
+/** From an event, opens the log of all services at its time. From the log, selects the event nearest to the cursor. */
 function jumpBetweenLogAndEvent(context: LogEffectsContext, layout: ScreenLayout): void {
   const { view, state, setState, now } = context;
   const log = state().layers.at(-1);

@@ -63,7 +63,7 @@ export type LogLineFlags = {
   readonly context: boolean;
 };
 
-/** Renders a log line as rows, each exactly as wide as the gutter plus the painter's columns. */
+/** Renders the line at the buffer's `slot` as rows, each as wide as the gutter plus the painter's columns. */
 export function drawLogLine(slot: number, flags: LogLineFlags, context: LogLineContext): readonly string[] {
   const { buffer, gutter, painter, theme } = context;
   if (buffer.kind(slot) === 'note') return [noteRow(slot, flags, context)];
@@ -119,6 +119,7 @@ function noteRow(slot: number, flags: LogLineFlags, { buffer, gutter, theme, col
   const name = source >= 0 && service > 0 ? nameOf(source) : '';
   const nameWidth = name === '' ? 0 : service + 1;
   const noteText = sanitizeForTerminal(buffer.bytes(slot).toString('utf8', 0, 400));
+  // The mark takes one column. The dashes and spaces around the text take four.
   const width = columns - 1 - stamp.length - nameWidth - 4;
   const text = noteText.slice(0, fitToColumns(noteText, 0, width).to);
   const rule = '─'.repeat(Math.max(0, width - codePointsWidth(text)));

@@ -23,6 +23,7 @@ export function layOutLogPage(
   // `view.walk(from, direction)` yields the positions of the shown lines, excluding `from`, and then -1.
   const slotsOf = (positions: readonly number[]) => positions.map((position) => buffer.slotAt(position));
 
+  /** Collects the lines before `from` until they fill `maxRows`. `used` exceeds that if the earliest does not fit. */
   const collectBackwards = (from: number, maxRows: number): { readonly positions: number[]; readonly used: number } => {
     const positions: number[] = [];
     const next = view.walk(from, -1);
@@ -92,13 +93,13 @@ export function layOutLogPage(
     visited.push(position);
     used += heightOf(buffer.slotAt(position));
     if (position < goal) continue;
-    // The cursor is near. Above the page, it becomes the first line. Within the page, nothing scrolls.
+    // The cursor is near the page. If it is above the page, it becomes the first line. If it is on it, nothing scrolls.
     if (!isCursorBelowTop) return startPageAt(cursor);
     if (used <= rows) return fillPage(top, visited, next, used);
 
-    // Below the page, it becomes the last line.
-    const above = collectBackwards(cursor + 1, rows);
-    return { slots: slotsOf(above.positions), above: Math.max(0, above.used - rows), cursor: cursorSlot };
+    // The cursor is below the page, and becomes the last line.
+    const upToCursor = collectBackwards(cursor + 1, rows);
+    return { slots: slotsOf(upToCursor.positions), above: Math.max(0, upToCursor.used - rows), cursor: cursorSlot };
   }
   return centreOnCursor();
 }

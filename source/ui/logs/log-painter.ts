@@ -16,7 +16,7 @@ export type LogPainterOptions = {
   readonly maskSecrets?: (source: number, line: string) => string;
 };
 
-/** Renders the text of log lines as styled rows. Unchanged lines are cached between frames. */
+/** Renders log lines, given by their slots in the buffer, as styled rows. Unchanged lines are cached between frames. */
 export type LogPainter = {
   height(slot: number): number;
   /** Renders a line as rows, applying the style `base` to text that has no style of its own. */
@@ -64,6 +64,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     }
     return line;
   };
+  /** Returns where the search matches in the text, or null while that is not known yet. */
   const findMatchRanges = ({ text }: LogDisplayText) => (pattern === null ? [] : finder.matchRanges(text));
 
   return {
@@ -72,26 +73,26 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
       const line = layOutLine(slot);
       if (line.painted?.base === base) return line.painted.rows;
 
-      const marks = findMatchRanges(line.shown);
+      const matchRanges = findMatchRanges(line.shown);
       const rows = line.rows.map((row) =>
-        paintLogRow(line.shown, row, { theme, base, marks: marks ?? [], isSelected: false }),
+        paintLogRow(line.shown, row, { theme, base, matchRanges: matchRanges ?? [], isSelected: false }),
       );
 
       // Do not cache the rows while the match positions are unknown, so that the next frame retries.
-      line.painted = marks === null ? null : { base, rows };
+      line.painted = matchRanges === null ? null : { base, rows };
       return rows;
     },
     hiddenMatchPosition(slot) {
       const { shown, rows } = layOutLine(slot);
-      const marks = findMatchRanges(shown);
-      if (marks === null) return null;
+      const matchRanges = findMatchRanges(shown);
+      if (matchRanges === null) return null;
 
-      const isVisible = rows.some((row) => marks.some(([from, to]) => from < row.to && to > row.from));
+      const isVisible = rows.some((row) => matchRanges.some(([from, to]) => from < row.to && to > row.from));
       if (isVisible) return null;
 
       const end = rows.at(-1)?.to ?? 0;
-      if (marks.some(([from]) => from >= end)) return 'right';
-      if (marks.length > 0) return 'left';
+      if (matchRanges.some(([from]) => from >= end)) return 'right';
+      if (matchRanges.length > 0) return 'left';
       // The line matches, but its decoded text does not. The match is in the part that was cut off, or else in text
       // that parsing removed, which only raw mode shows.
       if (shown.text.length > end || shown.omittedBytes > 0) return 'right';
@@ -99,8 +100,8 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     },
     selectedRows(slot) {
       const { shown, rows } = layOutLine(slot);
-      const marks = findMatchRanges(shown) ?? [];
-      return rows.map((row) => paintLogRow(shown, row, { theme, base: 'plain', marks, isSelected: true }));
+      const matchRanges = findMatchRanges(shown) ?? [];
+      return rows.map((row) => paintLogRow(shown, row, { theme, base: 'plain', matchRanges, isSelected: true }));
     },
   };
 }

@@ -43,7 +43,8 @@ function formatHiddenSize(bytes: number): string {
 export function layOutScrolledRow(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
   const { text, omittedBytes } = shown;
   const lead = shift > 0 ? '‹' : '';
-  // One more column is skipped, because ‹ covers it. `to` is the index where the fitted text ends, `used` its width.
+  // One more column is skipped, because ‹ covers it. `fitToColumns` returns the index at which the text that fits ends
+  // (`to`), and that text's width (`used`).
   const skipped = shift > 0 ? fitToColumns(text, 0, shift + 1) : { to: 0, used: 0 };
 
   // A wide character that would be cut in half is replaced by a blank.
@@ -115,7 +116,7 @@ export type LogRowPaintOptions = {
   /** The style for text that has no style of its own. */
   readonly base: Style;
   /** The `[from, to)` ranges of the search matches, in order. */
-  readonly marks: readonly (readonly [number, number])[];
+  readonly matchRanges: readonly (readonly [number, number])[];
   /** Whether the cursor is on this row. The row is then drawn in inverse video, except for search matches. */
   readonly isSelected: boolean;
 };
@@ -136,22 +137,22 @@ export function paintLogRow(shown: LogDisplayText, row: LogTextRow, options: Log
 
 /** Splits a row's text wherever a style or a search match begins or ends, and paints the parts. */
 function paintRowText({ text, runs }: LogDisplayText, row: LogTextRow, options: LogRowPaintOptions): string {
-  const { base, marks } = options;
+  const { base, matchRanges } = options;
   let line = '';
   let runIndex = 0;
-  let markIndex = 0;
+  let matchIndex = 0;
 
   for (let at = row.from; at < row.to; ) {
     while ((runs[runIndex]?.to ?? Infinity) <= at) runIndex += 1;
-    while ((marks[markIndex]?.[1] ?? Infinity) <= at) markIndex += 1;
+    while ((matchRanges[matchIndex]?.[1] ?? Infinity) <= at) matchIndex += 1;
 
     const styled = runs[runIndex];
-    const match = marks[markIndex];
+    const match = matchRanges[matchIndex];
     const isStyled = styled !== undefined && styled.from <= at;
     const isMatch = match !== undefined && match[0] <= at;
     const styleEnd = isStyled ? styled.to : (styled?.from ?? row.to);
-    const markEnd = isMatch ? match[1] : (match?.[0] ?? row.to);
-    const end = Math.min(row.to, styleEnd, markEnd);
+    const matchEnd = isMatch ? match[1] : (match?.[0] ?? row.to);
+    const end = Math.min(row.to, styleEnd, matchEnd);
 
     line += paintPart(text.slice(at, end), isStyled ? styled.style : base, isMatch, options);
     at = end;

@@ -8,7 +8,8 @@ export type TimestampFormatter = { readonly columns: number; readonly of: (slot:
 
 /**
  * Returns a local time formatter, in a shorter form on narrow terminals. Relative timestamps count from `from` (epoch
- * ms): the current time in follow mode, or the cursor's line when paused.
+ * ms): the current time in follow mode, or the cursor's line when paused. `exact` is true in the latter case, and adds
+ * milliseconds.
  */
 export function createTimestampFormatter(
   style: TimestampStyle,

@@ -1,3 +1,4 @@
+/** The texts around a log's lines: its title, its status line, and the explanation of an empty page. */
 import { formatCount, formatList, plural } from '../../base/format.ts';
 import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
 import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
@@ -73,12 +74,15 @@ function levelsText(shown: readonly LogLevel[]): string {
   return `only ${formatList(logLevels.filter((level) => shown.includes(level)))}`;
 }
 
-/** Builds the status line of messages, errors and active filters, most important first. Empty if there are none. */
+/**
+ * Builds the status line of messages, errors and active filters, most important first. Empty if there are none.
+ * `hiddenMatch` says where the match in the cursor's line is, if it is out of sight.
+ */
 export function logStatusLine(
   layer: LogLayer,
   display: LogDisplayOptions,
   logs: LogPipeline,
-  hidden: 'left' | 'right' | 'raw' | null,
+  hiddenMatch: 'left' | 'right' | 'raw' | null,
 ): Spans {
   const message: Spans = layer.message === null ? [] : [span(sanitizeText(layer.message), 'strong')];
   const { follower } = logs;
@@ -88,7 +92,7 @@ export function logStatusLine(
     ...(layer.levels === null ? [] : [[span(levelsText(layer.levels))]]),
     ...(layer.marked.length === 0 ? [] : [[span(`${formatCount(layer.marked.length)} marked`)]]),
   ];
-  const search = [...searchSpans(layer, display, logs), hiddenSpans(hidden, display)];
+  const search = [...searchSpans(layer, display, logs), hiddenMatchSpans(hiddenMatch, display)];
   return joinSpans([message, streamError, ...search, ...filters, streamSpans(layer.services, logs)], ' · ');
 }
 
@@ -112,13 +116,14 @@ function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: Lo
 }
 
 /** Explains where the match is when the cursor's line matches but the match is not visible. */
-function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDisplayOptions): Spans {
+function hiddenMatchSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDisplayOptions): Spans {
   if (hidden === null) return [];
   if (hidden === 'raw') return [span('the match is in the raw line (press u)')];
   if (hidden === 'left') return [span('the match is further left (press ←)')];
   return [span(`the match is further right${wrap ? '' : ' (press → or w)'}`)];
 }
 
+/** Names the selected services whose log streams are lost, not started or still loading. */
 function streamSpans(services: readonly string[] | null, { follower }: LogPipeline): Spans {
   const chosen = selectSources(services, follower.sources);
   const namesInState = (state: LogSourceState['state']) =>

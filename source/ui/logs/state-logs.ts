@@ -1,3 +1,4 @@
+/** The pure state changes of the full-screen log and its menus. Side effects are in log-effects.ts. */
 import type { KeyIntent, LogIntent } from '../../keys/types.ts';
 import { type LogLineId, logLevels } from '../../logs/types.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
@@ -6,7 +7,7 @@ import type { LogDialogLayer, LogDisplayOptions, LogFilterMenuLayer, LogLayer, L
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 
 /** Columns scrolled horizontally per key press. */
-const shiftBy = 16;
+const scrollStepColumns = 16;
 const maxContextLines = 99;
 
 /** A null `cursor` means follow mode, which shows the newest lines. Otherwise `top` is the first visible line. */
@@ -29,8 +30,8 @@ export const findLogLayer = (state: UiState): LogLayer | null =>
   state.layers.find((layer) => layer.kind === 'log') ?? null;
 
 const topLogLayer = (state: UiState): LogLayer | null => {
-  const top = state.layers.at(-1);
-  return top?.kind === 'log' ? top : null;
+  const topLayer = state.layers.at(-1);
+  return topLayer?.kind === 'log' ? topLayer : null;
 };
 
 export const isSameLogLine = (a: LogLineId, b: LogLineId): boolean => a.slot === b.slot && a.seq === b.seq;
@@ -59,14 +60,16 @@ export const openLogLayer = (state: UiState, services: readonly string[] | null,
 });
 
 export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
-  const top = state.layers.at(-1);
-  if (intent.ui === 'toggle' || intent.ui === 'all') return top?.kind === 'log-levels' || top?.kind === 'log-services';
+  const topLayer = state.layers.at(-1);
+  if (intent.ui === 'toggle' || intent.ui === 'all')
+    return topLayer?.kind === 'log-levels' || topLayer?.kind === 'log-services';
 
   const log = topLogLayer(state);
-  const isLogOrEvents = top?.kind === 'events' || log !== null;
-  if (intent.ui === 'logs') return state.logs && (top === undefined || top.kind === 'detail' || isLogOrEvents);
+  const isLogOrEvents = topLayer?.kind === 'events' || log !== null;
+  if (intent.ui === 'logs')
+    return state.logs && (topLayer === undefined || topLayer.kind === 'detail' || isLogOrEvents);
   if (intent.ui === 'log-jump')
-    return state.logs && (isLogOrEvents || (top === undefined && state.pane === 'timeline'));
+    return state.logs && (isLogOrEvents || (topLayer === undefined && state.pane === 'timeline'));
   if (log === null) return false;
 
   switch (intent.ui) {
@@ -86,8 +89,9 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
 
 /** Returns the state after a log key. The logs feature handles its side effects. */
 export function reduceLogIntent(state: UiState, intent: LogIntent, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return applyToggle(state, top, intent, layout);
+  const topLayer = state.layers.at(-1);
+  if (topLayer?.kind === 'log-levels' || topLayer?.kind === 'log-services')
+    return applyToggle(state, topLayer, intent, layout);
 
   const log = topLogLayer(state);
   if (log === null) return state;
@@ -109,7 +113,7 @@ export function reduceLogIntent(state: UiState, intent: LogIntent, layout: Scree
     case 'log-context':
       return withOptions({ context: clampIndex(context + intent.by, maxContextLines) });
     case 'log-shift':
-      return replaceTopLayer(state, { ...log, scrollX: Math.max(0, log.scrollX + intent.by * shiftBy) });
+      return replaceTopLayer(state, { ...log, scrollX: Math.max(0, log.scrollX + intent.by * scrollStepColumns) });
     case 'log-only':
       return replaceTopLayer(state, { ...log, onlyMatches: !log.onlyMatches });
     case 'log-hit':
@@ -186,6 +190,7 @@ function stepInLog(
   moves: 'cursor' | 'cursor-and-view',
   layout: LogLayout,
 ): UiState {
+  // In follow mode the newest line is already shown, so there is nothing further down.
   if (log.cursor === null && by > 0) return state;
 
   // A step of 0 yields the shown line at the cursor, or the newest line in follow mode.
@@ -255,6 +260,7 @@ function readMenuToggles(state: UiState, menu: LogFilterMenuLayer, layout: Scree
   return { all: layout.services, enabled: log?.services ?? null };
 }
 
+/** Handles the keys that check one item, or all items, in the menu of levels or of services. */
 function applyToggle(state: UiState, menu: LogFilterMenuLayer, intent: LogIntent, layout: ScreenLayout): UiState {
   if (intent.ui === 'all') return replaceTopLayer(withSelection(state, menu, null), { ...menu, changed: true });
 
@@ -281,6 +287,7 @@ export function acceptLogFilterMenu(state: UiState, menu: LogFilterMenuLayer, la
   return closeTopLayer(withSelection(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));
 }
 
+/** Sets the services or the levels that the log shows. Null shows all. */
 function withSelection(state: UiState, menu: LogFilterMenuLayer, names: readonly string[] | null): UiState {
   if (menu.kind === 'log-services') return updateLogLayer(state, { services: names });
   const kept = logLevels.filter((level) => names === null || names.includes(level));

@@ -8,9 +8,14 @@ const hiddenFlushMs = 1_000;
 
 /**
  * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
- * While the log is hidden (not `active`), lines are merged once per second and nothing is drawn.
+ * While the log is hidden, lines are merged once per second and nothing is drawn.
  */
-export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, clock: Clock, pacer: FramePacer): void {
+export function useRedrawOnLogLines(
+  logs: LogPipeline | null,
+  isVisible: boolean,
+  clock: Clock,
+  pacer: FramePacer,
+): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     if (logs === null) return;
@@ -20,16 +25,18 @@ export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, c
 
     const frame = (): void => {
       isScheduled = false;
-      if (logs.settle() && active) draw();
+      // `settle` moves the queued lines into the buffer.
+      const hasChanged = logs.settle();
+      if (hasChanged && isVisible) draw();
     };
 
     const scheduleFrame = (): void => {
       if (isScheduled) return;
       isScheduled = true;
-      cancel = active ? pacer.scheduleFrame(frame) : clock.after(hiddenFlushMs, frame);
+      cancel = isVisible ? pacer.scheduleFrame(frame) : clock.after(hiddenFlushMs, frame);
     };
 
-    const stopPacing = active ? pacer.open() : () => {};
+    const stopPacing = isVisible ? pacer.open() : () => {};
     const unsubscribe = logs.subscribe(scheduleFrame);
     // Process the lines that arrived before the subscription.
     scheduleFrame();
@@ -39,7 +46,7 @@ export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, c
       cancel();
       stopPacing();
     };
-  }, [logs, active, clock, pacer]);
+  }, [logs, isVisible, clock, pacer]);
 }
 
 /** Redraws as soon as a search finishes, so that typing does not wait for a throttled frame. '' means no search. */
