@@ -70,7 +70,7 @@ function readExcerpt(props: LogPaneProps, count: number): FoldedExcerpt {
 
   const names = listShownContainers(props).map(({ name }) => name);
   const readUntil = (until: number): FoldedExcerpt => ({
-    ...logFeed.read(container, 0, until),
+    ...logFeed.read(container, 0, until), // no lines, only the notes for the title
     lines: readFoldedLines(logFeed, names, count, until),
   });
   if (!state.isPaused) return readUntil(state.past ?? Infinity);

@@ -58,6 +58,7 @@ type PaneState = PagePane & {
   readonly filter?: string | undefined;
 };
 
+/** Returns the props of a pane that is collapsed to its title line. */
 export function selectSummary(state: PaneState, columns: number): TablePaneProps {
   const content = state.content && { ...state.content, facts: state.content.summaryFacts ?? state.content.facts };
   // Facts that do not fit are dropped from a title. A single fact gets unlimited width, so it is truncated instead.
@@ -65,6 +66,7 @@ export function selectSummary(state: PaneState, columns: number): TablePaneProps
   return { id: state.pane.id, title, corner: [], rows: [], form: 'collapsed' };
 }
 
+/** Returns the props of an open pane. Only the rows that fit in `area` are drawn. */
 export function selectVisibleRows(state: PaneState, area: AreaSize, frame: FrameStyle): TablePaneProps {
   const { pane, content, isFocused, selectedKey, marks = [], filter = '' } = state;
   const { columns, lines } = frameInnerSize(frame, area.columns, area.lines);

@@ -1,3 +1,4 @@
+/** The containers pane: one row for each service or container, with its state, ports, notes and resource usage. */
 import { formatAge, formatBytes, formatDuration, formatPercent, plural } from '../../base/format.ts';
 import { nameOneOff } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
@@ -91,7 +92,10 @@ const matchText = (row: Row): string =>
 /** Returns a container's unique row key: its name, or its id if it has no name. */
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
-/** The order of the rows if not all fit. A cluster's members are also in the cluster's pane. */
+/**
+ * The order of the rows if not all fit. `published` is an application with a published port. A cluster's members come
+ * late, because the cluster's own pane shows them too.
+ */
 const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, clusterMember: 5, inactive: 6 };
 
 function rankRow(row: Row, report: Report): number {
@@ -102,6 +106,10 @@ function rankRow(row: Row, report: Report): number {
   return (report[row.role]?.members.length ?? 0) > 1 ? ranks.clusterMember : ranks.server;
 }
 
+/**
+ * Whether a row's state is a failure. A container that does not run has failed unless something explains that: it was
+ * not meant to start, it waits for another, it exited cleanly, a watch is replacing it, or its project starts or stops.
+ */
 function hasFailed(row: ContainerRow, { project }: Report): boolean {
   if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
   if (row.isNotStarted || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
@@ -114,7 +122,8 @@ const isFinishedJob = ({ isJob, state, exitCode }: ContainerRow): boolean =>
   isJob === true && state === 'exited' && exitCode === 0;
 
 /**
- * Whether a row is hidden by default. In a project only finished jobs are, so that a stopped service can be started.
+ * Whether a row is hidden by default. A Compose project hides only its finished jobs, so that the user can select a
+ * stopped service and start it. Other stacks hide every container that has stopped cleanly.
  */
 const isHidden = (row: ContainerRow, { project }: Report): boolean =>
   project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row) && !row.hasOldImage;
@@ -234,6 +243,7 @@ const notesColumn = leftAlignedColumn<Row>('notes', 'NOTES', 14, 87, {
 /** An image without a name is shown by the first 12 digits of its id, as Docker does. */
 const shortenImage = (image: string): string => (image.startsWith('sha256:') ? image.slice(7, 19) : image);
 
+/** While any row is not ready, the HEALTH column gets a higher priority. */
 const isUnready = ({ health }: Row): boolean => health === 'unhealthy' || health === 'starting';
 
 const restartsCell = (restarts: number): TextSpan => span(String(restarts), restarts === 0 ? 'faint' : 'strong');
@@ -254,6 +264,9 @@ function createNameColumn(rows: readonly Row[]): Column<Row> {
     sort: (row) => row.shownName,
   });
 }
+
+/** The sparkline's scale reaches at least this far, so that an idle container's noise is not exaggerated. */
+const minCpuScalePercent = 10;
 
 /** A column's two numbers are its width and its priority. A narrow pane drops the lowest priorities first. */
 const columnsFor = ({ report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [
@@ -278,7 +291,7 @@ const columnsFor = ({ report, history }: StackView, rows: readonly Row[]): reado
   rightAlignedColumn('spark', 'CPU 5 MIN', 11, 50, {
     grows: { by: 'room', max: 60 },
     cell: (row, columns) =>
-      sparkline(history.series(`cpu:${containerKeyOf(row)}`), historyPointsPerFiveMinutes, columns, 10),
+      sparkline(history.series(`cpu:${containerKeyOf(row)}`), historyPointsPerFiveMinutes, columns, minCpuScalePercent),
   }),
   rightAlignedColumn('received', 'RX/s', 5, 45, numeric('receivedBytesPerSecond', formatBytes)),
   rightAlignedColumn('sent', 'TX/s', 5, 44, numeric('sentBytesPerSecond', formatBytes)),

@@ -72,12 +72,14 @@ function useSampling(
   view: StackView | null,
   listOnScreen: () => readonly string[] | null,
 ): void {
+  // The last choice as a string, so that the monitor is told only of changes.
   const sampled = useRef<string>(null);
   useEffect(() => {
     const onScreen = listOnScreen();
     if (onScreen === null) return;
     const containers = view?.report.containers ?? [];
     const members = containers.filter((row) => row.role !== null).map((row) => row.name);
+    // Null samples all containers.
     const wanted = containers.length <= maxFullySampled ? null : [...members, ...onScreen];
     if (sampled.current !== String(wanted)) monitor.sampleOnly(wanted && new Set(wanted));
     sampled.current = String(wanted);

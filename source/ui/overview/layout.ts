@@ -1,3 +1,8 @@
+/**
+ * Decides how many lines each pane of the overview gets. arrangement.ts decides where the panes are. Each pane states
+ * what it has to show (its *need*), and the lines are then granted to a list of *claims*, most important first.
+ */
+
 import type { PaneId } from '../../systems/contract/pane.ts';
 import type { FrameStyle } from '../../text/box.ts';
 import { arrangePanes, type Band } from './arrangement.ts';
@@ -28,6 +33,10 @@ export const frameStyleFor = ({ columns, rows }: { readonly columns: number; rea
 /** What a pane has to show. Its lines include headings, but not the frame. */
 export type PaneNeed = {
   readonly pane: PaneId;
+  /**
+   * `services` is the containers pane. A system's pane is a `cluster` if it has several members, and otherwise a
+   * `server`. The timeline, the clients, the statements and the errors are `other`.
+   */
   readonly kind: 'services' | 'cluster' | 'server' | 'log' | 'other';
   /** 0 if the pane is empty. */
   readonly lines: number;
@@ -72,6 +81,7 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
   const troubled = shown.filter(({ hasProblem }) => hasProblem);
   const troubledClusters = clusters.filter(({ hasProblem }) => hasProblem);
 
+  // The four kinds of claim: the title line alone, all lines or none, up to a limit, and only the essential lines.
   const summary = ({ pane }: PaneNeed): Claim => ({ pane, least: 0, most: 0 });
   const whole = ({ pane, lines }: PaneNeed): Claim => ({ pane, least: lines, most: lines });
   const upTo = (limit: number) => (need: PaneNeed) => {
@@ -81,32 +91,39 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
   };
   const essential = (limit: number) => (need: PaneNeed) =>
     upTo(Math.max(shortTableLines, Math.min(limit, need.essentialLines)))(need);
-  const half = Math.floor(lines / 2) - 2;
+  const halfScreen = Math.floor(lines / 2) - 2;
+  const hasClusters = clusters.length > 0;
 
   return [
+    // First, open the focused pane, and show at least the titles of the panes that matter most.
     focus.map(upTo(shortTableLines)),
     [...troubled, ...services, ...clusters].map(summary),
-    focus.filter(({ kind }) => kind !== 'services').map((need) => upTo(need.kind === 'other' ? half : lines)(need)),
+    focus
+      .filter(({ kind }) => kind !== 'services')
+      .map((need) => upTo(need.kind === 'other' ? halfScreen : lines)(need)),
 
-    // With clusters, services get at most a third at first, so that many applications cannot displace a cluster.
-    services.map(essential(clusters.length > 0 ? Math.floor(lines / 3) : lines)),
-    clusters.length > 0 ? servers.map(summary) : [],
-    clusters.length > 0 ? others.filter(({ pane }) => pane === 'timeline').map(summary) : [],
+    // Then show the services and the members. With clusters, the services get at most a third of the screen at first,
+    // so that many applications cannot displace a cluster.
+    services.map(essential(hasClusters ? Math.floor(lines / 3) : lines)),
+    hasClusters ? servers.map(summary) : [],
+    hasClusters ? others.filter(({ pane }) => pane === 'timeline').map(summary) : [],
     [...troubledClusters, ...clusters].map(whole),
     services.map(essential(lines)),
-    clusters.length > 0 ? [] : log.map(upTo(2)),
+    hasClusters ? [] : log.map(upTo(2)),
     servers.map(summary),
-    clusters.length > 0 ? services.map(whole) : [],
+    hasClusters ? services.map(whole) : [],
 
-    log.map(upTo(clusters.length > 0 ? logLines.short : logLines.useful)),
+    // Then let the log and the other panes with problems grow. Without a log, the remaining panes take its room.
+    log.map(upTo(hasClusters ? logLines.short : logLines.useful)),
     troubled.filter(({ kind }) => kind !== 'cluster').map(upTo(shortTableLines)),
     log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
     [...services, ...clusters].map(upTo(lines)),
     others.filter(({ pane }) => pane !== 'statements').map(summary),
-    log.map(upTo(Math.max(half, logLines.comfortable))),
+    log.map(upTo(Math.max(halfScreen, logLines.comfortable))),
 
+    // Last, open the timeline and the activity panes.
     others.map(upTo(shortTableLines)),
-    log.length === 0 ? others.map(upTo(half)) : [],
+    log.length === 0 ? others.map(upTo(halfScreen)) : [],
   ].flat();
 }
 
@@ -125,6 +142,8 @@ export function layOutPanes(options: LayoutOptions): PaneLayout {
   for (const claim of listClaims(options)) room.grant(claim);
   const open = panes.filter((pane) => room.isOpen(pane));
 
+  // An empty pane gives back the room that it has claimed. The filler, or else the focused pane, takes all that is
+  // left.
   for (const { pane, lines } of needs) if (lines === 0 && pane !== focused && pane !== filler) room.release(pane);
   for (const pane of [filler, focused]) room.grant({ pane, least: 1, most: lines });
   return { frame, bands: room.toBands(), open };
@@ -145,15 +164,16 @@ class Room {
     this.#frameLines = frame === 'boxed' ? 2 : 1;
   }
 
+  /** Grants as much of the claim as fits, unless that is less than `least`. A pane never shrinks. */
   grant({ pane, least, most }: Claim): void {
     const band = this.#bands.find((columns) => columns.some(({ panes }) => panes.includes(pane))) ?? [];
     const column = band.find(({ panes }) => panes.includes(pane))?.panes ?? [];
-    const otherBands = sum(this.#bands.filter((other) => other !== band).map((other) => this.#measureBand(other)));
-    const available = this.#lines - otherBands - this.#measure(column.filter((other) => other !== pane));
+    const otherBands = sum(this.#bands.filter((other) => other !== band).map((other) => this.#heightOfBand(other)));
+    const available = this.#lines - otherBands - this.#heightOf(column.filter((other) => other !== pane));
 
     const toHeight = (content: number): number => (content === 0 ? 1 : content + this.#frameLines);
     const height = Math.min(available, toHeight(most));
-    if (height >= toHeight(least) && height > this.#measure([pane])) this.#heights.set(pane, height);
+    if (height >= toHeight(least) && height > this.#heightOf([pane])) this.#heights.set(pane, height);
   }
 
   release(pane: PaneId): void {
@@ -161,16 +181,17 @@ class Room {
   }
 
   isOpen(pane: PaneId): boolean {
-    return this.#measure([pane]) > 1;
+    return this.#heightOf([pane]) > 1;
   }
 
+  /** Returns the result without the panes that got no room. A column that is alone in its band takes the full width. */
   toBands(): readonly LayoutBand[] {
     const bands: LayoutBand[] = [];
     for (const band of this.#bands) {
-      const used = band.filter(({ panes }) => this.#measure(panes) > 0);
+      const used = band.filter(({ panes }) => this.#heightOf(panes) > 0);
       const columns = used.map(({ width, panes }) => ({
         width: used.length === 1 ? sum(band.map((column) => column.width)) : width,
-        slots: this.#toSlots(panes, this.#measureBand(band)),
+        slots: this.#toSlots(panes, this.#heightOfBand(band)),
       }));
       if (columns.length > 0) bands.push({ columns });
     }
@@ -181,16 +202,16 @@ class Room {
   #toSlots(column: readonly PaneId[], height: number): readonly PaneSlot[] {
     const panes = column.filter((pane) => this.#heights.has(pane));
     return panes.map((pane) => {
-      const lines = this.#measure([pane]) + (pane === panes.at(-1) ? height - this.#measure(panes) : 0);
+      const lines = this.#heightOf([pane]) + (pane === panes.at(-1) ? height - this.#heightOf(panes) : 0);
       return { pane, lines, form: this.isOpen(pane) || lines >= this.#frameLines + 2 ? 'pane' : 'summary' };
     });
   }
 
-  #measure(panes: readonly PaneId[]): number {
+  #heightOf(panes: readonly PaneId[]): number {
     return panes.reduce((total, pane) => total + (this.#heights.get(pane) ?? 0), 0);
   }
 
-  #measureBand(band: Band): number {
-    return Math.max(...band.map(({ panes }) => this.#measure(panes)));
+  #heightOfBand(band: Band): number {
+    return Math.max(...band.map(({ panes }) => this.#heightOf(panes)));
   }
 }

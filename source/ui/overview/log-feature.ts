@@ -3,7 +3,7 @@ import { ignoreError } from '../../base/debug.ts';
 import type { Feature } from '../feature.ts';
 
 /** An idle screen is rarely redrawn, so a log line that follows this much silence triggers a redraw. */
-const pauseMs = 1_500;
+const minSilenceMs = 1_500;
 
 /** Follows the logs for the overview's log pane and the applications' errors. */
 export const overviewLogFeature: Feature = {
@@ -11,9 +11,9 @@ export const overviewLogFeature: Feature = {
     let changedAt = 0;
 
     function onChange(): void {
-      const isAfterPause = clock.now() - changedAt >= pauseMs;
+      const isAfterSilence = clock.now() - changedAt >= minSilenceMs;
       changedAt = clock.now();
-      if (isAfterPause && view()?.isIdle) redraw();
+      if (isAfterSilence && view()?.isIdle) redraw();
     }
 
     return {

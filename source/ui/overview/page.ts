@@ -1,4 +1,7 @@
-/** Builds the contents of the overview's panes, and says how much room each needs. */
+/**
+ * Builds the contents of the overview's panes, and says how much room each needs. A *page* is the set of panes that are
+ * shown together. A large stack has two: one for the members and the timeline, and one for the clients' activity.
+ */
 
 import { containError } from '../../base/internal-errors.ts';
 import { findWorstLevel } from '../../base/levels.ts';
@@ -20,7 +23,7 @@ export type PagePane = { readonly pane: OverviewPane; readonly content: PaneCont
 
 export type Page = Readonly<{
   panes: Map<PaneId, PagePane>;
-  claims: Pick<LayoutOptions, 'needs' | 'focused' | 'filler'>;
+  layoutInput: Pick<LayoutOptions, 'needs' | 'focused' | 'filler'>;
 }>;
 
 const logNeed: PaneNeed = { pane: 'log', kind: 'log', lines: Infinity, essentialLines: 0, hasProblem: false };
@@ -50,12 +53,14 @@ export function buildPage(model: ScreenModel, errors: readonly ListedError[]): P
     needs.push({ ...need, lines, hasProblem: pane.id === 'errors' ? hasRecentErrors : need.hasProblem });
   }
 
+  // The filler is the pane that gets the lines left over. It is the log if there is one, which goes below the members.
   if (has('containers') && hasLogPane(model)) {
     const firstOther = needs.findIndex(({ kind }) => kind === 'other');
-    return { panes, claims: { needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' } };
+    return { panes, layoutInput: { needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' } };
   }
+  // A replay has no statements, so the timeline is its filler if this page has one.
   const fillsWithStatements = has('statements') && (!state.replay || !has('timeline'));
-  return { panes, claims: { needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' } };
+  return { panes, layoutInput: { needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' } };
 }
 
 const isSystemPane = (pane: PaneId): boolean => systemPanes.some(({ id }) => id === pane);
@@ -85,6 +90,7 @@ export const undrawnContent: PaneContent = {
   emptyMessage: `this pane ${undrawnText}`,
 };
 
+/** Like `buildPaneContent`, but survives an internal error, and shows no alarms during a start that the user began. */
 const buildContentOrStandIn: typeof buildPaneContent = (pane, model, ...rest) => {
   const content = containError(`draw the ${pane.id} pane`, () => buildPaneContent(pane, model, ...rest));
   if (content == null) return undrawnContent;
@@ -112,11 +118,12 @@ function measureNeed(
   const kind = classifyPane(id, rowCount);
   // An empty pane of containers or members needs one line for its explanation.
   const emptyLines = kind === 'other' ? 0 : 1;
+  const gapLines = sections.length - 1;
   return {
     pane: id,
     kind,
-    lines: rowCount === 0 ? emptyLines : countTableLines(sections) + sections.length - 1,
-    essentialLines: essentialRows + 1,
+    lines: rowCount === 0 ? emptyLines : countTableLines(sections) + gapLines,
+    essentialLines: essentialRows + 1, // with the heading
     hasProblem: id === 'timeline' ? view.incidents.some(({ to }) => to === null) : level !== 'ok',
   };
 }

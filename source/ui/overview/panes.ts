@@ -1,3 +1,4 @@
+/** Lists the overview's panes, and decides which panes and which keys apply to the current stack. */
 import { isApplication } from '../../base/topology.ts';
 import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
 import type { KeyBinding } from '../../keys/types.ts';

@@ -17,6 +17,7 @@ const tlsPorts = new Set([443, 8443]);
 /** Returns the host at which a browser on this machine reaches a port; null if there is none. */
 function findWebHost({ hostIp, port }: Port, engineHost: string | null): string | null {
   if (engineHost === null || otherProtocolPorts.has(port)) return null;
+  // A port on the loopback address can be reached only if the engine runs on this machine.
   if (hostIp === '127.0.0.1' || hostIp === '::1') return engineHost === 'localhost' ? engineHost : null;
 
   const host = hostIp ?? engineHost;
@@ -50,6 +51,7 @@ const joinWith = (parts: Spans, separator: string): Spans =>
 
 const isBroken = ({ state, lostAt }: Link): boolean => state === 'failing' || lostAt !== undefined;
 
+/** Draws what `docker compose watch` is doing with the service. The note is faint only if the watch is off. */
 export function drawWatchNote({ watch }: ContainerRow, now: number): TextSpan | null {
   if (watch === undefined) return null;
   const { activity, since } = watch;
@@ -66,6 +68,7 @@ export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount:
 
   const notes: TextSpan[] = [];
   const named = new Set<string>();
+  /** Adds a note that names the servers of the matching links. Each server is named once, in its most urgent note. */
   function noteLinks(mark: string, style: TextSpan['style'], matches: (link: Link) => boolean): void {
     const matching = links.filter(matches).map(({ member, address }) => member ?? address);
     const servers = new Set(matching.filter((server) => !named.has(server)));

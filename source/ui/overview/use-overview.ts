@@ -25,10 +25,10 @@ export type OverviewProps = {
 /** Gives each pane its part of the report, and its room. Returns null while the overview is not shown. */
 export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean): OverviewProps | null {
   const { view, state, rows } = model;
-  // Members that are given by address have neither containers nor logs.
+  // Before the first data, the default page has the containers and the log. Members given by address have neither.
   const page = usePage(model, isShown && (view !== null || !state.isByAddress));
-  const options = page && { ...body, ...page.claims, rows, zoomed: state.zoomed };
-  // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings new contents, but rarely other needs
+  const options = page && { ...body, ...page.layoutInput, rows, zoomed: state.zoomed };
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings new contents, but rarely other sizes
   const layout = useMemo(() => options && layOutPanes(options), [JSON.stringify(options)]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the selection and the filters are inputs of the page
   const placed = useMemo(() => page && layout && placePanes(page, layout, state), [page, layout, state.marks]);
@@ -44,7 +44,7 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
     keyLayout: {
       ...focus,
       containers: containerRows?.map(({ key }) => key).filter((key) => key !== null) ?? null,
-      showsActivity: isActivityPane(page.claims.focused) || layout.open.includes('statements'),
+      showsActivity: isActivityPane(page.layoutInput.focused) || layout.open.includes('statements'),
       logContainer: hasLog ? container : undefined,
     },
   };
@@ -57,14 +57,15 @@ function usePage(model: ScreenModel, isShown: boolean): Page | null {
   const errors = isShown ? (containError('draw the errors pane', () => listErrors(model)) ?? []) : [];
   const errorCounts = errors.map(({ key, count }) => `${key} ${count}`).join();
   const isStarting = model.start != null;
-  const second = Math.floor((now - (view?.snapshot.at ?? 0)) / 1_000);
+  // Panes show ages, so they are rebuilt once a second even without new data.
+  const viewAgeSeconds = Math.floor((now - (view?.snapshot.at ?? 0)) / 1_000);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the model and the list of errors are new in each frame
   return useMemo(
     () => (isShown ? buildPage(model, errors) : null),
     [
       isShown,
       view,
-      second,
+      viewAgeSeconds,
       sessions,
       activityContents,
       errorCounts,
@@ -97,13 +98,13 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
   const slots = columns.flatMap(({ width, slots }) => slots.map((slot) => ({ ...slot, columns: width })));
   for (const slot of slots) {
     const entry = page.panes.get(slot.pane);
-    if (entry === undefined) continue; // the log is no table
+    if (entry === undefined) continue; // the log pane has no entry, because it is not a table
 
     const { lines } = frameInnerSize(frame, 0, slot.lines);
     const { pane } = entry;
     const task = `draw the ${pane.id} pane`;
     const content = entry.content && (containError(task, () => fitContent(entry.content, lines)) ?? undrawnContent);
-    const isFocused = pane.id === page.claims.focused;
+    const isFocused = pane.id === page.layoutInput.focused;
     if (isFocused) focus = describeFocus(content?.sections ?? [], lines);
 
     const selectedKey = isFocused ? selectedRowKey(state, focus.keys) : undefined;
@@ -122,11 +123,13 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
   return { panes, focus, hasLog: slots.some(({ pane }) => pane === 'log') };
 }
 
+/** Uses the pane's compact form, with its most important rows first, if not all rows fit. */
 function fitContent(content: PaneContent | null, lines: number): PaneContent | null {
   if (content?.compactSections === undefined || countTableLines(content.sections) <= lines) return content;
   return { ...content, sections: content.compactSections() };
 }
 
+/** Returns the focused pane's row keys, its distinct sortable columns, and the rows that a page key moves by. */
 function describeFocus(sections: readonly TableSection[], lines: number) {
   const all = sections.flatMap((section) => section.sortable);
   const sortable = all.filter((entry, index) => all.findIndex(({ column }) => column === entry.column) === index);
