@@ -34,7 +34,7 @@ type Command = Readonly<{ name: string; description: string; keys?: string; inte
  */
 function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): readonly Command[] {
   const { state } = model;
-  const below = closeTopLayer(state);
+  const belowPalette = closeTopLayer(state);
   const scopes: readonly KeyScope[] =
     findLogLayer(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
 
@@ -42,7 +42,7 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
     if (!scopes.includes(binding.scope) || unlisted.has(binding.intent.ui)) return false;
     if (!isBindingAvailable(state, binding) || isBindingUnsupported(binding, model)) return false;
     const dependsOnScreen = isLogBinding(binding) || binding.scope === 'past';
-    return !dependsOnScreen || isIntentEnabled(below, binding.intent);
+    return !dependsOnScreen || isIntentEnabled(belowPalette, binding.intent);
   };
 
   const commands = keyBindings.filter(isListed).map((binding) => ({
@@ -122,6 +122,7 @@ function stackChoices(typed: string, stacks: StackListing): readonly Command[] {
   return searchByWords(typed, all, ({ name }) => ({ name }));
 }
 
+/** The searchable list of all commands. If the layer has `stacks`, it lists the stacks to switch to instead. */
 export function CommandPalette({ layer, ...model }: LayerProps<'palette'> & MenuModel) {
   const { filter, stacks } = layer;
   const choices =
@@ -142,6 +143,7 @@ export function CommandPalette({ layer, ...model }: LayerProps<'palette'> & Menu
   return <Menu title={title} typed={filter} items={rows} index={layer.index} maxLines={12} empty={empty} />;
 }
 
+/** Lists the columns of the current table, each with the order that choosing it would give. */
 export function SortMenu({ layer, state }: { readonly layer: LayerOfKind<'sort'>; readonly state: UiState }) {
   const sessionList = state.layers.find((below) => below.kind === 'sessions');
   const current = state.sorts[activeTableId(state)];

@@ -4,7 +4,10 @@ import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
 import { type StackListing, toggleLayer, updateTopLayer } from '../layers.ts';
 
-/** The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. */
+/**
+ * The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. This
+ * feature also opens the dialogs that only show something, such as the legend.
+ */
 export const paletteFeature: Feature = {
   keys: {
     dialog: {
@@ -34,9 +37,9 @@ export const paletteFeature: Feature = {
           return { ui: 'quit' };
         }
 
-        const top = state().layers.at(-1);
-        if (intent.ui !== 'accept' || top?.kind !== 'palette') return false;
-        return layout().commands[top.index] ?? false;
+        const topLayer = state().layers.at(-1);
+        if (intent.ui !== 'accept' || topLayer?.kind !== 'palette') return false;
+        return layout().commands[topLayer.index] ?? false;
       },
     };
   },
