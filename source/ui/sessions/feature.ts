@@ -15,14 +15,15 @@ const findListLayer = ({ layers }: UiState): SessionListLayer | undefined =>
   layers.find((layer) => layer.kind === 'sessions');
 const isAvailable = ({ sessions }: UiState): boolean => sessions;
 const isListOnTop = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
-const isPaneFocused = ({ layers, pane }: UiState): boolean => layers.length === 0 && pane === 'statements';
+const isStatementsPaneFocused = ({ layers, pane }: UiState): boolean => layers.length === 0 && pane === 'statements';
 const cycle = <T>(all: readonly T[], item: T, by: number): T => all.at((all.indexOf(item) + by) % all.length) ?? item;
 
 function canExplain(state: UiState): boolean {
   const view = state.layers.findLast((layer) => 'view' in layer)?.view;
-  return view === 'sessions' || view === 'statements' || isPaneFocused(state);
+  return view === 'sessions' || view === 'statements' || isStatementsPaneFocused(state);
 }
 
+/** Returns the query of the layer's session or statement. Undefined for a statement that has no example call. */
 function findQuery({ sessionsState: { rows, statements = [] }, key }: SessionDetailLayer): QueryRow | undefined {
   const statement = statements.find((row) => row.key === key);
   if (statement === undefined) return rows.find((row) => row.key === key);
@@ -58,7 +59,7 @@ export const sessionsFeature: Feature = {
       reduce: (state) =>
         updateTopLayer(state, 'sessions', ({ onlyMatches }) => ({ onlyMatches: cycle(subsets, onlyMatches, 1) })),
     },
-    'session-open': { isAvailable, isEnabled: (state) => isListOnTop(state) || isPaneFocused(state) },
+    'session-open': { isAvailable, isEnabled: (state) => isListOnTop(state) || isStatementsPaneFocused(state) },
     'session-explain': { isAvailable, isEnabled: canExplain },
   },
   scopes: {
@@ -71,17 +72,18 @@ export const sessionsFeature: Feature = {
     const watch = createSessionWatch(context);
 
     /** Returns the open details layer or, in a list, a new one for the selected row. */
-    function targetRow(): SessionDetailLayer | null {
-      const top = state().layers.at(-1);
-      if (top !== undefined && top.kind !== 'sessions') return top.kind === 'session' ? top : null;
+    function findOrBuildDetailLayer(): SessionDetailLayer | null {
+      const topLayer = state().layers.at(-1);
+      if (topLayer !== undefined && topLayer.kind !== 'sessions') return topLayer.kind === 'session' ? topLayer : null;
 
+      // The row is in the sessions list or, if no layer is open, in the overview's statements pane.
       const { keys } = layout();
-      const selected = top === undefined ? selectedRowKey(state(), keys) : top.session;
+      const selected = topLayer === undefined ? selectedRowKey(state(), keys) : topLayer.session;
       const key = keys.find((candidate) => candidate === selected) ?? keys[0];
       const sessionsState = context.model().sessions ?? null;
       return key === undefined || sessionsState === null
         ? null
-        : { kind: 'session', view: top?.view ?? 'statements', sessionsState, key, fetched: {}, top: 0 };
+        : { kind: 'session', view: topLayer?.view ?? 'statements', sessionsState, key, fetched: {}, top: 0 };
     }
     const findSession = ({ sessionsState, key }: SessionDetailLayer) =>
       sessionsState.rows.find((row) => row.key === key);
@@ -96,6 +98,7 @@ export const sessionsFeature: Feature = {
       setState({ ...state(), layers });
     }
 
+    /** Opens the details unless they are open, and loads the full query and, if asked, its plan. */
     function openDetails(layer: SessionDetailLayer, loadsPlan: boolean): void {
       const row = findQuery(layer);
       if (state().layers.at(-1) !== layer) setState(toggleLayer(state(), layer));
@@ -138,7 +141,7 @@ export const sessionsFeature: Feature = {
           ui === 'session-open' || ui === 'session-explain' || (ui === 'actions' && isListOnTop(state()));
         if (!isHandled) return false;
 
-        const layer = targetRow();
+        const layer = findOrBuildDetailLayer();
         if (layer === null) return true;
         if (ui === 'actions') return requestSessionEnd(layer);
 

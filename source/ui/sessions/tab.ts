@@ -32,6 +32,7 @@ type TabDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
   readonly summary?: SessionTab['summary'];
   readonly columns: readonly Column<Row>[];
   readonly rows: (response: SessionsState) => readonly Row[];
+  /** Selects and adjusts the rows before the typed filter is applied. */
   readonly shown?: (rows: readonly Row[], options: TableOptions) => readonly Row[];
   readonly dim?: (row: Row) => boolean;
   readonly searchTexts: (row: Row) => readonly string[];
@@ -57,7 +58,7 @@ export function createSessionTab<Row extends MemberRowFields>(definition: TabDef
   };
 }
 
-/** A column as wide as its longest text, up to `max`. */
+/** A column as wide as its longest text, up to `max`. A narrow table drops the lowest `priority` first. */
 export const contentWidthColumn = <Row>(
   title: string,
   priority: number,
@@ -70,6 +71,7 @@ export const contentWidthColumn = <Row>(
     sort: read,
   });
 
+/** A column that takes the table's spare width. Its text, such as a query, is shortened and joined into one line. */
 export const fillWidthColumn = <Row>(title: string, priority: number, read: (row: Row) => string): Column<Row> => ({
   ...contentWidthColumn(title, priority, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,

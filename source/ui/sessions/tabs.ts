@@ -1,3 +1,4 @@
+/** Defines the tabs of the sessions screen: the rows, the columns and the details of each. */
 import {
   formatAge,
   formatBytes,

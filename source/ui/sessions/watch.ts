@@ -2,13 +2,20 @@ import type { SessionsState, SessionView } from '../../systems/contract/sessions
 import type { FeatureContext } from '../feature.ts';
 import type { UiState } from '../layers.ts';
 
+/** An open list with fewer rows than this is redrawn for each result. */
 const largeListRows = 100;
+/** A statement with at least this mean time counts as slow. */
 const slowMs = 100;
 
-/** Polls at most one view: the open one, even if a dialog covers it, or else the statements while a pane needs them. */
+/**
+ * Starts and stops the polling of sessions, so that only what is shown is polled. That is at most one tab
+ * (`SessionView`) of the sessions screen: the open one, even if a dialog covers it, or else the statements while a pane
+ * needs them.
+ */
 export function createSessionWatch({ dependencies: { sessions }, monitor, state }: FeatureContext) {
   let polledView: SessionView | undefined;
   let stopPolling: (() => void) | undefined;
+  // While the user looks at the containers, the statements are polled less often.
   const isInBackground = (): boolean => state().pane === 'containers' && state().layers.length === 0;
 
   function update(needsStatements: boolean): void {
@@ -25,7 +32,10 @@ export function createSessionWatch({ dependencies: { sessions }, monitor, state 
      * Keeps polling statements until the next frame shows whether they are needed. Stopping would lose their figures.
      */
     afterKey: () => update(polledView === 'statements'),
-    /** A suspended monitor has no view. Our connections must close then, or they would hold up a server's shutdown. */
+    /**
+     * Stops polling when the monitor is suspended, which empties its store. Our connections would otherwise hold up a
+     * server's shutdown.
+     */
     start(): () => void {
       const unsubscribe = monitor.store.subscribe(() => monitor.store.get() === null && update(false));
       return () => {
