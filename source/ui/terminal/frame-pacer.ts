@@ -3,7 +3,8 @@ import type { Clock } from '../frame/use-view.ts';
 /**
  * Limits the frame rate under heavy output, because a slow link can buffer seconds of it. After `open`, each frame is
  * followed by a status query that every terminal answers in sequence (DSR, `ESC[5n`: ECMA-48 8.3.35), and the next
- * frame waits for the reply. This bounds the data in flight and keeps the screen current.
+ * frame waits for the reply. This bounds the data in flight and keeps the screen current. A *background* frame is one
+ * that new data has caused, such as log lines, and a *key* frame is one that a key press has caused.
  */
 export type FramePacer = {
   /** Starts sending a query after each frame. Returns a function that stops it. */
@@ -65,9 +66,11 @@ class StatusQueryPacer implements FramePacer {
   readonly #write: Options['write'];
   readonly #bytes: Options['bytes'];
 
+  /** How many callers of `open` have not stopped yet. Queries are sent only while there is one. */
   #openCount = 0;
   /** True from `drain` until `resume`. */
   #isSuspended = false;
+  /** Whether the terminal answers the queries. */
   #terminal: 'unknown' | 'responsive' | 'unresponsive' = 'unknown';
   /** Frames that are waiting for their reply, oldest first. `isBackground` marks those that came from `scheduleFrame`. */
   #inFlight: { readonly at: number; readonly bytes: number; readonly isBackground: boolean }[] = [];
@@ -76,17 +79,19 @@ class StatusQueryPacer implements FramePacer {
   #missedReplies = 0;
   /** When the current wait for a reply began: the time of the last reply, or of the first query sent after it. */
   #waitingSince = 0;
+  /** The terminal's byte count after the last frame, from which the next frame's size is computed. */
   #writtenBytes = 0;
 
   #pendingBackgroundFrame: (() => void) | null = null;
   #pendingKeyFrame: (() => void) | null = null;
   #cancelTimer = () => {};
-  #drawnAt = Number.NEGATIVE_INFINITY;
+  #lastBackgroundFrameAt = Number.NEGATIVE_INFINITY;
   /** True while a frame scheduled through `scheduleFrame` is being drawn. */
   #isDrawingBackground = false;
-  #frameBytes = 0;
+  #smoothedFrameBytes = 0;
   #roundTripMs = 0;
   #onDrained: (() => void) | null = null;
+  /** When the last report arrived that was not a reply, such as a mouse event. */
   #unsolicitedAt = Number.NEGATIVE_INFINITY;
 
   constructor({ clock, write, bytes }: Options) {
@@ -127,7 +132,8 @@ class StatusQueryPacer implements FramePacer {
     if (this.#openCount === 0 || this.#isSuspended || size === 0) return;
 
     // Smooth over recent frames, so that one small frame does not raise the frame rate too much.
-    if (isBackground && size !== null) this.#frameBytes = Math.max(size, this.#frameBytes * 0.7 + size * 0.3);
+    if (isBackground && size !== null)
+      this.#smoothedFrameBytes = Math.max(size, this.#smoothedFrameBytes * 0.7 + size * 0.3);
     if (this.#terminal === 'unresponsive') return;
 
     this.#sendQuery(size ?? 0, isBackground);
@@ -179,8 +185,9 @@ class StatusQueryPacer implements FramePacer {
     return this.#pendingBackgroundFrame !== null || this.#pendingKeyFrame !== null;
   }
 
+  /** Returns the minimum time between two background frames. */
   #interval(): number {
-    const byBytes = Math.min(maxIntervalMs, this.#frameBytes / bytesPerMs);
+    const byBytes = Math.min(maxIntervalMs, this.#smoothedFrameBytes / bytesPerMs);
     const minMs = this.#terminal === 'unresponsive' ? maxIntervalMs : minIntervalMs;
     return Math.max(minMs, byBytes, this.#roundTripMs * roundTripFactor);
   }
@@ -197,7 +204,7 @@ class StatusQueryPacer implements FramePacer {
     this.#write(statusQuery);
   }
 
-  #giveUp(): void {
+  #stopWaitingForReply(): void {
     this.#isExpectingReply = false;
     this.#missedReplies += 1;
     // If the terminal has replied before, assume that the replies were lost. Otherwise they may just be late.
@@ -217,7 +224,7 @@ class StatusQueryPacer implements FramePacer {
     const now = this.#clock.now();
     const timeoutMs =
       this.#terminal === 'responsive' ? Math.max(replyTimeoutMs, this.#roundTripMs * 3) : firstReplyTimeoutMs;
-    if (this.#isExpectingReply && now - this.#waitingSince >= timeoutMs) this.#giveUp();
+    if (this.#isExpectingReply && now - this.#waitingSince >= timeoutMs) this.#stopWaitingForReply();
 
     if (this.#pendingKeyFrame !== null && !this.#isLinkBusy()) {
       const draw = this.#pendingKeyFrame;
@@ -226,7 +233,9 @@ class StatusQueryPacer implements FramePacer {
     }
     if (!this.#hasPendingFrame()) return;
 
-    const dueAt = this.#isExpectingReply ? this.#waitingSince + timeoutMs : this.#drawnAt + this.#interval();
+    const dueAt = this.#isExpectingReply
+      ? this.#waitingSince + timeoutMs
+      : this.#lastBackgroundFrameAt + this.#interval();
     if (dueAt > now) {
       this.#cancelTimer = this.#clock.after(Math.ceil(dueAt - now), () => this.#schedule());
       return;
@@ -234,7 +243,7 @@ class StatusQueryPacer implements FramePacer {
 
     const draw = this.#pendingBackgroundFrame;
     this.#pendingBackgroundFrame = null;
-    this.#drawnAt = now;
+    this.#lastBackgroundFrameAt = now;
     this.#isDrawingBackground = true;
     draw?.();
   }

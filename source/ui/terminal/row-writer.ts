@@ -30,7 +30,9 @@ const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${colum
 export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void): RowWriter {
   let compose: Composer = () => null;
   let inkText = '';
+  /** Whether `inkText` matches the current components. */
   let isRendered = false;
+  /** The rows that the terminal shows. It is empty if they are unknown. */
   let written: readonly SplitRow[] = [];
 
   const invalidate = (): void => {
@@ -101,6 +103,7 @@ function findScroll(before: readonly SplitRow[], after: readonly string[]): Scro
 
     let count = 1;
     while (from + count < texts.length && texts[from + count] === after[top + count]) count += 1;
+    // A block that ends with the text that it begins with may just be equal rows, such as blank ones.
     if (count >= minScrolledRows && text !== after[top + count - 1]) return { top, end: from + count, by: from - top };
   }
   return null;
@@ -145,7 +148,7 @@ function updateRow(row: number, before: SplitRow | undefined, after: SplitRow): 
 /** A part of a row that can be written on its own, and the columns that it covers. */
 type Run = { readonly start: number; readonly end: number; readonly text: string };
 
-/** A row is split only when it is compared with another. Most lines of a log never are. */
+/** `runs` is computed only when the row is compared with another, and is null if the row cannot be split. */
 type SplitRow = { readonly text: string; runs?: readonly Run[] | null };
 
 function readRuns(row: SplitRow): readonly Run[] | null {

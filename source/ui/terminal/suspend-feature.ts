@@ -49,7 +49,7 @@ function createSuspendEffects(context: FeatureContext, job: JobControl): Feature
     }
 
     isSuspending = true;
-    // Clear the flag before the screen is redrawn, because the next Ctrl+Z may arrive during the redraw.
+    // Clear `isSuspending` before the screen is redrawn, because the next Ctrl+Z may arrive during the redraw.
     const stop = (): Promise<void> =>
       stopJob().finally(() => {
         isSuspending = false;
@@ -73,7 +73,7 @@ function createSuspendEffects(context: FeatureContext, job: JobControl): Feature
 /** Returns why paws-top must not be suspended: it could not undo a running fault, or finish a running action. */
 function findBusyReason({ dependencies: { drills, actions }, loaded, monitor }: FeatureContext): string | null {
   const watched = monitor.store.get()?.snapshot.watch?.services ?? [];
-  // Compose would go on alone, and could replace a container during another process's drill.
+  // `docker compose watch` would go on unsupervised, and could replace a container during another process's drill.
   if (watched.some(({ activity }) => activity !== 'off' && activity !== 'elsewhere'))
     return 'files are being watched; stop the watch first';
   return drillBusyReason(drills) ?? actionBusyReason(actions) ?? loaded.current.trace?.describeActiveFault() ?? null;

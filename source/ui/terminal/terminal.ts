@@ -1,3 +1,4 @@
+/** Owns the terminal while the screen is open: sets its modes, routes its reports, and restores it on every exit. */
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
 import { areInternalErrorsFatal, reportUncaughtError } from '../../base/internal-errors.ts';
@@ -19,7 +20,7 @@ import { createJobControl, type JobControl } from './job-control.ts';
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };
 export const hangupExitReason: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
 
-type Streams = {
+type ExitHandlerOptions = {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WritableStream;
@@ -47,7 +48,7 @@ const healTimeoutMs = 15_000;
 export type TerminalExitHandler = {
   /** Attaches the running Ink app. The UI ends when the app exits, and the app is unmounted when the UI ends. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
-  /** Call this once Ink has put the terminal in raw mode. */
+  /** Makes the terminal report changes of its focus. Call this once Ink has put the terminal in raw mode. */
   watchFocus(): void;
   end(reason: ExitReason): void;
   /** Exits once any running drill is healed. A second call exits immediately. */
@@ -72,8 +73,8 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
  * Handles every way the full-screen UI can exit: signals, fatal errors and a closed terminal. The terminal is
  * restored only once, even if several of these occur.
  */
-export function installExitHandlers(streams: Streams): TerminalExitHandler {
-  return new ExitHandler(streams);
+export function installExitHandlers(options: ExitHandlerOptions): TerminalExitHandler {
+  return new ExitHandler(options);
 }
 
 /**
@@ -82,18 +83,21 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
  * `end`.
  */
 class ExitHandler implements TerminalExitHandler {
-  readonly #streams: Streams;
+  readonly #options: ExitHandlerOptions;
+  /** The escape sequences that set the terminal modes that the UI needs. */
   readonly #modes: string;
   /** Escape sequences like `#modes`, but sent only in raw mode, because the terminal's answer would be echoed. */
   readonly #rawModes: string;
   readonly #handover: TerminalHandover;
   readonly #stopWatching: () => void;
   readonly #exitStatus = Promise.withResolvers<number>();
-  readonly #listeners = new Set<() => void>();
+  readonly #exitPendingListeners = new Set<() => void>();
   #app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
   #hasExited = false;
   #isWaitingForHealing = false;
+  /** True once an exit waits for the terminal's pending reports. */
   #isDraining = false;
+  /** True once an exit waits for an open console to give the terminal back. */
   #isReclaiming = false;
   #stopIntercepting = () => {};
 
@@ -103,20 +107,20 @@ class ExitHandler implements TerminalExitHandler {
   readonly exitPending: ExitPendingStore = {
     get: () => this.#isWaitingForHealing,
     subscribe: (listener) => {
-      this.#listeners.add(listener);
-      return () => this.#listeners.delete(listener);
+      this.#exitPendingListeners.add(listener);
+      return () => this.#exitPendingListeners.delete(listener);
     },
   };
 
-  constructor(streams: Streams) {
-    const { stdin, stdout, pacer, mouse = null, attention, createJob = createJobControl } = streams;
+  constructor(options: ExitHandlerOptions) {
+    const { stdin, stdout, pacer, mouse = null, attention, createJob = createJobControl } = options;
     const modes = uiTerminalModes(mouse !== null);
     const rawModes = attention === undefined ? '' : enableFocusReports;
-    this.#streams = streams;
+    this.#options = options;
     this.#modes = modes;
     this.#rawModes = rawModes;
     this.#handover =
-      streams.handover ??
+      options.handover ??
       createTerminalHandover({ stdin, stdout, modes, rawModes, ...(pacer === undefined ? {} : { pacer }) });
     this.handOver = this.#handover.handOver;
     this.job = createJob(this.#handover.isHandedOver);
@@ -126,7 +130,7 @@ class ExitHandler implements TerminalExitHandler {
   }
 
   attach(instance: Pick<Instance, 'unmount' | 'waitUntilExit'>): void {
-    const { stdin, pacer, mouse, attention } = this.#streams;
+    const { stdin, pacer, mouse, attention } = this.#options;
     this.#app = instance;
     if (this.#hasExited) instance.unmount();
     else {
@@ -145,7 +149,7 @@ class ExitHandler implements TerminalExitHandler {
   }
 
   watchFocus(): void {
-    if (!this.#hasExited && !this.#isDraining) this.#streams.stdout.write(this.#rawModes);
+    if (!this.#hasExited && !this.#isDraining) this.#options.stdout.write(this.#rawModes);
   }
 
   exitGracefully(reason: ExitReason): void {
@@ -163,7 +167,7 @@ class ExitHandler implements TerminalExitHandler {
   }
 
   #healAndExit(reason: ExitReason): void {
-    const { healOrStop, after } = this.#streams;
+    const { healOrStop, after } = this.#options;
     const healing = this.#hasExited ? null : healOrStop();
     if (healing === null) {
       this.#drainAndEnd(reason);
@@ -171,15 +175,15 @@ class ExitHandler implements TerminalExitHandler {
     }
 
     this.#isWaitingForHealing = true;
-    for (const listener of this.#listeners) listener();
+    for (const listener of this.#exitPendingListeners) listener();
 
-    const finish = (): void => {
-      cancel();
+    const continueExit = (): void => {
+      cancelTimeout();
       this.#drainAndEnd(reason);
     };
 
-    const cancel = after(healTimeoutMs, finish);
-    healing.then(finish, finish);
+    const cancelTimeout = after(healTimeoutMs, continueExit);
+    healing.then(continueExit, continueExit);
   }
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
@@ -197,7 +201,7 @@ class ExitHandler implements TerminalExitHandler {
 
   /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
   #drainAndEnd(reason: ExitReason): void {
-    const { stdout, pacer } = this.#streams;
+    const { stdout, pacer } = this.#options;
     if (!this.#hasExited && !reason.isTerminalGone) stdout.write(disableMouseAndFocusReports);
 
     const drained = this.#hasExited || reason.isTerminalGone ? null : (pacer?.drain() ?? null);
@@ -207,7 +211,7 @@ class ExitHandler implements TerminalExitHandler {
   }
 
   #finish(reason: ExitReason): void {
-    const { stdout, stderr, exit } = this.#streams;
+    const { stdout, stderr, exit } = this.#options;
     if (this.#hasExited) return;
     this.#hasExited = true;
 
@@ -226,7 +230,7 @@ class ExitHandler implements TerminalExitHandler {
       // The terminal has been closed in the meantime.
     }
 
-    if (reason.error !== undefined) stderr.write(`${describe(reason.error)}\n`);
+    if (reason.error !== undefined) stderr.write(`${formatFatalError(reason.error)}\n`);
     this.#exitStatus.resolve(reason.code);
   }
 
@@ -245,7 +249,7 @@ class ExitHandler implements TerminalExitHandler {
 
   /** Listens to the process and to the terminal's streams. Returns a function that stops listening. */
   #watchProcess(): () => void {
-    const { stdin, stdout } = this.#streams;
+    const { stdin, stdout } = this.#options;
     const fail = (error: unknown): void => this.#fail(error);
     const onUncaught = (error: unknown): void => (areInternalErrorsFatal() ? fail(error) : reportUncaughtError(error));
     const hangUp = (): void => this.#exitOnHangup(hangupExitReason);
@@ -278,7 +282,7 @@ class ExitHandler implements TerminalExitHandler {
   #repaint(): void {
     if (this.#hasExited || this.#handover.isHandedOver()) return;
 
-    const { stdin, stdout } = this.#streams;
+    const { stdin, stdout } = this.#options;
     if (stdin.isTTY) {
       // The shell has left raw mode without Node's knowledge, and Node skips setting a mode that it thinks is set.
       stdin.setRawMode(false);
@@ -290,4 +294,5 @@ class ExitHandler implements TerminalExitHandler {
 }
 
 /** Formats a fatal error with its stack trace, since it indicates a bug in paws-top. */
-const describe = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
+const formatFatalError = (error: unknown): string =>
+  error instanceof Error ? (error.stack ?? error.message) : String(error);
