@@ -30,13 +30,17 @@ export function TopologyPage(model: ModelPart<'now'>) {
   // The diagram takes a more compact form if `room` is short. The header takes a line for the first reason; reserve it
   // even if there is none, so that the form does not change with the verdict.
   const room = state.zoomed ? Number.POSITIVE_INFINITY : inside.lines - (reasons.length === 0 ? 1 : 0);
-  const { diagram, keys, legend } = useMemo(() => layOut(view, inside.columns, room), [view, inside.columns, room]);
+  const { diagram, keys, legend } = useMemo(
+    () => drawDiagram(view, inside.columns, room),
+    [view, inside.columns, room],
+  );
   useKeyLayout({ keys, page: 3 });
   const selected = selectedRowKey(state, keys);
 
   const selectedLine = diagram.findIndex((line) => line.some(({ key }) => key !== undefined && key === selected));
   // Scroll just enough to show the selected node and two lines below it.
   const top = Math.max(0, Math.min(diagram.length - inside.lines, selectedLine - inside.lines + 3));
+  // The first reason is already shown below the header.
   const notes = reasons.slice(1, 1 + maxReasons).map(reasonSpans);
   const empty = [span(view === null ? 'looking for the stack' : 'no database found', 'faint')];
   const all: DiagramLine[] = diagram.length === 0 ? [empty] : [...diagram];
@@ -83,7 +87,7 @@ function drawCorner(markedCount: number, hiddenLines: number): Spans {
   return notices.length === 0 ? [] : [span(notices.join(' · '), 'faint')];
 }
 
-/** The signs of the diagram and the list. Those of problems come first, because a narrow title drops the last ones. */
+/** The legend's entry for each sign of the diagram. Problems come first, as a narrow title drops the last ones. */
 const signs: readonly (readonly [pattern: RegExp, text: string])[] = [
   [/↓✖/, '↓✖ wrong route'],
   [/→✖/, '→✖ wrong route'],
@@ -119,7 +123,7 @@ export function listNodeKeys(view: StackView | null): readonly string[] {
   return [...new Set(nodes.map(({ key }) => key))];
 }
 
-function layOut(view: StackView | null, columns: number, room: number) {
+function drawDiagram(view: StackView | null, columns: number, room: number) {
   const lines = drawTopology(view === null ? [] : topologyOf(view), columns, room);
   const drawn = new Set(lines.flat().map(({ key }) => key));
   return { diagram: lines, keys: listNodeKeys(view).filter((key) => drawn.has(key)), legend: explainSigns(lines) };
