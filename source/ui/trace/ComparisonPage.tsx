@@ -24,7 +24,7 @@ const findingMarks: Readonly<Record<CutFinding['level'], TextSpan>> = {
   note: span('· ', 'faint'),
 };
 
-const fateLabels: Readonly<Record<LiveStatement['fate'], string>> = {
+const writeOutcomeLabels: Readonly<Record<LiveStatement['fate'], string>> = {
   committed: 'committed',
   'rolled-back': 'not committed',
   open: 'still open',
@@ -53,14 +53,15 @@ function drawOutcome({ stage, findings }: CutExperiment, client: string, columns
 /** Describes how a transaction ended, and how long after the cut it began. */
 function describeEnd(rows: readonly TraceRow[], cut: LiveStatement | null): string {
   const first = rows[0]?.runs[0];
-  const fates = new Set(
-    rows.filter(({ latest }) => latest.role === 'write').map(({ latest }) => fateLabels[latest.fate]),
+  const outcomes = new Set(
+    rows.filter(({ latest }) => latest.role === 'write').map(({ latest }) => writeOutcomeLabels[latest.fate]),
   );
-  const parts = [...fates];
+  const parts = [...outcomes];
   if (first && cut && first.number > cut.number) parts.push(`${formatMs(first.sentAt - cut.sentAt)} later`);
   return parts.join(', ');
 }
 
+/** Draws the statements of one run, with a note below each cut, each error and the end of each transaction. */
 function drawSide(statements: readonly LiveStatement[], cut: LiveStatement | null, columns: number): readonly Spans[] {
   const rows = buildTraceRows(statements);
   const lines: Spans[] = [];
@@ -95,9 +96,9 @@ type ComparisonProps = Readonly<{ experiment: CutExperiment; client: string; top
 
 export function ComparisonPage({ experiment, client, top }: ComparisonProps) {
   const { columns } = useFrameInside();
-  const limit = `These are the writes until ${formatSeconds(retryWaitMs)} after the cut. The trace does not show what ${client} answered its user.`;
+  const caveat = `These are the writes until ${formatSeconds(retryWaitMs)} after the cut. The trace does not show what ${client} answered its user.`;
   const lines = [...drawOutcome(experiment, client, columns), [], ...drawSides(experiment, columns)];
-  if (experiment.stage === 'done') lines.push([], ...hangingIndentSpans([], limit, columns, 'faint'));
+  if (experiment.stage === 'done') lines.push([], ...hangingIndentSpans([], caveat, columns, 'faint'));
 
   const title = titleSpans('Cut', cutLabels[experiment.cut.kind], formatStatement(experiment.statement));
   return <ScrollView title={title} lines={lines} position={{ top }} />;

@@ -19,6 +19,7 @@ import type { RehearsalRun } from './rehearsal-run.ts';
 const verdictStyles = { passed: 'plain', failed: 'bad', inconclusive: 'strong' } as const;
 const minNameWidth = 10;
 
+/** Draws a table of trials. If it is too wide, the columns of the outcomes shrink in proportion. */
 function drawTable({ titles: [nameTitle = '', ...titles], rows }: TrialTable, columns: number): readonly Spans[] {
   const wanted = titles.map((title, index) =>
     Math.max(title.length, ...rows.map(({ trials }) => formatOutcome(trials[index]).length)),

@@ -88,6 +88,7 @@ export function TraceList({ layer, session, isPaused }: ListProps) {
       ? [drawHeading(widths)]
       : hangingIndentSpans([], describeEmptyList(session, layer.filter), inside.columns);
   useKeyLayout({ page, lines: rows.length, trace: { rows, selectedIndex } });
+  /** Returns the index in `rows` of a line of the frame, or undefined if that line shows no statement. */
   const indexAt = (line: number): number | undefined => shown[line - above.length] && top + line - above.length;
   return (
     <Frame

@@ -14,7 +14,7 @@ const maxCharacters = 8_000_000;
  */
 type ListMode = 'following' | 'browsing' | 'paused';
 
-/** A short statement counts as an average one, so that one limit bounds both their number and their size. */
+/** Returns the size that counts towards `maxCharacters`. It has a minimum, so that the same limit bounds the count. */
 function sizeOf({ text, sql, changes }: LiveStatement): number {
   let characters = text.length + (sql?.length ?? 0);
   for (const { values } of changes) characters += values.reduce((sum, { length }) => sum + length, 0);
@@ -24,12 +24,16 @@ function sizeOf({ text, sql, changes }: LiveStatement): number {
 const inSendingOrder = (statements: ReadonlyMap<number, LiveStatement>): readonly LiveStatement[] =>
   [...statements.values()].sort((a, b) => a.number - b.number);
 
-/** The recent statements by number, and the rows that show them. */
+/**
+ * Keeps a trace's recent statements by their numbers, and builds the rows of the list. While the user browses or has
+ * paused, the list shows a copy, so that its rows do not disappear as old statements are evicted.
+ */
 export class TraceBuffer {
   readonly #recent = new Map<number, LiveStatement>();
   #recentSize = 0;
   /** The statements on display: `#recent` itself while following, otherwise a copy. */
   #listed = this.#recent;
+  /** How many more characters the copy may take. */
   #listRoom = 0;
   #mode: ListMode = 'following';
   #cache: { readonly filter: string; readonly rows: readonly TraceRow[] } | null = null;
@@ -59,6 +63,8 @@ export class TraceBuffer {
 
   setMode(mode: ListMode): void {
     if (mode === this.#mode) return;
+    // The list catches up when it follows again, or when a pause ends. It is also copied when it stops following.
+    // Only a change from browsing to paused keeps the existing copy.
     const isResumed = mode === 'following' || this.#mode === 'paused';
     if (isResumed || this.#mode === 'following') {
       this.#listed = mode === 'following' ? this.#recent : new Map(this.#recent);

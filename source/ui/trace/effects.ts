@@ -1,4 +1,7 @@
-/** The side effects of the trace's keys. */
+/**
+ * The side effects of the keys that trace a client or run a rehearsal. Both *attach* to the client, which routes its
+ * connections through the relay. A *cut* closes the client's connection at the next run of a chosen statement.
+ */
 import { StackError, toProblem } from '../../base/errors.ts';
 import { enableOptimizingCompiler } from '../../base/low-memory.ts';
 import type { AttachRequest, KeyIntent } from '../../keys/types.ts';
@@ -29,27 +32,27 @@ const hasLayer = ({ layers }: UiState, kind: Layer['kind']): boolean => layers.s
 export class TraceEffects implements FeatureEffects {
   readonly #context: FeatureContext;
   readonly #controller: AttachController;
-  readonly #model = new Attachments();
+  readonly #attachments = new Attachments();
 
   constructor(context: FeatureContext, controller: AttachController) {
     this.#context = context;
     this.#controller = controller;
-    context.loaded.current = { ...context.loaded.current, trace: this.#model };
+    context.loaded.current = { ...context.loaded.current, trace: this.#attachments };
     context.exitTasks?.add(() => this.#detach());
   }
 
   perform(intent: KeyIntent): boolean {
     switch (intent.ui) {
       case 'trace':
-        if (intent.request === undefined) this.#toggle();
-        else this.#request(intent.request);
+        if (intent.request === undefined) this.#toggleOrOfferTrace();
+        else this.#askToAttach(intent.request);
         return true;
       case 'trace-open':
       case 'trace-explain':
         this.#openDetails(intent.ui === 'trace-explain');
         return true;
       case 'trace-copy':
-        this.#run(this.#copy());
+        this.#runInBackground(this.#copy());
         return true;
       case 'trace-menu':
         this.#openMenu();
@@ -61,7 +64,7 @@ export class TraceEffects implements FeatureEffects {
         this.#open(comparisonLayer);
         return true;
       case 'trace-detach':
-        this.#run(this.#detach());
+        this.#runInBackground(this.#detach());
         return true;
       case 'heal':
         return this.#heal();
@@ -69,29 +72,30 @@ export class TraceEffects implements FeatureEffects {
         return this.#confirm();
       case 'console':
         // Release the client's fault, because a console would hide the banner that warns of it.
-        if (this.#model.session?.fault) this.#run(this.#model.session.setFault(null));
+        if (this.#attachments.session?.fault) this.#runInBackground(this.#attachments.session.setFault(null));
         return false;
       default:
         return false;
     }
   }
 
+  /** Keeps the buffer's mode in step with the list, and forgets an ended rehearsal once its page is closed. */
   adjust(before: UiState, after: UiState): UiState {
     const list = after.layers.find((layer) => layer.kind === 'trace');
     const unpausedMode = list?.selected == null ? 'following' : 'browsing';
-    this.#model.session?.buffer.setMode(after.isPaused ? 'paused' : unpausedMode);
-    if (after.layers.at(-1) === list && before.layers.at(-1)?.kind !== 'trace')
-      this.#model.session?.buffer.refreshRows();
+    this.#attachments.session?.buffer.setMode(after.isPaused ? 'paused' : unpausedMode);
+    const hasListComeToTop = after.layers.at(-1) === list && before.layers.at(-1)?.kind !== 'trace';
+    if (hasListComeToTop) this.#attachments.session?.buffer.refreshRows();
 
     const isRehearsalClosed = hasLayer(before, 'rehearsal') && !hasLayer(after, 'rehearsal');
-    if (isRehearsalClosed && this.#model.activeRehearsal === null) this.#model.rehearsal = null;
+    if (isRehearsalClosed && this.#attachments.activeRehearsal === null) this.#attachments.rehearsal = null;
     return after;
   }
 
   /** Shows or hides the current trace or rehearsal. If there is none, offers to start a trace. */
-  #toggle(): void {
+  #toggleOrOfferTrace(): void {
     const { state, setState } = this.#context;
-    const { rehearsal, activeSession } = this.#model;
+    const { rehearsal, activeSession } = this.#attachments;
     const layer = rehearsal === null ? listLayer : rehearsalLayer;
     if (rehearsal !== null || activeSession !== null) {
       this.#showOnly(state().layers.at(-1)?.kind === layer.kind ? [] : [layer]);
@@ -99,7 +103,7 @@ export class TraceEffects implements FeatureEffects {
     }
 
     const client = this.#chooseClient();
-    if (client !== undefined) this.#request({ client, purpose: 'trace' });
+    if (client !== undefined) this.#askToAttach({ client, purpose: 'trace' });
     else setState(withStatusMessage(state(), 'to trace an application, select its container and press i'));
   }
 
@@ -107,7 +111,7 @@ export class TraceEffects implements FeatureEffects {
   #chooseClient(): string | undefined {
     const { state, layout } = this.#context;
     const view = this.#context.view();
-    if (view === null || hasLayer(state(), 'trace')) return this.#model.session?.plan.client;
+    if (view === null || hasLayer(state(), 'trace')) return this.#attachments.session?.plan.client;
 
     const target = selectedTarget(state(), layout(), view);
     if (target !== null && isApplication(target)) return target.name;
@@ -116,7 +120,10 @@ export class TraceEffects implements FeatureEffects {
     return clients.length === 1 ? clients[0] : undefined;
   }
 
-  #request(request: AttachRequest): void {
+  /**
+   * Opens the confirmation dialog and loads its plan. If the client is already traced as requested, shows the trace.
+   */
+  #askToAttach(request: AttachRequest): void {
     const { state, setState } = this.#context;
     if (this.#findSessionFor(request) !== null && request.fault === undefined) {
       this.#showOnly([listLayer]);
@@ -136,8 +143,9 @@ export class TraceEffects implements FeatureEffects {
     );
   }
 
+  /** Returns the running trace if it can serve the request, so that there is no need to attach again. */
   #findSessionFor({ client, purpose }: AttachRequest): TraceSession | null {
-    const { activeSession, activeRehearsal } = this.#model;
+    const { activeSession, activeRehearsal } = this.#attachments;
     return purpose === 'trace' && activeRehearsal === null && activeSession?.plan.client === client
       ? activeSession
       : null;
@@ -160,7 +168,7 @@ export class TraceEffects implements FeatureEffects {
 
   #findBusyReason({ client }: AttachRequest): string | null {
     const { drills, actions } = this.#context.dependencies;
-    const { attachedClient, activeRehearsal } = this.#model;
+    const { attachedClient, activeRehearsal } = this.#attachments;
     if (activeRehearsal !== null)
       return `${attachedClient} is being rehearsed; wait for the end, or press H to stop it`;
     if (attachedClient !== null && attachedClient !== client)
@@ -171,20 +179,24 @@ export class TraceEffects implements FeatureEffects {
   /** Starts what the attach dialog offers. Returns false if that dialog is not on top or not ready. */
   #confirm(): boolean {
     const { state, setState, redraw } = this.#context;
-    const top = state().layers.at(-1);
-    if (top?.kind !== 'attach' || top.plan === null) return false;
+    const topLayer = state().layers.at(-1);
+    if (topLayer?.kind !== 'attach' || topLayer.plan === null) return false;
 
-    const { request, plan } = top;
+    const { request, plan } = topLayer;
     setState(closeTopLayer(state()));
     if (request.purpose === 'rehearsal') {
-      const detached = this.#model.session?.detach();
-      this.#model.rehearsal = new RehearsalRun(plan, { controller: this.#controller, detached, onChange: redraw });
+      const detached = this.#attachments.session?.detach();
+      this.#attachments.rehearsal = new RehearsalRun(plan, {
+        controller: this.#controller,
+        detached,
+        onChange: redraw,
+      });
       this.#showOnly([rehearsalLayer]);
       return true;
     }
 
     const session = this.#findSessionFor(request) ?? this.#startSession(plan);
-    if (request.fault !== undefined) this.#run(session.setFault(request.fault));
+    if (request.fault !== undefined) this.#runInBackground(session.setFault(request.fault));
     this.#showOnly([listLayer]);
     return true;
   }
@@ -192,12 +204,13 @@ export class TraceEffects implements FeatureEffects {
   #startSession(plan: AttachPlan): TraceSession {
     const { clock, pacer, state, redraw } = this.#context;
     const showStatements = (): void => {
-      this.#model.session?.buffer.refreshRows();
+      this.#attachments.session?.buffer.refreshRows();
       redraw();
     };
+    // paws-top starts without V8's optimizing compiler, but a trace may process thousands of statements per frame.
     enableOptimizingCompiler();
-    this.#model.rehearsal = null;
-    this.#model.session = new TraceSession(plan, this.#controller, clock, {
+    this.#attachments.rehearsal = null;
+    this.#attachments.session = new TraceSession(plan, this.#controller, clock, {
       onChange: redraw,
       onStatements() {
         const kind = state().layers.at(-1)?.kind;
@@ -205,47 +218,47 @@ export class TraceEffects implements FeatureEffects {
       },
       onFailure: (message) => this.#showMessage(message, true),
     });
-    return this.#model.session;
+    return this.#attachments.session;
   }
 
   /**
    * Undoes one thing per key press: the rehearsal, fault, cut or trace. Returns false to leave the key to the drills.
    */
   #heal(): boolean {
-    const { activeSession: session, activeRehearsal } = this.#model;
-    if (activeRehearsal !== null) this.#run(activeRehearsal.stop());
-    else if (session?.fault) this.#run(session.setFault(null));
-    else if (session?.isArmed) this.#run(session.disarm());
-    else if (session !== null && !hasFaultToHeal(this.#context.model())) this.#run(session.detach());
+    const { activeSession: session, activeRehearsal } = this.#attachments;
+    if (activeRehearsal !== null) this.#runInBackground(activeRehearsal.stop());
+    else if (session?.fault) this.#runInBackground(session.setFault(null));
+    else if (session?.isArmed) this.#runInBackground(session.disarm());
+    else if (session !== null && !hasFaultToHeal(this.#context.model())) this.#runInBackground(session.detach());
     else return false;
     return true;
   }
 
   #detach(): Promise<void> | null {
-    return this.#model.activeRehearsal?.stop() ?? this.#model.activeSession?.detach() ?? null;
+    return this.#attachments.activeRehearsal?.stop() ?? this.#attachments.activeSession?.detach() ?? null;
   }
 
   /** Returns the row that a key acts on, and keeps it selected while new ones arrive. */
   #pinRow(): TraceRow | undefined {
     const { state, setState, layout } = this.#context;
-    const top = state().layers.at(-1);
-    if (top?.kind === 'trace-row') return top.row;
+    const topLayer = state().layers.at(-1);
+    if (topLayer?.kind === 'trace-row') return topLayer.row;
 
     const shown = layout();
-    if (top?.kind !== 'trace' || shown.trace === undefined) return undefined;
-    setState(selectTraceRow(state(), top, shown.trace.selectedIndex, shown));
+    if (topLayer?.kind !== 'trace' || shown.trace === undefined) return undefined;
+    setState(selectTraceRow(state(), topLayer, shown.trace.selectedIndex, shown));
     return shown.trace.rows[shown.trace.selectedIndex];
   }
 
   #openMenu(): void {
-    const { session } = this.#model;
+    const { session } = this.#attachments;
     if (session !== null) this.#open(buildCutMenu(session, this.#pinRow()?.latest));
   }
 
   #armCut(kind: CutKind, statement: LiveStatement): void {
-    const session = this.#model.activeSession;
+    const session = this.#attachments.activeSession;
     if (session === null) return;
-    this.#run(session.armCut(kind, statement));
+    this.#runInBackground(session.armCut(kind, statement));
     this.#open(comparisonLayer);
   }
 
@@ -284,7 +297,7 @@ export class TraceEffects implements FeatureEffects {
   }
 
   /** Redraws when background work starts and ends, and shows its error if it fails. */
-  #run(work: Promise<void> | null): void {
+  #runInBackground(work: Promise<void> | null): void {
     this.#context.redraw();
     work?.then(this.#context.redraw, (error: unknown) => this.#showMessage(toProblem(error).message, true));
   }

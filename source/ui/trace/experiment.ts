@@ -8,8 +8,8 @@ import type { ArmedCut, LiveStatement, LiveTrace } from '../../rehearsal/attach/
 import { maxTracedStatements, type TraceBuffer } from './buffer.ts';
 import { type CutFinding, listCutFindings } from './findings.ts';
 import {
+  findAnchor,
   findCleanRun,
-  findDistinctive,
   hasLateNewValues,
   hasUniqueValues,
   isFrequent,
@@ -42,11 +42,13 @@ const byValuesNote: CutFinding = {
   text: 'the statement runs often, so only its transaction and repeats with the same values are compared',
 };
 
+/** Adds the database rows that a run's statements have changed, as far as the trace has read them. */
 export type AddRows = NonNullable<LiveTrace['addRows']>;
 
 export class CutExperiment {
   readonly statement: LiveStatement;
   readonly cut: ArmedCut;
+  /** While `armed`, the relay waits for the statement. After the cut, the experiment is `watching` for retries. */
   stage: 'arming' | 'armed' | 'watching' | 'done' | 'cancelled' = 'arming';
   cleanRun: readonly LiveStatement[];
   cutRun: readonly LiveStatement[] = [];
@@ -57,12 +59,15 @@ export class CutExperiment {
   readonly #addRows: AddRows;
   /** The statement of the clean run by which its request is recognised. */
   readonly #anchor: LiveStatement;
-  readonly #lastNumberBefore: number;
+  /** The relay numbers all statements in order, so any higher number was sent after the cut was armed. */
+  readonly #lastNumberBeforeArming: number;
   /** The statements since the cut was armed. They are copied here because the buffer may evict them. */
   readonly #watched = new Map<number, LiveStatement>();
-  #background: ReadonlySet<string> = new Set();
+  /** The texts of the writes that also run without this request. They are left out of the comparison. */
+  #backgroundWrites: ReadonlySet<string> = new Set();
   /** True if other requests run at the same time, so that retries must be recognised by their values. */
-  #isAmongOthers = false;
+  #hasOtherTraffic = false;
+  /** Why the runs will not be compared, or null. With a doubt, only the transaction that was cut is shown. */
   #doubt: keyof typeof doubts | null = null;
   /** When the wait for retries ends, by the UI's clock, which may differ from the relay's. */
   #dueAt = Infinity;
@@ -74,17 +79,19 @@ export class CutExperiment {
     addRows: AddRows = (statements) => ({ statements }),
   ) {
     const listed = buffer.listed();
-    const distinctive = findDistinctive(listed, statement);
-    const clean = findCleanRun(listed, distinctive);
+    const anchor = findAnchor(listed, statement);
+    const clean = findCleanRun(listed, anchor);
     const cut = { kind, system: statement.system, shape: statement.text };
     this.statement = statement;
-    this.cut = distinctive.number < statement.number ? { ...cut, after: distinctive.text } : cut;
+    // A COMMIT looks the same in every transaction, so it is cut only in one that has already run the anchor.
+    this.cut = anchor.number < statement.number ? { ...cut, after: anchor.text } : cut;
     this.#buffer = buffer;
     this.#addRows = addRows;
-    this.#anchor = clean ?? distinctive;
-    this.#lastNumberBefore = buffer.recent().at(-1)?.number ?? 0;
+    this.#anchor = clean ?? anchor;
+    this.#lastNumberBeforeArming = buffer.recent().at(-1)?.number ?? 0;
     this.cleanRun = clean === undefined ? [] : selectCleanRequest(listed, clean);
 
+    // The clean run is incomplete if statements of the second before it were evicted, and are not listed either.
     const listedSince = Math.min(buffer.removedUntil, listed[0]?.sentAt ?? Infinity);
     if (clean === undefined) this.#doubt = 'noCleanRun';
     else if (listedSince > clean.sentAt - requestMs) this.#doubt = 'incomplete';
@@ -94,24 +101,26 @@ export class CutExperiment {
     if (this.stage === 'arming') this.stage = 'armed';
   }
 
-  /** Handles new statements. Call it after they have been added to the buffer. */
+  /** Handles new statements, after they have been added to the buffer. `skipped` counts the missed ones. */
   observe(statements: readonly LiveStatement[], skipped: number, now: number): void {
     if (this.stage === 'done' || this.stage === 'cancelled') return;
     const cut =
-      this.cutStatement ?? statements.find(({ cut, number }) => cut !== null && number > this.#lastNumberBefore);
+      this.cutStatement ?? statements.find(({ cut, number }) => cut !== null && number > this.#lastNumberBeforeArming);
     if (cut === undefined) return;
 
     if (this.stage !== 'watching') this.#startWatching(cut, now);
     if (skipped > 0 || this.#watched.size > 2 * maxTracedStatements) this.#doubt ??= 'incomplete';
     for (const statement of statements) {
       const isWanted =
-        this.#doubt === null ? statement.number > this.#lastNumberBefore : statement.transaction === cut.transaction;
+        this.#doubt === null
+          ? statement.number > this.#lastNumberBeforeArming
+          : statement.transaction === cut.transaction;
       if (isWanted) this.#watched.set(statement.number, statement);
     }
 
     const watched = [...this.#watched.values()].sort((a, b) => a.number - b.number);
     this.cutStatement = this.#watched.get(cut.number) ?? cut;
-    const select = this.#isAmongOthers ? selectRetries : selectCutRequest;
+    const select = this.#hasOtherTraffic ? selectRetries : selectCutRequest;
     this.cutRun = this.#doubt === null ? select(watched, this.#anchor, cut) : listTransaction(watched, cut);
   }
 
@@ -129,22 +138,24 @@ export class CutExperiment {
 
   #startWatching(cut: LiveStatement, now: number): void {
     const recent = this.#buffer.recent();
-    const earlier = recent.filter(({ number }) => number <= this.#lastNumberBefore);
+    const earlier = recent.filter(({ number }) => number <= this.#lastNumberBeforeArming);
     this.stage = 'watching';
     this.#dueAt = now + retryWaitMs;
     for (const statement of recent) {
-      if (statement.number > this.#lastNumberBefore || statement.transaction === cut.transaction)
+      if (statement.number > this.#lastNumberBeforeArming || statement.transaction === cut.transaction)
         this.#watched.set(statement.number, statement);
     }
 
-    this.#isAmongOthers = isFrequent(earlier, this.#anchor, cut);
-    const hasValues = listTransaction(recent, cut).some((statement) => isSameShape(statement, this.#anchor));
-    if (this.#isAmongOthers && !(hasValues && hasUniqueValues(earlier, this.#anchor))) this.#doubt = 'frequent';
+    this.#hasOtherTraffic = isFrequent(earlier, this.#anchor, cut);
+    // Amid other traffic, a retry can be recognised only if the cut transaction ran the anchor with unique values.
+    const hasRunAnchor = listTransaction(recent, cut).some((statement) => isSameShape(statement, this.#anchor));
+    if (this.#hasOtherTraffic && !(hasRunAnchor && hasUniqueValues(earlier, this.#anchor))) this.#doubt = 'frequent';
     else if (this.#buffer.removedUntil > cut.sentAt - requestMs) this.#doubt ??= 'incomplete';
-    if (this.#isAmongOthers || this.#doubt !== null) this.cleanRun = listTransaction(this.cleanRun, this.#anchor);
-    this.#background = listBackgroundWrites(recent, this.#anchor);
+    if (this.#hasOtherTraffic || this.#doubt !== null) this.cleanRun = listTransaction(this.cleanRun, this.#anchor);
+    this.#backgroundWrites = listBackgroundWrites(recent, this.#anchor);
   }
 
+  /** Compares the two runs, or reports the doubt that prevents it. The `fate` of an uncommitted write is `open`. */
   #finish(): void {
     this.stage = 'done';
     this.#watched.clear();
@@ -157,12 +168,12 @@ export class CutExperiment {
     }
 
     const countBefore = this.cleanRun.length + this.cutRun.length;
-    this.cleanRun = withoutBackground(this.cleanRun, this.#background);
-    this.cutRun = withoutBackground(this.cutRun, this.#background);
-    const leftOut = countBefore - this.cleanRun.length - this.cutRun.length;
-    const text = `${plural(leftOut, 'statement')} of work that also runs without this request`;
-    const notes: CutFinding[] = leftOut === 0 ? [] : [{ level: 'note', label: 'left out', text }];
-    if (this.#isAmongOthers) notes.push(byValuesNote);
+    this.cleanRun = withoutBackground(this.cleanRun, this.#backgroundWrites);
+    this.cutRun = withoutBackground(this.cutRun, this.#backgroundWrites);
+    const leftOutCount = countBefore - this.cleanRun.length - this.cutRun.length;
+    const text = `${plural(leftOutCount, 'statement')} of work that also runs without this request`;
+    const notes: CutFinding[] = leftOutCount === 0 ? [] : [{ level: 'note', label: 'left out', text }];
+    if (this.#hasOtherTraffic) notes.push(byValuesNote);
     this.findings = [...listCutFindings(this.#addRows(this.cleanRun), this.#addRows(this.cutRun)), ...notes];
   }
 }

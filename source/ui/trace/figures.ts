@@ -1,4 +1,4 @@
-/** Counts every traced statement for the pane of statements. */
+/** Counts the calls and the time of every traced statement, so that the statements pane can show exact figures. */
 
 import type { StackView } from '../../model/view.ts';
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
@@ -12,9 +12,13 @@ const maxDistinctStatements = 1_000;
 const othersId = 'others';
 
 export class TraceFigures {
+  /** Each statement's totals over the recent periods. */
   readonly #window = new AmountWindow<'calls' | 'ms'>();
+  /** The latest call of each statement. */
   readonly #examples = new Map<string, LiveStatement>();
+  /** The amounts since the last `endPeriod`. */
   #period = new Map<string, { calls: number; ms: number }>();
+  /** Whether a period has ended since `#cache` was built. */
   #hasNewPeriod = false;
   #cache: { readonly polled: SessionsState; readonly merged: SessionsState } | null = null;
 
@@ -75,6 +79,7 @@ export class TraceFigures {
   }
 }
 
+/** Converts a traced statement to the form in which the session monitor can explain it. */
 export function toQueryRow(statement: LiveStatement, view: StackView): QueryRow {
   const { text, member, user, database } = statement;
   const system = findTargetByName(view, member, statement.system)?.system ?? 'postgres';

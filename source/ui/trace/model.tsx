@@ -75,6 +75,7 @@ export class Attachments implements TraceModel {
     return parts.join(' · ');
   }
 
+  /** While a client is traced, replaces the polled statements with the trace's own counts. */
   withExactFigures(polled: SessionsState | null, view: StackView | null, state: UiState): SessionsState | null {
     const { session } = this;
     const isOtherView = state.layers.some((layer) => layer.kind === 'sessions' && layer.view !== 'statements');

@@ -3,9 +3,13 @@
  *
  *     clean run    ├─ 1 s ─ statement ─ 1 s ─┤
  *     cut run      ├─ 1 s ─ cut ──────── 3 s, for retries ────────┤
+ *
+ * The clean run is an undisturbed execution of the request. In the cut run, the relay closed the connection. The
+ * *anchor* is the statement by which the request is recognised, and its *runs* are all statements of the same shape.
  */
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 
+/** How far a request is assumed to extend on each side of its anchor. */
 export const requestMs = 1_000;
 export const retryWaitMs = 3_000;
 /** Runs of one statement that are closer together than this belong to one request. */
@@ -15,16 +19,17 @@ const frequent = { requests: 3, withinMs: 10_000 };
 
 type Statements = readonly LiveStatement[];
 
+/** Whether two statements differ at most in their values, which `text` leaves out. */
 export const isSameShape = (a: LiveStatement, b: LiveStatement): boolean => a.text === b.text && a.system === b.system;
 
 export const listTransaction = (all: Statements, { transaction }: LiveStatement): Statements =>
   all.filter((statement) => statement.transaction === transaction);
 
 /**
- * Returns the `anchor`, the statement that identifies a request. For a COMMIT or the like, which looks the same in
- * every transaction, that is the transaction's last write or else its last read.
+ * Returns the anchor for a statement that the user has chosen. A read or a write is its own anchor. A COMMIT or the
+ * like looks the same in every transaction, so its anchor is the transaction's last write, or else its last read.
  */
-export function findDistinctive(all: Statements, statement: LiveStatement): LiveStatement {
+export function findAnchor(all: Statements, statement: LiveStatement): LiveStatement {
   if (statement.role === 'read' || statement.role === 'write') return statement;
   const transaction = listTransaction(all, statement);
   const findLast = (wanted: LiveStatement['role']) => transaction.findLast(({ role }) => role === wanted);
@@ -56,8 +61,10 @@ const listRunTimes = (all: Statements, anchor: LiveStatement): readonly number[]
 /** Returns the request around `anchor`: 1 s on each side, but at most halfway to the previous and next requests. */
 export function selectCleanRequest(all: Statements, anchor: LiveStatement): Statements {
   const offsets = listRunTimes(all, anchor).map((at) => at - anchor.sentAt);
-  const beforeMs = Math.min(requestMs, -(offsets.findLast((ms) => ms < -sameRequestMs) ?? -Infinity) / 2);
-  const afterMs = Math.min(requestMs, (offsets.find((ms) => ms > sameRequestMs) ?? Infinity) / 2);
+  const previousRequestOffset = offsets.findLast((ms) => ms < -sameRequestMs) ?? -Infinity;
+  const nextRequestOffset = offsets.find((ms) => ms > sameRequestMs) ?? Infinity;
+  const beforeMs = Math.min(requestMs, -previousRequestOffset / 2);
+  const afterMs = Math.min(requestMs, nextRequestOffset / 2);
   return selectTransactions(all, anchor, anchor.sentAt - beforeMs, anchor.sentAt + afterMs);
 }
 
@@ -104,8 +111,9 @@ export function hasLateNewValues(request: Statements, anchor: LiveStatement, cut
 /** Returns the texts of the writes that also ran repeatedly when `anchor` did not, such as those of a timer. */
 export function listBackgroundWrites(all: Statements, anchor: LiveStatement): ReadonlySet<string> {
   const toSecond = (at: number): number => Math.floor(at / requestMs);
-  const busySeconds = new Set(listRunTimes(all, anchor).flatMap((at) => [-1, 0, 1].map((by) => toSecond(at) + by)));
-  const unrelated = all.filter(({ role, sentAt }) => role === 'write' && !busySeconds.has(toSecond(sentAt)));
+  // The seconds in which the anchor ran, and those next to them.
+  const requestSeconds = new Set(listRunTimes(all, anchor).flatMap((at) => [-1, 0, 1].map((by) => toSecond(at) + by)));
+  const unrelated = all.filter(({ role, sentAt }) => role === 'write' && !requestSeconds.has(toSecond(sentAt)));
   const repeated = [...Map.groupBy(unrelated, ({ text }) => text)].filter(
     ([, runs]) => (runs.at(-1)?.sentAt ?? 0) - (runs[0]?.sentAt ?? 0) > sameRequestMs,
   );

@@ -1,4 +1,4 @@
-/** Groups statements by transaction, and folds what repeats. */
+/** Builds the rows of the trace list: groups statements by transaction, and folds repeats into one row. */
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import type { TraceRow } from './types.ts';
 
@@ -8,7 +8,9 @@ const maxLoopLength = 4;
 const pauseMs = 500;
 
 type NonEmpty<T> = [T, ...T[]];
+/** The executions of one statement that share a row. */
 type Runs = NonEmpty<LiveStatement>;
+/** The rows of one transaction, or of several equal ones. */
 type Transaction = readonly Runs[];
 
 /** `statements` are in the order in which they were sent. A transaction is placed at its first statement. */
@@ -83,7 +85,10 @@ function foldRepeats<T>(items: readonly T[], isSame: (a: T, b: T) => boolean): N
   return folded;
 }
 
-/** Finds the loop from `start` whose whole rounds cover the most items. Without one, it is the single item. */
+/**
+ * Finds the repeating sequence at `start` whose whole repetitions cover the most items. Returns the sequence's
+ * `length`, and the index at which its repetitions `end`. If nothing repeats, the sequence is the single item.
+ */
 function findLoop<T>(items: readonly T[], start: number, isSame: (a: T, b: T) => boolean) {
   let best = { end: start + 1, length: 1 };
   for (let length = 1; length <= maxLoopLength && best.end < items.length; length += 1) {

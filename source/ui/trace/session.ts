@@ -33,6 +33,7 @@ export class TraceSession {
   fault: RelayFault | null = null;
   experiment: CutExperiment | null = null;
   statementCount = 0;
+  /** How many statements the trace has missed, because they were not fetched in time. */
   skippedCount = 0;
 
   readonly #clock: Clock;
@@ -54,7 +55,10 @@ export class TraceSession {
     return this.experiment?.stage === 'armed';
   }
 
-  /** @throws StackError */
+  /**
+   * Makes the relay cut the client's connection at the next run of this statement.
+   * @throws StackError
+   */
   async armCut(kind: CutKind, statement: LiveStatement): Promise<void> {
     const experiment = new CutExperiment(kind, statement, this.buffer, this.#addRows);
     this.experiment = experiment;
@@ -120,6 +124,7 @@ export class TraceSession {
 
   #addBatch({ statements, skipped, fault }: TraceBatch): void {
     for (const statement of statements) {
+      // A statement arrives again if the end of its transaction changes it, but is counted only once.
       if (statement.isUpdate) continue;
       this.statementCount += 1;
       this.figures.count(statement);
@@ -132,6 +137,7 @@ export class TraceSession {
     this.#listener.onStatements();
   }
 
+  /** Starts the timer that, once a second, publishes the figures and ends a cut experiment whose wait is over. */
   #startPeriod(): void {
     const startedAt = this.#clock.now();
     this.#cancelTimer = this.#clock.after(figuresPeriodMs, () => {

@@ -28,7 +28,7 @@ export function formatFullText({ sql, text }: LiveStatement): string {
 
 export const formatMs = (ms: number): string => (ms < 999.5 ? `${formatRate(ms)} ms` : `${formatRate(ms / 1_000)} s`);
 
-/** Returns '' for a statement that went well. */
+/** Returns '' for a statement that went well. Its `fate` says whether its transaction was committed. */
 export function describeResult({ cut, error, fate, role }: LiveStatement): string {
   if (cut !== null) return cutLabels[cut];
   if (error !== null) return `error ${sanitizeText(error)}`;
