@@ -52,8 +52,10 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
       }
     }
 
-    const { isUndrawn } = layout(); // renders the previous key's state, whose effects may change it again
-    // A dialog that cannot be read must not be confirmed.
+    // `layout()` first renders the previous key's state, whose effects may change it again, so call it before
+    // `state()`.
+    const { isUndrawn } = layout();
+    // A dialog that could not be drawn must not be confirmed.
     if (isUndrawn && intent.ui === 'accept') return;
 
     const before = state();
@@ -84,6 +86,7 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
     perform(binding.intent);
   };
 
+  /** The user must be able to quit even if a bug makes the handling of the key fail. */
   const quitEvenOnError = (quit: () => void): void => {
     try {
       quit();
@@ -96,7 +99,7 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
   useInput((input, key) => {
     for (const chord of parseChords(input, key)) {
       if (isQuitNowKey(chord)) quitEvenOnError(() => press(chord));
-      // Ignore keys while the "terminal too small" notice is shown, so that a hidden dialog cannot be confirmed.
+      // The "terminal too small" notice accepts only the quit keys, so that a hidden dialog cannot be confirmed.
       else if (!isTooSmall(model)) enqueue(() => press(chord));
       else if (chord === 'q' && !state().shouldQuit && !isChangingStack(layout()))
         quitEvenOnError(() => perform({ ui: 'quit-now' }));
@@ -163,8 +166,9 @@ function useMouse(mouse: MouseEmitter | null, context: FeatureContext, enqueue: 
     }
 
     const next = focusMouseTarget(before, target, current);
-    // A pane that is collapsed to one line has nothing to scroll.
-    if (next !== before && target.pane !== null && target.summary) return;
+    const changesFocus = next !== before;
+    // A pane that is collapsed to one line (a summary) has nothing to scroll.
+    if (changesFocus && target.pane !== null && target.summary) return;
 
     // Store the new focus first, so that `layout()` describes the pane that is about to scroll.
     setState(next);

@@ -55,6 +55,7 @@ export function Screen({ model, isDraft = false }: ModelProps & { readonly isDra
   );
 }
 
+/** A component of its own, so that `Boundary` also catches an error in `selectHeaderStatus`. */
 const ModelHeader = ({ model }: ModelProps) => <Header view={model.view} {...selectHeaderStatus(model)} />;
 
 function Body({ model }: ModelProps) {
@@ -66,12 +67,14 @@ function Body({ model }: ModelProps) {
 function MainLayout({ model }: ModelProps) {
   const { columns, rows, view, layerViews } = model;
   const notices = listStatusLines(model);
-  const body: AreaSize = { columns, lines: rows - 2 - notices.length };
+  const headerAndFooterLines = 2;
+  const body: AreaSize = { columns, lines: rows - headerAndFooterLines - notices.length };
   const { page, dialog, pageState } = splitLayers(model.state);
   const pageModel = { ...model, state: pageState };
   // Pages and dialogs are loaded on first use. Until then, the overview is shown in their place.
   const showsPage = layerViews !== null && (page !== undefined || pageState.pane === topologyPane);
   const overview = useOverview(pageModel, body, !showsPage);
+  // The footer's hints depend on the selected row, which is a row of the overview or a node of the topology.
   const rowKeys = page ? [] : (overview?.keyLayout.keys ?? layerViews?.listNodeKeys(view) ?? []);
 
   // The element that receives the mouse: the open dialog, or else the page or overview.
@@ -107,6 +110,7 @@ function MainLayout({ model }: ModelProps) {
   );
 }
 
+/** Lists the lines below the header: internal errors, notices, and the verdict's reasons or the step of a start. */
 function listStatusLines(model: ScreenModel): readonly Spans[] {
   const { columns, rows, view, now, start, internalErrors = [] } = model;
   const maxReasons = rows >= 50 ? 3 : 1;

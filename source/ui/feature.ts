@@ -68,7 +68,7 @@ export type FeatureContext = ScreenEnvironment & {
   readonly handOver: (during: Parameters<TerminalHandover['handOver']>[1]) => Promise<void>;
   readonly state: () => UiState;
   readonly setState: (next: UiState) => void;
-  /** Returns the displayed stack view. Unlike it, `model` and `layout` include changes that are not drawn yet. */
+  /** Returns the stack view of the last frame. `model` and `layout` also include changes that are not drawn yet. */
   readonly view: () => StackView | null;
   readonly model: () => ScreenModel;
   readonly layout: () => ScreenLayout;

@@ -36,18 +36,18 @@ export const features: readonly Feature[] = [
   suspendFeature,
 ];
 
-const keys: ReadonlyMap<string, KeyHandler<KeyIntent>> = new Map(
+const handlersByIntent: ReadonlyMap<string, KeyHandler<KeyIntent>> = new Map(
   features.flatMap(({ keys = {} }) => Object.entries(keys) as [string, KeyHandler<KeyIntent>][]),
 );
 
 /** Returns the handler that a feature registered for an intent, or undefined if the main reducer handles it. */
-export const keyHandlerOf = ({ ui }: KeyIntent): KeyHandler<KeyIntent> | undefined => keys.get(ui);
+export const keyHandlerOf = ({ ui }: KeyIntent): KeyHandler<KeyIntent> | undefined => handlersByIntent.get(ui);
 
 type Scopes = (layer: Layer, state: UiState) => readonly KeyScope[];
-const scopes: ReadonlyMap<string, Scopes> = new Map(
+const scopesByLayerKind: ReadonlyMap<string, Scopes> = new Map(
   features.flatMap(({ scopes = {} }) => Object.entries(scopes) as [string, Scopes][]),
 );
 
 /** Returns the active key scopes of a layer, innermost first, or undefined for the default list keys. */
 export const keyScopesOfLayer = (layer: Layer, state: UiState): readonly KeyScope[] | undefined =>
-  scopes.get(layer.kind)?.(layer, state);
+  scopesByLayerKind.get(layer.kind)?.(layer, state);

@@ -1,3 +1,9 @@
+/**
+ * Defines the UI's state (`UiState`), what the components tell the key handlers (`ScreenLayout`), and the pure
+ * functions on them that all features share. The field `top` of a layer is its first visible line, and `index` is its
+ * selected menu item.
+ */
+
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { Container } from '../base/topology.ts';
 import type { KeyIntent } from '../keys/types.ts';
@@ -64,10 +70,10 @@ const isPage = (layer: Layer): layer is PageLayer => pageKinds.some((kind) => ki
 
 /** Returns the visible layers: the top page, if any, and the dialog above it. `pageState` is the state without dialogs. */
 export function splitLayers(state: UiState) {
-  const top = state.layers.at(-1);
-  if (top === undefined || isPage(top)) return { page: top, dialog: undefined, pageState: state };
+  const topLayer = state.layers.at(-1);
+  if (topLayer === undefined || isPage(topLayer)) return { page: topLayer, dialog: undefined, pageState: state };
   const layers = state.layers.slice(0, state.layers.findLastIndex(isPage) + 1);
-  return { page: layers.findLast(isPage), dialog: top, pageState: { ...state, layers, typing: false } };
+  return { page: layers.findLast(isPage), dialog: topLayer, pageState: { ...state, layers, typing: false } };
 }
 
 export type DrillLayer =
@@ -126,7 +132,7 @@ export type UiState = ReturnType<typeof featureAvailability> & {
   readonly marks: Readonly<Partial<Record<PaneId, readonly string[]>>>;
   /** Whether Tab may type the name that the open dialog asks for. */
   readonly canFillIn: boolean;
-  /** The containers as they were when the last action was confirmed. */
+  /** The containers as they were when the last action was confirmed. They show which ones that action has started. */
   readonly containersBeforeAction: readonly Container[];
   /** The time span of the graphs on the detail screen. */
   readonly graphSpan: GraphSpan;
@@ -264,9 +270,9 @@ export const selectedEventKey = (state: UiState, keys: readonly string[]): strin
 
 /** Returns the filter of the top layer, or of the focused pane if no layer is open. */
 export function activeFilterText(state: UiState): string {
-  const top = state.layers.at(-1);
-  if (top === undefined) return state.filters[state.pane] ?? '';
-  return 'filter' in top ? top.filter : '';
+  const topLayer = state.layers.at(-1);
+  if (topLayer === undefined) return state.filters[state.pane] ?? '';
+  return 'filter' in topLayer ? topLayer.filter : '';
 }
 
 /** Returns the table that the sort keys apply to. */
@@ -286,24 +292,29 @@ export const replaceTopLayer = (state: UiState, layer: Layer): UiState => ({
 
 /** Changes the top layer if it is of this kind. Otherwise returns the same state. */
 export function updateTopLayer<Kind extends Layer['kind']>(state: UiState, kind: Kind, change: LayerChange<Kind>) {
-  const top = state.layers.at(-1);
-  return top?.kind === kind ? replaceTopLayer(state, { ...top, ...change(top as LayerOfKind<Kind>) }) : state;
+  const topLayer = state.layers.at(-1);
+  return topLayer?.kind === kind
+    ? replaceTopLayer(state, { ...topLayer, ...change(topLayer as LayerOfKind<Kind>) })
+    : state;
 }
 type LayerChange<Kind extends Layer['kind']> = (layer: LayerOfKind<Kind>) => Partial<LayerOfKind<Kind>>;
 
 const identifyLayer = (layer: Layer): string => (layer.kind === 'dialog' ? `dialog ${layer.name}` : layer.kind);
 
-/** Pushes a layer, removing any lower one of the same kind and name. If that one is on top, closes it instead. */
+/** Opens a layer, and removes any lower one of the same kind and name. If such a layer is on top, only closes it. */
 export function toggleLayer(state: UiState, layer: Layer): UiState {
   const others = state.layers.filter((other) => identifyLayer(other) !== identifyLayer(layer));
   const isOnTop = others.at(-1) !== state.layers.at(-1);
   return isOnTop ? closeTopLayer(state) : { ...state, typing: false, layers: [...others, layer] };
 }
 
+/** Limits a value to the range from 0 to `last`. Returns 0 if `last` is negative. */
 export const clampIndex = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
+/** Selects a row of the focused pane. If the overview has a log pane, that pane shows this row's log from now on. */
 export function chooseRow(state: UiState, key: string, { logContainer }: ScreenLayout): UiState {
-  const hasChosenRow = state.hasChosenRow || logContainer !== undefined;
+  const hasLogPane = logContainer !== undefined;
+  const hasChosenRow = state.hasChosenRow || hasLogPane;
   return { ...state, hasChosenRow, selected: { ...state.selected, [state.pane]: key } };
 }
 
@@ -315,7 +326,7 @@ export function moveRowSelection(state: UiState, by: number, layout: ScreenLayou
   return chooseRow(state, layout.keys[index] ?? selected, layout);
 }
 
-/** Selects the row at `index`. Infinity follows the newest statement again. */
+/** Selects the row at `index` in a trace's list. Infinity makes the list follow the newest statement again. */
 export function selectTraceRow(state: UiState, layer: TraceListLayer, index: number, { trace }: ScreenLayout): UiState {
   if (index === Infinity) return replaceTopLayer(state, { ...layer, selected: null });
   const row = trace?.rows[clampIndex(index, trace.rows.length - 1)];

@@ -16,6 +16,7 @@ export function activeKeyScopes(state: UiState): readonly KeyScope[] {
 
 function topLayerScopes(state: UiState): readonly KeyScope[] {
   const top = state.layers.at(-1);
+  // The statements pane shares the keys of the sessions screen, such as the one that explains a query.
   if (top === undefined && state.pane === 'statements' && !state.typing) return ['sessions', 'list', 'global'];
   const layerScopes = top && keyScopesOfLayer(top, state);
   return layerScopes ?? (state.typing ? ['text', 'list', 'global'] : ['list', 'global']);
@@ -99,6 +100,7 @@ function canGoBack(state: UiState): boolean {
   );
 }
 
+/** Whether Enter can confirm the top layer. It cannot while a plan is loading or refused, or if nothing is asked. */
 function canAccept(top: Layer | undefined): boolean {
   if (top?.kind === 'confirm') return top.plan.missing.length === 0;
   if (top?.kind === 'action') return top.preview !== null && top.preview.refused === null;

@@ -22,11 +22,11 @@ export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenL
     return target.key === null ? focused : chooseRow(focused, target.key, layout);
   }
 
-  const top = state.layers.at(-1);
+  const topLayer = state.layers.at(-1);
   const { index } = target;
-  if (top === undefined || index === null) return state;
+  if (topLayer === undefined || index === null) return state;
 
-  switch (top.kind) {
+  switch (topLayer.kind) {
     case 'log': {
       const line = layout.log?.ids[index];
       return line === undefined || layout.log === null
@@ -36,13 +36,17 @@ export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenL
     case 'events':
       return { ...state, selected: { ...state.selected, timeline: layout.keys[index] ?? '' } };
     case 'drills':
-      return replaceTopLayer(state, { ...top, drill: layout.plans[index]?.drill.id ?? top.drill, detailsStep: 0 });
+      return replaceTopLayer(state, {
+        ...topLayer,
+        drill: layout.plans[index]?.drill.id ?? topLayer.drill,
+        detailsStep: 0,
+      });
     case 'trace':
-      return selectTraceRow(state, top, index, layout);
+      return selectTraceRow(state, topLayer, index, layout);
     case 'sessions':
-      return replaceTopLayer(state, { ...top, session: layout.keys[index] ?? top.session });
+      return replaceTopLayer(state, { ...topLayer, session: layout.keys[index] ?? topLayer.session });
     default:
-      return 'index' in top ? replaceTopLayer(state, { ...top, index }) : state;
+      return 'index' in topLayer ? replaceTopLayer(state, { ...topLayer, index }) : state;
   }
 }
 

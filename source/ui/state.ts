@@ -38,18 +38,18 @@ import { isActivityPane } from './overview/panes.ts';
  */
 export function reduceUiState(before: UiState, intent: KeyIntent, layout: ScreenLayout): UiState {
   const state = withoutStatusMessage(withoutLogMessage(before));
-  const top = state.layers.at(-1);
+  const topLayer = state.layers.at(-1);
   switch (intent.ui) {
     case 'quit-now':
       return { ...state, shouldQuit: true };
     case 'quit':
       return quit(state, layout);
     case 'back':
-      return back(state, layout);
+      return goBack(state, layout);
     case 'move':
     case 'page':
     case 'jump':
-      if (top?.kind === 'log') return moveInLog(state, top, intent, layout.log);
+      if (topLayer?.kind === 'log') return moveInLog(state, topLayer, intent, layout.log);
       if (intent.ui === 'jump') return move(state, intent.to === 'first' ? -Infinity : Infinity, layout);
       if (intent.ui === 'move') return move(state, intent.by, layout);
       return move(state, pagesToLines(intent.by, layout), layout);
@@ -69,12 +69,13 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
     case 'filter':
       return { ...state, typing: activeFilterText(state) === '' ? true : 'replace' };
     case 'sort':
-      return sortMenu(state, layout);
+      return openOrStepSortMenu(state, layout);
     case 'stopped':
       return { ...state, showStopped: !state.showStopped };
     case 'graph-span':
+      // On the overview, the key opens the row's details. In the details, it changes the graphs' time span.
       return withGraphsFirst(
-        top === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] },
+        topLayer === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] },
       );
     case 'hold':
       return state.isPaused ? { ...state, isPaused: false } : { ...pauseFollowing(state, layout.log), isPaused: true };
@@ -130,10 +131,10 @@ function editText(before: UiState, change: (text: string) => string): UiState {
 
 /** `q` closes the top layer. On the overview it quits, asking first if a drill or an action is running. */
 function quit(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
-  if (top?.kind === 'leave') return { ...state, shouldQuit: true };
-  if (top?.kind === 'drill') return closeDrillScreen(state, layout);
-  if (top !== undefined) return closeTopLayer(state);
+  const topLayer = state.layers.at(-1);
+  if (topLayer?.kind === 'leave') return { ...state, shouldQuit: true };
+  if (topLayer?.kind === 'drill') return closeDrillScreen(state, layout);
+  if (topLayer !== undefined) return closeTopLayer(state);
   if (state.zoomed) return { ...state, zoomed: false };
 
   return isChangingStack(layout) ? toggleLayer(state, { kind: 'leave' }) : { ...state, shouldQuit: true };
@@ -143,18 +144,22 @@ function quit(state: UiState, layout: ScreenLayout): UiState {
 export const isChangingStack = ({ drill, action }: Pick<ScreenLayout, 'drill' | 'action'>): boolean =>
   drill === 'running' || action === 'running';
 
-/** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, the top layer, marks, the zoom, the topology, or the choice of one log. */
-function back(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
+/**
+ * Handles Esc, which undoes the first of these that applies: typing, the filter or search, the pause, the top layer,
+ * marks, the zoom, the focus on the topology or an activity pane, and the log pane's restriction to the selected row.
+ */
+function goBack(state: UiState, layout: ScreenLayout): UiState {
+  const topLayer = state.layers.at(-1);
   // Apart from the drill screen, a layer without a filter closes at once, and so do the two searchable menus.
-  const isDialog = top !== undefined && top.kind !== 'drill' && !('filter' in top);
-  if (isDialog || top?.kind === 'palette' || top?.kind === 'actions') return closeTopLayer(state);
+  const isDialog = topLayer !== undefined && topLayer.kind !== 'drill' && !('filter' in topLayer);
+  if (isDialog || topLayer?.kind === 'palette' || topLayer?.kind === 'actions') return closeTopLayer(state);
   if (state.typing) return { ...state, typing: false };
   if (activeFilterText(state) !== '') return editText(state, () => '');
   if (state.isPaused) return { ...state, isPaused: false };
-  if (top?.kind === 'drill') return closeDrillScreen(state, layout);
-  if (top?.kind === 'log' && top.marked.length > 0) return replaceTopLayer(state, { ...top, marked: [] });
-  if (top !== undefined) return closeTopLayer(state);
+  if (topLayer?.kind === 'drill') return closeDrillScreen(state, layout);
+  if (topLayer?.kind === 'log' && topLayer.marked.length > 0)
+    return replaceTopLayer(state, { ...topLayer, marked: [] });
+  if (topLayer !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
   if (state.pane === topologyPane && !state.zoomed) return focus(state, layout.panes[0], layout);
   if (isActivityPane(state.pane) && !state.zoomed)
@@ -162,6 +167,7 @@ function back(state: UiState, layout: ScreenLayout): UiState {
   return state.zoomed ? { ...state, zoomed: false } : { ...state, hasChosenRow: false };
 }
 
+/** Moves the selection by `by` rows, or scrolls by that many lines if the top layer has no selection. */
 function move(state: UiState, by: number, layout: ScreenLayout): UiState {
   const layer = state.layers.at(-1);
   if (layer === undefined) return moveRowSelection(state, by, layout);
@@ -223,23 +229,26 @@ const withGraphsFirst = (state: UiState): UiState =>
   updateTopLayer(state, 'detail', ({ pane }) => (pane === 'containers' ? { leadsWithGraphs: true } : {}));
 
 /** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */
-function sortMenu(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
+function openOrStepSortMenu(state: UiState, layout: ScreenLayout): UiState {
+  const topLayer = state.layers.at(-1);
   // In the open menu, the key moves to the next column, and from the last one back to the first.
-  if (top?.kind === 'sort') return move(state, top.index + 1 < layout.lines ? 1 : -Infinity, layout);
+  if (topLayer?.kind === 'sort') return move(state, topLayer.index + 1 < layout.lines ? 1 : -Infinity, layout);
   if (layout.sortable.length === 0) return state;
   const current = layout.sortable.findIndex(({ column }) => column === state.sorts[activeTableId(state)]?.column);
   return toggleLayer(state, { kind: 'sort', index: Math.max(0, current), columns: layout.sortable });
 }
 
+/** Handles the part of Enter that changes the state. The features' effects run the chosen command or action. */
 function accept(state: UiState, layout: ScreenLayout): UiState {
-  const top = state.layers.at(-1);
-  if (top?.kind === 'palette' || top?.kind === 'actions' || top?.kind === 'heal') return closeTopLayer(state);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptLogFilterMenu(state, top, layout);
-  if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, layout.log);
-  if (top?.kind !== 'sort') return { ...state, typing: false };
+  const topLayer = state.layers.at(-1);
+  if (topLayer?.kind === 'palette' || topLayer?.kind === 'actions' || topLayer?.kind === 'heal')
+    return closeTopLayer(state);
+  if (topLayer?.kind === 'log-levels' || topLayer?.kind === 'log-services')
+    return acceptLogFilterMenu(state, topLayer, layout);
+  if (topLayer?.kind === 'log') return applyLogSearch({ ...state, typing: false }, topLayer, layout.log);
+  if (topLayer?.kind !== 'sort') return { ...state, typing: false };
 
-  const chosen = top.columns[top.index];
+  const chosen = topLayer.columns[topLayer.index];
   if (chosen === undefined) return closeTopLayer(state);
 
   const sort = nextSortOrder(chosen, state.sorts[activeTableId(state)]);
