@@ -1,11 +1,13 @@
 /** What every released build has stored must still open. fixtures/releases/README.md says how the files were made. */
 import { cpSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
+import { readLastRun } from '../../source/guard/last-run.ts';
 import { openJournal } from '../../source/journal/journal.ts';
 import { readLastStart } from '../../source/platform/compose/project/last-start.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import { runCli } from '../helpers/cli.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { openTestRecording } from '../monitor/recordings.ts';
@@ -76,13 +78,31 @@ describe.each(commits)('written by %s', (commit) => {
   });
 });
 
-test("a project's last start, as 53f9495 stored it, has its files, its scale, its shell's variable and its job's exit", () => {
-  const env = { XDG_STATE_HOME: join(releases, '53f9495', 'state') };
-  expect(readLastStart(env, 'package-books')).toMatchObject({
-    files: { path: '/srv/bookshop/compose.yaml', folder: '/srv/bookshop' },
-    services: [
-      { name: 'web', scale: 2, declaredScale: 1, shellVariables: ['FLAG'], volumes: ['package-books_uploads'] },
-      { name: 'migrate', exit: { cause: 'ended-by-itself' } },
-    ],
-  });
+const stateOf = (commit: string) => ({ XDG_STATE_HOME: join(releases, commit, 'state') });
+
+test.each(['53f9495', '0a3201f'])(
+  "a project's last start, as %s stored it, has its files, its scale, its shell's variable and its job's exit",
+  (commit) => {
+    const lastStart = readLastStart(stateOf(commit), 'package-books');
+    expect(lastStart?.files).toMatchObject({ path: '/srv/bookshop/compose.yaml', folder: '/srv/bookshop' });
+    expect(Object.fromEntries(lastStart?.services.map((service) => [service.name, service]) ?? [])).toMatchObject({
+      web: { scale: 2, declaredScale: 1, shellVariables: ['FLAG'], volumes: ['package-books_uploads'] },
+      migrate: { exit: { cause: 'ended-by-itself' } },
+    });
+  },
+);
+
+test('the cleanup that a killed 0a3201f left in the journal opens', async () => {
+  const journal = openJournal({ env: stateOf('0a3201f'), project, section: 'cleanups' });
+  expect(await journal.list()).toMatchObject({ entries: [{ undo: [{ op: 'remove-heartbeat' }] }], unreadable: [] });
+});
+
+test("a removed server's last run, as 0a3201f stored it, says how it kept its data", async () => {
+  const previous = process.env.XDG_STATE_HOME;
+  vi.stubEnv('XDG_STATE_HOME', stateOf('0a3201f').XDG_STATE_HOME);
+  onTestFinished(() => void vi.stubEnv('XDG_STATE_HOME', previous));
+
+  const container = { project: 'package-books', name: 'package-books-cache-1' };
+  const lastRun = await readLastRun({} as Platform, container, undefined);
+  expect(lastRun).toMatchObject({ wasAppendOnly: false, startedAt: 1_799_090_914_271 });
 });
