@@ -10,6 +10,7 @@ const recentFailoverMs = 3_600_000;
 
 export const patroniClientQueries: ClientQueries = {
   ...postgresClientQueries,
+  /** Whether `member` was the leader until the last failover, and that failover was recent. `log` is that member's log. */
   async wasLeader({ member, leader }, { patroni, at }, log) {
     const history = findMemberByAddress(patroni ?? [], leader)?.reading.value?.history ?? [];
     const lastFailoverAt = history.at(-1)?.at ?? 0;

@@ -8,7 +8,7 @@ export function splitPatroniClusters(
   snapshot: Snapshot,
   clustersOf: (system: 'etcd') => readonly Cluster[],
 ): readonly Cluster[] {
-  const stores = clustersOf('etcd');
+  const etcdClusters = clustersOf('etcd');
   const nodes = snapshot.patroni ?? [];
 
   const findClusterName = ({ cluster, reading }: PatroniSnapshotRow): string | null => {
@@ -21,14 +21,14 @@ export function splitPatroniClusters(
   const groups = Map.groupBy(nodes, findClusterName);
   const withoutScope = groups.get(null) ?? [];
   const names = [...groups.keys()].filter((name) => name !== null).sort();
-  if (names.length < 2) return [{ name: names[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes, stores) }];
+  if (names.length < 2) return [{ name: names[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes, etcdClusters) }];
 
   return names.map((name, index) => {
     const members = groups.get(name) ?? [];
     const patroni =
       index === 0 ? nodes.filter((node) => members.includes(node) || withoutScope.includes(node)) : members;
     const clusterSnapshot = { ...snapshot, patroni, ...dropOtherClustersHeartbeat(snapshot, 'patroni', patroni) };
-    return { name, snapshot: keepOwnEtcdCluster(clusterSnapshot, patroni, stores) };
+    return { name, snapshot: keepOwnEtcdCluster(clusterSnapshot, patroni, etcdClusters) };
   });
 }
 
@@ -36,11 +36,12 @@ export function splitPatroniClusters(
 function keepOwnEtcdCluster(
   snapshot: Snapshot,
   members: readonly PatroniSnapshotRow[],
-  stores: readonly Cluster[],
+  etcdClusters: readonly Cluster[],
 ): Snapshot {
-  if (stores.length < 2) return snapshot;
+  if (etcdClusters.length < 2) return snapshot;
   const etcdNames = members.flatMap(({ keptBy = [] }) => keptBy);
-  const store =
-    stores.find(({ snapshot: { etcd } }) => etcd?.some(({ name }) => etcdNames.includes(name))) ?? stores[0];
-  return store === undefined ? snapshot : { ...snapshot, etcd: store.snapshot.etcd };
+  const own =
+    etcdClusters.find(({ snapshot: { etcd } }) => etcd?.some(({ name }) => etcdNames.includes(name))) ??
+    etcdClusters[0];
+  return own === undefined ? snapshot : { ...snapshot, etcd: own.snapshot.etcd };
 }

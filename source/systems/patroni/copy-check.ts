@@ -22,8 +22,10 @@ export async function checkCopy(
     fetchPatroniJson(replica.access, '/cluster'),
     fetchPatroniJson(replica.access, '/config'),
   ]);
+  // The member's own `postgresql` settings override those of the dynamic configuration.
   const section = { ...recordOrEmpty(dynamic.postgresql), ...recordOrEmpty(config?.file?.postgresql) };
   const methods = stringsAtPath(section, 'create_replica_methods');
+  // Patroni's default method is pg_basebackup. Of any other method, only the existence of its program can be checked.
   if (methods.length > 0 && !methods.includes('basebackup')) {
     const obstacle = await findMissingPrograms(replica, section, methods);
     return obstacle === null
@@ -43,6 +45,7 @@ export async function checkCopy(
     name: stringOrEmpty(target?.name),
     host: stringOrEmpty(target?.host),
     conninfo: { ...readReplicationLogin(config), host: stringOrEmpty(source?.host), port: String(source?.port ?? '') },
+    // A second method, or one of these options of pg_basebackup, changes how many WAL senders and slots the copy needs.
     hasDefaultOptions: methods.length <= 1 && !/slot|wal-method/.test(JSON.stringify(section.basebackup ?? '')),
   });
 }
@@ -67,6 +70,7 @@ async function findMissingPrograms(
   const paths = methods.map((method) => listPrograms(stringAtPath(section, method, 'command') ?? method)[0]?.path);
   if (details === null || !paths.every((path) => path !== undefined)) return null;
 
+  // The script prints `none` unless one of its arguments is an executable program.
   const script = 'for program; do [ -x "$(command -v "$program")" ] && exit; done; echo none';
   const running = platform.control?.command(details.container.id, ['sh', '-c', script, 'sh', ...paths]);
   const result = await running?.catch(fallbackOnStackError(undefined));

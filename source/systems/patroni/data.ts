@@ -20,6 +20,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     return locatePostgresData(member, () => readPatroniDataDirectory(member.platform, member.details));
   },
   findDeclaredDirectory: ({ env }) => env.PATRONI_POSTGRESQL_DATA_DIR ?? env.PGDATA ?? null,
+  /** Reads the data directory from the YAML file on the command line; null if there is none, or a variable overrides it. */
   async readSetup({ argv, env }, read) {
     const commands = extractCommands(argv, env);
     const source = commands.at(-1)?.args.find((arg) => /\.ya?ml$/.test(arg));

@@ -1,3 +1,4 @@
+/** Reads Patroni's configuration files, and locates the TLS files that they name. `discovery.ts` loads this on demand. */
 import { posix } from 'node:path';
 import { isUnknownRecord } from '../../base/fields.ts';
 import { keepIfAbsolutePath, parseYamlConfig, readFirstExisting, stringAtPath } from '../find/config.ts';
@@ -20,6 +21,7 @@ export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args
     return parseYamlConfig(text ?? inline);
   }
 
+  // No path names a YAML file, so each may be a directory.
   for (const folder of paths) {
     const entries = (await read.list?.(folder)) ?? [];
     const names = entries.filter(isYaml).sort();
@@ -29,7 +31,7 @@ export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args
         return parseYamlConfig(text);
       }),
     );
-    if (trees.length > 0) return trees.reduce<Tree>((merged, tree) => patch(merged, tree ?? {}), {});
+    if (trees.length > 0) return trees.reduce<Tree>((merged, tree) => mergeTrees(merged, tree ?? {}), {});
   }
 
   // Spilo, a Patroni image, merges its variables into a generated file, so prefer that file (configure_spilo.py, main).
@@ -44,10 +46,10 @@ export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args
 };
 
 /** Mappings are merged, other values are replaced, and null removes a key (patroni/utils.py, patch_config). */
-function patch(base: Tree, change: Tree): Tree {
+function mergeTrees(base: Tree, change: Tree): Tree {
   const changed = Object.entries(change).map(([key, value]) => {
     const old = base[key];
-    return [key, isUnknownRecord(old) && isUnknownRecord(value) ? patch(old, value) : value] as const;
+    return [key, isUnknownRecord(old) && isUnknownRecord(value) ? mergeTrees(old, value) : value] as const;
   });
   const merged = { ...base, ...Object.fromEntries(changed) };
   return Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
@@ -69,14 +71,14 @@ export const findPatroniTlsFiles: NonNullable<DiscoveryRules['serverFiles']> = a
     stringAtPath(file, 'postgresql', 'authentication', 'superuser', name);
 
   const dataFolder = readSetting('postgresql', 'data_dir');
-  const running = await readSslParameters(readSetting('postgresql', 'config_dir') ?? dataFolder, read);
+  const appliedParameters = await readSslParameters(readSetting('postgresql', 'config_dir') ?? dataFolder, read);
 
   // `bootstrap.dcs` holds only the initial values; postgresql.conf has the ones that Patroni has applied since.
   const readParameter = (name: string) =>
     stringAtPath(file, 'postgresql', 'parameters', name) ??
-    (running === null
+    (appliedParameters === null
       ? stringAtPath(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name)
-      : stringAtPath(running, name));
+      : stringAtPath(appliedParameters, name));
 
   const inDataFolder = (path: string | null) =>
     path === null || path.startsWith('/') || dataFolder === null ? path : posix.join(dataFolder, path);

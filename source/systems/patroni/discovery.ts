@@ -13,6 +13,7 @@ import { listLocalSettings } from './setting-places.ts';
 export const patroniDiscovery: DiscoveryRules = {
   matchesCommand: ({ program, path }) => program === 'patroni' || path === 'patroni.__main__',
   imageKeywords: ['patroni', 'spilo'],
+  // Spilo starts Patroni through /launch.sh, and calls the cluster's name SCOPE.
   matchesClues: ({ argv, env }) =>
     (env.SCOPE !== undefined && argv.includes('/launch.sh')) ||
     env.PATRONI_NAME !== undefined ||
@@ -144,14 +145,17 @@ const dcsAddressSettings = {
   zookeeper: ['hosts'],
 };
 
-/** Returns the section that configures the DCS, the store (such as etcd) in which Patroni keeps the leader key. */
+/**
+ * Returns the name of the section that configures the DCS, such as `etcd3`, the `settings` that hold its addresses, and
+ * the prefix of the environment variables for those settings.
+ */
 export function findDcsSection({ env, file }: Pick<MemberConfig, 'env' | 'file'>) {
   const sections = Object.entries<readonly string[]>(dcsAddressSettings);
   const isInEnv = (prefix: string) => Object.keys(env).some((name) => name.startsWith(prefix.toUpperCase()));
   const configuredSection = sections.find(([section]) => file?.[section] != null || isInEnv(`PATRONI_${section}_`));
   // Spilo's variables have no prefix (`ETCD_HOST`). Other images may use such names too, so require Spilo's `SCOPE`.
-  const spilo = env.SCOPE === undefined ? undefined : sections.find(([section]) => isInEnv(`${section}_HOST`));
-  const [section, settings = []] = configuredSection ?? spilo ?? [];
+  const spiloSection = env.SCOPE === undefined ? undefined : sections.find(([section]) => isInEnv(`${section}_HOST`));
+  const [section, settings = []] = configuredSection ?? spiloSection ?? [];
   return { section, settings, variablePrefix: configuredSection ? 'PATRONI_' : '' };
 }
 

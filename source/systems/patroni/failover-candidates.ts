@@ -29,11 +29,11 @@ export const hasNofailoverTag = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
  * are never sampled at the same moment.
  */
 function measureFailoverLag({ status }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
-  const newest = leader?.status?.receivedLsn ?? null;
+  const leaderLsn = leader?.status?.receivedLsn ?? null;
   const memberLsn = Math.max(status?.receivedLsn ?? 0, status?.replayedLsn ?? 0);
   const reportedLag = lagBytes ?? 0;
-  if (newest === null || memberLsn === 0) return reportedLag;
-  return Math.min(reportedLag, newest - memberLsn);
+  if (leaderLsn === null || memberLsn === 0) return reportedLag;
+  return Math.min(reportedLag, leaderLsn - memberLsn);
 }
 
 /**
@@ -71,6 +71,7 @@ export function promotionReasons(
   leader: PatroniNode | null,
   isDcsLost: boolean,
 ): readonly Finding[] {
+  // The check that all replicas are tagged runs only while the leader answers.
   const replicas = members.filter(({ name }) => leader?.presence === 'current' && name !== leader.name);
   return [...taggedReplicaReasons(replicas), ...replicaPromotionReasons(nodes, members, leader, isDcsLost)];
 }
@@ -86,6 +87,7 @@ export function taggedReplicaReasons(replicas: readonly Pick<PatroniRow, 'name' 
   return noCandidateReasons('patroni', exclusions, fix);
 }
 
+/** For each responsive replica, returns a note on its deliberate restrictions, and a finding if a malfunction rules it out. */
 function replicaPromotionReasons(
   nodes: readonly PatroniNode[],
   members: readonly PatroniRow[],
@@ -169,10 +171,10 @@ export function noFailoverCandidateReason(
   members: readonly PatroniRow[],
   { syncMode, maximumLagBytes }: FailoverRules,
 ): string | null {
-  const followers = pairWithRows(nodes, members).filter(
+  const nonPrimaries = pairWithRows(nodes, members).filter(
     ({ node }) => node.presence === 'current' && !reportsPrimary(node.status),
   );
-  const replicas = followers.filter(({ node }) => !isUninitialised(node));
+  const replicas = nonPrimaries.filter(({ node }) => !isUninitialised(node));
   // A member that is still starting may be the last leader, and reports no role or lag that could rule it out.
   const isAnyStarting = nodes.some((node) => isStartingOrPending(node) || node.status?.state === 'starting');
   if (replicas.length === 0 || isAnyStarting) return null;
@@ -192,9 +194,10 @@ export function noFailoverCandidateReason(
     return `no failover candidate: ${formatList(exclusions.map(({ text }) => text))}${limit}; ${remedy}`;
   }
 
-  // If every member answers as a replica, the last leader is among them and may lead again.
   const hasSyncStandby = replicas.some(({ node }) => node.status?.syncStandby === true);
-  if (syncMode !== 'on' || hasSyncStandby || followers.length === nodes.length) return null;
+  // If every member answers as a replica, the last leader is among them and may lead again.
+  const isLastLeaderBack = nonPrimaries.length === nodes.length;
+  if (syncMode !== 'on' || hasSyncStandby || isLastLeaderBack) return null;
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
 }
 
@@ -202,6 +205,7 @@ export function noFailoverCandidateReason(
 const isUninitialised = ({ presence, status }: PatroniNode): boolean =>
   presence === 'current' && status?.role === 'uninitialized';
 
+/** Advises a manual failover to the replica with the least lag, among those that Patroni would accept. */
 function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): Advice {
   const [best] = replicas
     .filter(({ node, row }) => !hasNofailoverTag(row) && !node.status?.isWatchdogFailed)
@@ -224,7 +228,10 @@ function findExclusion({ node, row }: NodeWithRow, maximumLagBytes: number): Exc
   return lag > maximumLagBytes ? { cause: 'lag', text: `${node.name} is ${formatBytes(lag)} behind` } : null;
 }
 
-/** Returns how many members the cluster can lose and still have a writable primary. */
+/**
+ * Returns how many members the cluster can lose and still have a writable primary. This function counts the candidates,
+ * and `patroniFailureTolerance` does the arithmetic.
+ */
 export function failureTolerance(
   nodes: readonly PatroniNode[],
   leader: PatroniNode,

@@ -1,3 +1,7 @@
+/**
+ * Answers two questions from the members' reports: which member holds the leader key (`determineLeaderKeyState`), and
+ * whether that member accepts writes (`assessWritability`). It also defines `PatroniNode`, the input of Patroni's rules.
+ */
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import type { Fix } from '../../model/finding.ts';
@@ -77,8 +81,10 @@ export function determineLeaderKeyState(nodes: readonly PatroniNode[]): LeaderKe
   const votesForNoHolder = votes.filter((vote) => vote === null).length;
   const favourite = mostFrequent(votes); // ignores the votes for no holder
   if (favourite === null || votesForNoHolder > votes.length / 2) {
+    // The key is free, or no member can tell. A primary in failsafe mode then still counts as its holder.
     const holder = failsafePrimary(reporters);
-    return { isKnown: holder !== null || votesForNoHolder > 0 || nodes.every(isKnownNotPrimary), holder };
+    const isKnown = holder !== null || votesForNoHolder > 0 || nodes.every(isKnownNotPrimary);
+    return { isKnown, holder };
   }
 
   const countVotes = (name: string | null): number => votes.filter((vote) => vote === name).length;
@@ -106,6 +112,7 @@ function canVote({ status }: PatroniNode, nodes: readonly PatroniNode[]): boolea
 /** Returns the holder according to a member that can vote; null if it says that there is none. */
 function readVote({ name, status }: PatroniNode, nodes: readonly PatroniNode[]): string | null {
   if (status === null || status.clusterUnlocked) return null;
+  // Without a member list, only a leader may vote (see `canVote`), and it votes for itself.
   if (status.cluster === null) return name;
 
   const row = status.cluster.members.find((member) => isLeaderRole(member.role));
@@ -120,10 +127,13 @@ const holdsKeyInOwnView = ({ presence, status }: PatroniNode): boolean =>
   presence === 'current' && reportsPrimary(status) && status?.clusterUnlocked === false && status.cluster !== null;
 
 /** Whether the member is down, not up yet, or reports a non-primary role. If that is true of all members, writes certainly fail. */
-const isKnownNotPrimary = (node: PatroniNode): boolean =>
-  isKnownDown(node) ||
-  (isNotUpYet(node.presence, node.reading) && node.database.status?.inRecovery !== false) ||
-  (node.presence === 'current' && !reportsPrimary(node.status) && node.database.status?.inRecovery !== false);
+function isKnownNotPrimary(node: PatroniNode): boolean {
+  if (isKnownDown(node)) return true;
+
+  const isPostgresPrimary = node.database.status?.inRecovery === false;
+  const reportsOtherRole = node.presence === 'current' && !reportsPrimary(node.status);
+  return (isNotUpYet(node.presence, node.reading) || reportsOtherRole) && !isPostgresPrimary;
+}
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
 function failsafePrimary(reporters: readonly PatroniNode[]) {
@@ -201,7 +211,9 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
 function inferWritability(leader: PatroniNode): Writability {
   const postgresPresence = leader.database.presence;
   const isPatroniAnswering = leader.presence === 'current';
-  const state = (isPatroniAnswering ? leader.status?.state : undefined) ?? 'running';
+  // Only a Patroni that answers can report that its Postgres is not running.
+  const reportedState = isPatroniAnswering ? leader.status?.state : undefined;
+  const state = reportedState ?? 'running';
   // The holder of the leader key may still be starting: after a power cut, etcd renews every lease when it starts
   // (server/lease/lessor.go, Promote).
   if (state === 'running' && isNotUpYet(postgresPresence, leader.postgres))
@@ -253,6 +265,7 @@ function assessSyncWaits(leader: PatroniNode, status: PostgresProbeResult, nodes
   return stall === 'degraded' ? { value: true, problem: { ...problem, level: 'degraded' } } : unwritable(problem);
 }
 
+/** Judges a leader that lacks a required sync standby. It counts as unwritable once commits wait and no replacement is due. */
 function assessMissingSyncStandby(
   leader: PatroniNode,
   waitingCommits: number,

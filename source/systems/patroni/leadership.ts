@@ -70,7 +70,8 @@ export function describeReplicaImpact(names: readonly string[], outage: MemberOu
 export function isReplicationRestored(before: StackState, { snapshot, report }: StackState, since: number): boolean {
   const leader = snapshot.patroni?.find(({ name }) => name === report.patroni?.leader);
   // Without a leader, or without a login to its Postgres, nothing can be checked, so the caller is not kept waiting.
-  if (leader?.postgres.value == null) return leader === undefined || leader.postgres.problem?.kind === 'unauthorized';
+  if (leader === undefined) return true;
+  if (leader.postgres.value == null) return leader.postgres.problem?.kind === 'unauthorized';
   if (leader.postgres.status !== 'ok' || (leader.postgres.at ?? 0) < since) return false;
 
   const replicas = (snapshot.patroni ?? []).filter((node) => node !== leader && node.reading.status === 'ok');

@@ -1,7 +1,8 @@
 /**
  * Builds the members' report rows from three sources: `node.status` from the member's Patroni, `node.database.status`
  * from its Postgres, and `listed`, its entry in Patroni's cluster view. Both statuses become null when they are too old
- * to trust; `node.reading.value` and `node.postgres.value` keep the last answers.
+ * to trust; `node.reading.value` and `node.postgres.value` keep the last answers. The file also decides whether a
+ * replica streams, and lists the problems that a member's Postgres reports.
  */
 
 import { isOlderVersion } from '../../base/fields.ts';
@@ -78,6 +79,7 @@ function determineRole(
   if (node === leader) return node.status?.role === 'standby_leader' ? 'standby_leader' : 'leader';
   if (node.status?.syncStandby) return 'sync_standby';
   if (node.status?.quorumStandby) return 'quorum_standby';
+  // This member is not the leader, so a cluster view that lists it as one is not believed.
   if (listed !== undefined && !listed.role.includes('leader')) return listed.role;
 
   // In failsafe mode nothing can be read from the DCS, but the leader's Postgres still knows its sync standbys.
@@ -181,15 +183,15 @@ function findMissingMembers(
   const names = [...listed.map(({ name }) => name), ...nodes.map(({ name, reading }) => reading.value?.name || name)];
   // Skip the slots of known members. Also skip the permanent slots in `status.slots`, which are already reported for
   // retaining too much WAL.
-  const explained = [
+  const slotsToSkip = [
     ...names.map(toSlotName),
     ...(status.slots ?? []).map(({ name }) => name).filter((name) => settings.slots?.includes(name)),
   ];
-  const slots = (status.physicalSlots ?? []).filter(
-    ({ name, isActive, wasUsed }) => wasUsed && !isActive && !explained.includes(name),
+  const inactiveSlots = (status.physicalSlots ?? []).filter(
+    ({ name, isActive, wasUsed }) => wasUsed && !isActive && !slotsToSkip.includes(name),
   );
 
-  return slots.map(({ name, isActive }) =>
+  return inactiveSlots.map(({ name, isActive }) =>
     settings.slots?.includes(name)
       ? {
           code: 'patroni.slot-inactive',

@@ -2,7 +2,7 @@
  * Judges a Patroni cluster: finds its leader, works out whether it could fail over, and lists the problems. `nodes`
  * hold the members' answers, and `members` their report rows, in the same order.
  *
- * Each node is polled twice. A `status` is null once it is too old to trust, whereas a reading keeps its last `value`:
+ * Each node has two probes. A `status` is null once it is too old to trust, whereas a reading keeps its last `value`:
  *
  *   Patroni:   node.status            node.presence            the reading is node.reading
  *   Postgres:  node.database.status   node.database.presence   the reading is node.postgres
@@ -59,6 +59,7 @@ const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const defaultMaximumLag = 2 ** 20;
 
+/** Turns a problem into a finding, whose text begins with the member's name and role. */
 function problemReason(name: string, role: string | null, level: Level, problem: PatroniMemberProblem): Finding {
   const { code, text, fix, slot } = problem;
   const subject = nameWithRole(name, formatRole(role));
@@ -150,7 +151,7 @@ function readClusterState(
 
 type FailoverOutlook = {
   /** How many members may fail, assuming that the DCS keeps working. */
-  readonly replaceable: number;
+  readonly replicaTolerance: number;
   /** How many members may fail, counting the DCS voters that would fail with them. */
   readonly canLose: number;
   /** Why no member can replace a leader that is gone. */
@@ -163,12 +164,12 @@ function assessFailover(cluster: ClusterState, snapshot: Snapshot): FailoverOutl
   const hasObstacle = (name: string): boolean => hasFailoverObstacle(snapshot, 'patroni', name);
 
   const canFailOver = servingLeader !== null && dcs.loss === null && !paused;
-  const replaceable = canFailOver ? failureTolerance(nodes, servingLeader, members, rules, hasObstacle) : 0;
+  const replicaTolerance = canFailOver ? failureTolerance(nodes, servingLeader, members, rules, hasObstacle) : 0;
   const needsCandidate = dcs.loss === null && !paused && (leader === null || leader.presence === 'gone');
 
   return {
-    replaceable,
-    canLose: Math.min(replaceable, dcs.limit?.members ?? replaceable),
+    replicaTolerance,
+    canLose: Math.min(replicaTolerance, dcs.limit?.members ?? replicaTolerance),
     noCandidate: needsCandidate ? noFailoverCandidateReason(nodes, members, rules) : null,
   };
 }
@@ -178,7 +179,7 @@ function clusterReasons(cluster: ClusterState, outlook: FailoverOutlook, snapsho
   const reasons = [
     ...leaderReasons(cluster, outlook.noCandidate),
     ...splitBrainReasons(nodes, snapshot.intervalMs),
-    ...dcsReasons(dcs, servingLeader, outlook.replaceable),
+    ...dcsReasons(dcs, servingLeader, outlook.replicaTolerance),
   ];
 
   if (servingLeader !== null) {
@@ -233,6 +234,7 @@ function verifyWithHeartbeat(
   const unacked = describeUnacknowledgedWrites(heartbeat, at);
   if (unacked !== null) {
     const problem = { ...unacked, code: 'patroni.writes-unacknowledged' } as const;
+    // If the leader is already known to be unwritable, keep the reason for that.
     return reported.value === false ? reported : { value: false, problem };
   }
 
@@ -263,6 +265,7 @@ function leaderReasons(cluster: ClusterState, noCandidate: string | null): reado
 }
 
 function unknownLeaderReasons(nodes: readonly PatroniNode[]): readonly Finding[] {
+  // It is too early to report anything while every member is starting or has not been polled.
   if (nodes.every(isStartingOrPending)) return [];
   if (selectResponsiveNodes(nodes).length > 0) {
     const noView = 'the leader is unknown: no responding Patroni member can read the cluster state';
@@ -270,6 +273,7 @@ function unknownLeaderReasons(nodes: readonly PatroniNode[]): readonly Finding[]
   }
 
   const noAnswer = 'no Patroni member answers, so it is unknown whether the database accepts writes';
+  // For a single member, the finding about that member already says this.
   return nodes.length > 1 ? [createReason('patroni.state-unknown', 'unknown', null, noAnswer)] : [];
 }
 
@@ -318,15 +322,15 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
   ];
 }
 
-/** Reports a lost or fragile DCS. `leader` is null unless it still serves. `replaceable` is as in `FailoverOutlook`. */
+/** Reports a lost or fragile DCS. `leader` is null unless it still serves. `replicaTolerance` is as in `FailoverOutlook`. */
 function dcsReasons(
   { loss, limit }: DcsAssessment,
   leader: PatroniNode | null,
-  replaceable: number,
+  replicaTolerance: number,
 ): readonly Finding[] {
   if (loss === null) {
     // The DCS works. Report it only if a replica could take over, but losing one member would break the DCS's quorum.
-    if (limit?.members !== 0 || replaceable === 0) return [];
+    if (limit?.members !== 0 || replicaTolerance === 0) return [];
     const obstacle = createReason(
       'patroni.failover-obstacle',
       'degraded',
@@ -541,7 +545,9 @@ function createMaintenanceReason(nodes: readonly PatroniNode[], snapshot: Snapsh
     !stopped.includes(node) &&
     (node.presence !== 'current' || reportsPrimary(node.status) || node.status?.role === 'standby_leader');
   const running = nodes.filter(({ presence }) => presence !== 'gone');
-  const isDown = stopped.length > 0 ? !running.some(mayLead) : !nodes.some(mayLead);
+  // Members that are gone count as possible leaders only while no PostgreSQL is left stopped.
+  const considered = stopped.length > 0 ? running : nodes;
+  const isDown = !considered.some(mayLead);
   const level = isDown ? 'down' : 'degraded';
   if (stopped.length === 0)
     return createReason('patroni.maintenance', level, null, 'maintenance mode is on: no automatic failover', fix);
@@ -570,6 +576,7 @@ export function formatPatronictl(
 
   const cli = /^(Docker|Podman)/.exec(engine.version ?? '')?.[1]?.toLowerCase();
   const container = node?.containerInfo;
+  // A container with a `host` runs on another machine or node, where the local engine's `exec` does not reach it.
   const canExec = cli !== undefined && container != null && container.host === undefined;
   const words = canExec ? [cli, 'exec', container.name, ...call] : call;
   return { command: words.map((word) => quoteForShell(sanitizeLine(word))).join(' '), isForMember: !canExec };

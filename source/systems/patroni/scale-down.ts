@@ -83,6 +83,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   const to = pickBestCandidate(staying);
   if (to === undefined) return `cannot remove the Patroni leader ${leader}: no remaining member can take over`;
 
+  // With this count, every replica becomes a sync standby.
   const syncNodeCount = patroni.syncMode === 'off' ? null : members.length - 1;
   const isCandidateReady = syncNodeCount === null || isSyncRole(to.role);
   const plan = { from: leader, to: to.name, syncNodeCount, isCandidateReady };
@@ -94,7 +95,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
     ready: to.reading === 'ok' && to.state === 'streaming',
     effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, and connections to ${leader} are closed`,
     steps: (settings) => listSteps(plan, settings[syncNodeCountSetting] ?? null),
-    begin: (access) => begin(plan, access),
+    begin: (access) => prepareSwitchover(plan, access),
     // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
     canStopOldLeader: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
   };
@@ -136,7 +137,7 @@ function listSteps({ from, to, syncNodeCount, isCandidateReady }: HandoverPlan, 
 const syncTimeoutMs = 20_000;
 const retryDelayMs = 500;
 
-async function begin(plan: HandoverPlan, access: readonly MemberAccess[]): Promise<PreparedSwitchover> {
+async function prepareSwitchover(plan: HandoverPlan, access: readonly MemberAccess[]): Promise<PreparedSwitchover> {
   // Save the setting even if the candidate is ready, because a retry in `takeOver` may still have to raise it.
   const undo = plan.syncNodeCount === null ? null : await createPatroniConfigUndo(access);
   return {
@@ -146,6 +147,7 @@ async function begin(plan: HandoverPlan, access: readonly MemberAccess[]): Promi
   };
 }
 
+/** Switches over, and waits until the new leader serves. Starts again if the candidate stops being a sync standby meanwhile. */
 async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], context: SwitchoverDependencies) {
   const { from, to, syncNodeCount, isCandidateReady } = plan;
   const { dependencies, log, signal, onStep, waitForTurn } = context;

@@ -16,10 +16,12 @@ const dynamicOnly = `max_connections max_locks_per_transaction max_worker_proces
   track_commit_timestamp max_wal_senders max_replication_slots wal_keep_segments wal_keep_size wal_log_hints`.split(
   /\s+/,
 );
+/** The keys of the `postgresql` section, besides its `parameters`, that a local configuration may override. */
 const sectionKeys = ['pg_hba', 'use_pg_rewind', 'use_slots'];
 /** Matches advice such as `run patronictl edit-config --pg work_mem=4MB`, which a local setting would override. */
 const editConfig = /(?:[Rr]un:? )?patronictl edit-config (?:--pg |--set postgresql\.)(\w+)=([\w…]+)/g;
 
+/** Returns the names of the settings that a member's local configuration sets, and the file or variable that holds it. */
 export function listLocalSettings({ args, env, file }: MemberConfig): LocalSettings {
   const section = recordOrEmpty(file?.postgresql);
   const parameters = Object.keys(recordOrEmpty(section.parameters)).filter((name) => !dynamicOnly.includes(name));

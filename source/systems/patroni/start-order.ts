@@ -26,10 +26,11 @@ import { readPatroniConfig } from './discovery-files.ts';
 
 /** Read from PostgreSQL's global/pg_control. `isPrimary` is true unless the server last ran as a standby. */
 type ControlData = { readonly timeline: number; readonly isPrimary: boolean };
+/** `data` is `missing` if the member has lost its data, and `unknown` if its pg_control could not be read. */
 type StoredNode = { readonly member: StoredMember; readonly data: ControlData | 'missing' | 'unknown' };
 type DirectoryRules = Pick<DataRules, 'findDeclaredDirectory' | 'readSetup'>;
 
-/** The data directory in the stack that paws-top ships (compose/patroni/patroni.yml). */
+/** The data directory in the included stack (compose/patroni/patroni.yml). */
 const includedDirectory = '/var/lib/postgresql/data';
 /** The offsets in ControlFileData since PostgreSQL 11, and two values of DBState (src/include/catalog/pg_control.h). */
 const controlFile = { state: 16, timeline: 48, recoveryStates: [2, 5] };
@@ -59,16 +60,17 @@ async function readNode(member: StoredMember, rules: DirectoryRules): Promise<St
 export const createPatroniOrder =
   (rules: DirectoryRules): OrderStart =>
   async (members) => {
-    const all = members.filter(({ system }) => system === 'patroni');
-    if (all.length < 2 || !all.some(({ isStarted }) => isStarted)) return anyOrder;
+    const patroniMembers = members.filter(({ system }) => system === 'patroni');
+    // `isStarted` means that the planned change starts the member, and not that it runs now.
+    if (patroniMembers.length < 2 || !patroniMembers.some(({ isStarted }) => isStarted)) return anyOrder;
 
-    const isStoreLost = await areAllEmpty(members.filter(({ system }) => system === 'etcd'));
-    const active = all.filter(({ state, isStarted }) => isStarted || state === 'running');
-    if (!isStoreLost) return mergeStartOrders(groupByVariables(active).map(describeMissingVolumes));
+    const isEtcdEmpty = await areAllEmpty(members.filter(({ system }) => system === 'etcd'));
+    const active = patroniMembers.filter(({ state, isStarted }) => isStarted || state === 'running');
+    if (!isEtcdEmpty) return mergeStartOrders(groupByVariables(active).map(describeMissingVolumes));
 
     const orders = (await groupByConfiguration(active)).map(async (cluster) => {
       const nodes = await Promise.all(cluster.map((member) => readNode(member, rules)));
-      return orderWithoutStore(nodes);
+      return orderByNewestData(nodes);
     });
     return mergeStartOrders(await Promise.all(orders));
   };
@@ -78,11 +80,15 @@ type Cluster = readonly StoredMember[];
 const nameCluster = ({ startup }: StoredMember, file: MemberConfig['file']): string | null =>
   patroniDiscovery.cluster?.({ args: [], env: startup.env, file }).name ?? null;
 
+/** Groups members into Patroni clusters by the cluster name in their environment variables. */
 const groupByVariables = (members: readonly StoredMember[]): readonly Cluster[] => [
   ...Map.groupBy(members, (member) => nameCluster(member, null)).values(),
 ];
 
-/** Also reads the members' files. If one names no cluster, they are ignored, so that no member is parted from its peers. */
+/**
+ * Groups members by the cluster name in their variables or their configuration files. If the name of any member stays
+ * unknown, only the variables are used, so that this member is not separated from its peers.
+ */
 async function groupByConfiguration(members: readonly StoredMember[]): Promise<readonly Cluster[]> {
   const names = await Promise.all(members.map(readClusterName));
   if (names.includes(null)) return groupByVariables(members);
@@ -108,17 +114,18 @@ function describeMissingVolumes(cluster: Cluster): StartOrder {
   return { ...anyOrder, effects: empty.map((member) => `${describeEmptyMember(member)}. It copies the leader.`) };
 }
 
-export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
-  const holders = nodes.filter(({ data }) => data !== 'missing');
-  if (holders.length === 0 || nodes.length < 2) return anyOrder;
+/** Orders the start of one cluster whose keys in etcd are lost: the members with the newest data first, and then the rest. */
+export function orderByNewestData(nodes: readonly StoredNode[]): StartOrder {
+  const nodesWithData = nodes.filter(({ data }) => data !== 'missing');
+  if (nodesWithData.length === 0 || nodes.length < 2) return anyOrder;
 
-  const first = findNewestNodes(holders).map(({ member }) => member);
+  const first = findNewestNodes(nodesWithData).map(({ member }) => member);
   const cluster = nodes.map(({ member }) => member);
   const later = cluster.filter((member) => !first.includes(member));
   const names = formatList(first.map(({ name }) => name));
   const empty = nodes.filter(({ data }) => data === 'missing').map(({ member }) => member);
   const { effects, losses } = describeEmptyMembers(empty, 'It starts last, and copies the leader.');
-  // Wait for a leader before starting the rest, except in the shipped stack: its members compare their data themselves,
+  // Wait for a leader before starting the rest, except in the included stack: its members compare their data themselves,
   // and a standby waits until all have started.
   const task = first.every(({ startup }) => startup.origin.isShipped) ? undefined : waitForLeader(first, cluster);
   return {
@@ -133,12 +140,12 @@ export function orderWithoutStore(nodes: readonly StoredNode[]): StartOrder {
  * Returns the members on the highest timeline, preferring former primaries. Returns all members if a timeline is
  * unknown. If several are returned, they start together and Patroni compares them.
  */
-function findNewestNodes(holders: readonly StoredNode[]): readonly StoredNode[] {
+function findNewestNodes(nodesWithData: readonly StoredNode[]): readonly StoredNode[] {
   const controlOf = ({ data }: StoredNode): ControlData | null => (typeof data === 'string' ? null : data);
-  if (holders.some((node) => controlOf(node) === null)) return holders;
+  if (nodesWithData.some((node) => controlOf(node) === null)) return nodesWithData;
 
-  const timeline = Math.max(...holders.map((node) => controlOf(node)?.timeline ?? 0));
-  const latest = holders.filter((node) => controlOf(node)?.timeline === timeline);
+  const timeline = Math.max(...nodesWithData.map((node) => controlOf(node)?.timeline ?? 0));
+  const latest = nodesWithData.filter((node) => controlOf(node)?.timeline === timeline);
   const primaries = latest.filter((node) => controlOf(node)?.isPrimary);
   return primaries.length > 0 ? primaries : latest;
 }

@@ -63,7 +63,7 @@ async function preview({ input, stackState, dependencies }: ActionContext): Prom
   const parameter = name === null ? null : await tryReadParameter(access, name);
   if (name !== null && parameter === null) return refusedPreview(`unknown PostgreSQL setting "${name}"`);
 
-  if (parameter !== null && parameter !== 'unknown' && setting.value !== null) {
+  if (parameter !== null && parameter !== 'unreadable' && setting.value !== null) {
     const reason = findParameterValueProblem(parameter, setting.value);
     if (reason !== null) return refusedPreview(reason);
   }
@@ -78,17 +78,17 @@ async function preview({ input, stackState, dependencies }: ActionContext): Prom
   });
 }
 
-/** Returns `unknown` if Postgres cannot be queried, and null if it has no such parameter. */
-const tryReadParameter = (access: MemberAccess, name: string): Promise<PostgresParameter | 'unknown' | null> =>
+/** Returns `unreadable` if Postgres cannot be queried, and null if it has no such parameter. */
+const tryReadParameter = (access: MemberAccess, name: string): Promise<PostgresParameter | 'unreadable' | null> =>
   readPostgresParameter(access, name).catch((error: unknown) => {
-    if (error instanceof StackError) return 'unknown';
+    if (error instanceof StackError) return 'unreadable';
     throw error;
   });
 
 /** `parameter` is null for one of Patroni's own settings. */
 function describeEffects(
   setting: SettingChange,
-  parameter: PostgresParameter | 'unknown' | null,
+  parameter: PostgresParameter | 'unreadable' | null,
   config: UnknownRecord,
 ): readonly string[] {
   if (parameter === null) {
@@ -100,7 +100,7 @@ function describeEffects(
       ...(disablesSync ? ['Without synchronous mode, a failover may lose acknowledged writes.'] : []),
     ];
   }
-  if (parameter === 'unknown')
+  if (parameter === 'unreadable')
     return ['PostgreSQL could not be queried, so it is unknown whether the value is valid or a restart is needed.'];
 
   const { name, displayValue, context } = parameter;
@@ -121,9 +121,9 @@ async function run(context: ActionRunContext): Promise<string> {
     (stackState.report.patroni?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name),
   );
   const responsive = connections.filter(({ member }) => answering.has(member.name));
-  const name = postgresParameterNameOf(setting);
+  const parameterName = postgresParameterNameOf(setting);
 
-  const before = await Promise.all(responsive.map((access) => readBaseline(access, name)));
+  const baselines = await Promise.all(responsive.map((access) => readBaseline(access, parameterName)));
   const body = toConfigPatch(setting);
   await sendPatroniChange(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
   log(`${connections[0].member.name} accepted the change`);
@@ -132,7 +132,8 @@ async function run(context: ActionRunContext): Promise<string> {
   const settleSeconds = 2 * (effectivePatroniSettings(stackState).loopWaitMs / 1_000) + 2;
   const states = await Promise.all(
     responsive.map(async (access, index) => {
-      const state = await waitUntilApplied(context, access, name, before[index] ?? unknownBaseline, settleSeconds);
+      const baseline = baselines[index] ?? unknownBaseline;
+      const state = await waitUntilApplied(context, access, parameterName, baseline, settleSeconds);
       log(`${access.member.name}: ${state}`);
       return { member: access.member.name, state };
     }),
@@ -150,7 +151,10 @@ const pendingRestartText = 'restart pending';
 type MemberBaseline = { readonly lastSeen: number; readonly displayValue: string | null };
 const unknownBaseline: MemberBaseline = { lastSeen: 0, displayValue: null };
 
-/** Without the member's time, the change could not be confirmed, so it is not made. @throws StackError */
+/**
+ * Reads what `waitUntilApplied` compares with. If the member's Patroni does not answer, this throws, so that no change
+ * is made that could not be confirmed. `name` is null for one of Patroni's own settings. @throws StackError
+ */
 async function readBaseline(access: MemberAccess, name: string | null): Promise<MemberBaseline> {
   const parameter =
     name === null

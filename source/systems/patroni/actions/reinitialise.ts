@@ -13,7 +13,10 @@ const copyTimeoutMs = 900_000;
 const path = '/reinitialize';
 const body = { force: true };
 
-/** Whether a poll after `since` shows streaming. Uses our report: Patroni before 3.0.4 omits that (docs/releases.rst). */
+/**
+ * Whether a poll after `since` shows that the member streams. This reads paws-top's report, because Patroni before
+ * 3.0.4 does not report the state `streaming` itself (docs/releases.rst).
+ */
 function isStreamingSince(member: string, { snapshot, report }: StackState, since: number): boolean {
   const polledAt = snapshot.patroni?.find(({ name }) => name === member)?.reading.at ?? 0;
   const row = report.patroni?.members.find(({ name }) => name === member);

@@ -13,6 +13,7 @@ import { fetchPatroniJson, formatPatroniRequest, requirePatroniAccess, sendPatro
 const requestTimeoutMs = 10_000;
 /** Patroni responds only once Postgres is up again (patroni/api.py, do_POST_restart). */
 const restartTimeoutMs = 120_000;
+/** With this request body, Patroni restarts Postgres only if a restart is pending. */
 const pendingOnly = { restart_pending: true };
 
 const memberOf = (target: ActionTarget): string => target.member ?? target.name;
@@ -25,7 +26,7 @@ export function patroniUnavailableReason(target: ActionTarget, { report }: Stack
 const pendingMembers = ({ report }: StackState): readonly string[] =>
   (report.patroni?.members ?? []).filter(({ pendingRestart }) => pendingRestart).map(({ name }) => name);
 
-/** Restarts a member's Postgres through Patroni, which keeps the leader lock during the restart. */
+/** Restarts a member's Postgres through Patroni, which keeps the leader key meanwhile, and waits until it has recovered. */
 async function restartOne(context: ActionRunContext, name: string, body: object): Promise<MemberAccess> {
   const { dependencies, log } = context;
   const connection = requirePatroniAccess(await dependencies.access(), name);

@@ -57,6 +57,7 @@ export function parseSettingChange(text: string): SettingChange {
   return { path, value: readValue(rawValue, isPatroniSetting) };
 }
 
+/** Returns the keys that lead to a setting in the dynamic configuration: `work_mem` is below `postgresql.parameters`. */
 function toConfigPath(name: string): readonly string[] {
   const parameter = /^postgresql\.parameters\.(.+)$/.exec(name)?.[1];
   if (parameter !== undefined) return ['postgresql', 'parameters', parameter];
@@ -128,6 +129,7 @@ export function timingWarnings(config: UnknownRecord, setting: SettingChange): r
   const [key] = setting.path;
   if (setting.path.length !== 1 || key === undefined || !(key in defaultTimings)) return [];
 
+  /** Returns a timing in seconds, as it will be after the change. */
   const timing = (name: keyof typeof defaultTimings): number => {
     const value = name === key ? setting.value : config[name];
     return typeof value === 'number' ? value : defaultTimings[name];

@@ -29,7 +29,7 @@ export async function requestPatroniSwitchover({ access, leader, candidate }: Sw
   const nodes = await fetchNodeStatuses(access);
   const from = findPatroniName(nodes, leader);
   const to = candidate === null ? findSyncStandby(nodes) : findPatroniName(nodes, candidate);
-  return send(nodes, leader, '/switchover', { leader: from, ...(to === null ? {} : { candidate: to }) });
+  return sendLeaderChange(nodes, leader, '/switchover', { leader: from, ...(to === null ? {} : { candidate: to }) });
 }
 
 /**
@@ -58,8 +58,9 @@ export async function requestPatroniFailover({
   candidate: string;
 }) {
   const nodes = await fetchNodeStatuses(access);
-  const leader = nodes.find(({ status }) => status !== null && isLeader(status))?.access.member.name ?? candidate;
-  return send(nodes, leader, '/failover', { candidate: findPatroniName(nodes, candidate) });
+  const leader = nodes.find(({ status }) => status !== null && isLeader(status));
+  const recipient = leader?.access.member.name ?? candidate;
+  return sendLeaderChange(nodes, recipient, '/failover', { candidate: findPatroniName(nodes, candidate) });
 }
 
 type PatroniNodeStatus = { readonly access: MemberAccess; readonly status: PatroniProbeResult | null };
@@ -103,10 +104,15 @@ function findSyncStandby(nodes: readonly PatroniNodeStatus[]): string | null {
   return rows.find(({ role }) => isSyncRole(role))?.name ?? null;
 }
 
-/** Sends the request once: to the leader if it answered the status request, or else to another member that did. */
-async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: string, body: object): Promise<string> {
+/** Sends a switchover or failover once: to `recipient` if it answered the status request, or else to a member that did. */
+async function sendLeaderChange(
+  nodes: readonly PatroniNodeStatus[],
+  recipient: string,
+  path: string,
+  body: object,
+): Promise<string> {
   const answering = nodes.filter(({ status }) => status !== null);
-  const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];
+  const node = answering.find(({ access }) => access.member.name === recipient) ?? answering[0];
   if (node === undefined) throw new StackError('unreachable.no-member', 'no Patroni member answers');
 
   const previousLeader = findLeaderName(nodes);

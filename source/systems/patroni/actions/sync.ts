@@ -1,3 +1,7 @@
+/**
+ * Changes the number of Patroni's sync standbys, and restores it. `scale-down.ts` raises that number for a moment, so
+ * that the member which is to take over becomes a sync standby.
+ */
 import { StackError } from '../../../base/errors.ts';
 import type { UnknownRecord } from '../../../base/fields.ts';
 import { pollUntilTrue } from '../../../base/wait.ts';

@@ -69,6 +69,7 @@ export function assessDcs(
   if (store?.kind === 'raft' && votes !== null && votes.up.length < votes.needed)
     return { loss: { code: 'patroni.dcs-no-quorum', cause: `${title} has no quorum (${tally})` }, limit: null };
 
+  // For any other DCS, the evidence of a loss is that none of the responsive members can read it.
   const reports = nodes
     .filter(({ presence }) => presence === 'current')
     .map(({ status }) => status)
@@ -93,6 +94,7 @@ export function assessDcs(
 }
 
 const noEtcdQuorum = { code: 'patroni.etcd-no-quorum', cause: 'etcd has no quorum' } as const;
+/** The states of etcd's quorum in which Patroni cannot renew or take the leader key. */
 const etcdLosses: Partial<Record<EtcdQuorumState, DcsAssessment['loss']>> = {
   lost: noEtcdQuorum,
   leaderless: noEtcdQuorum,

@@ -56,18 +56,19 @@ async function pollLeaderKey(access: readonly MemberAccess[], emit: (push: PushN
     emit({ kind, system: 'patroni', at: performance.now(), source, text, event: null, ...(leader && { leader }) });
 
   const initialHolders = await Promise.all(access.map(readHolder));
-  const formerLeader = initialHolders.find(Boolean);
+  const initialLeader = initialHolders.find(Boolean);
+  // The replicas are polled concurrently, and only the first that sees the key lost reports it.
   let isDetected = false;
 
-  async function follow(observer: MemberAccess): Promise<void> {
+  async function pollUntilElected(observer: MemberAccess): Promise<void> {
     const { name } = observer.member;
     while (!ended.signal.aborted) {
       await sleep(pollIntervalMs, undefined, { ref: false });
       const holder = await readHolder(observer);
-      if (holder === undefined || holder === formerLeader || ended.signal.aborted) continue;
+      if (holder === undefined || holder === initialLeader || ended.signal.aborted) continue;
 
       if (!isDetected)
-        notify('detected', name, `${formerLeader} lost the leader key (polled every ${pollIntervalMs} ms)`);
+        notify('detected', name, `${initialLeader} lost the leader key (polled every ${pollIntervalMs} ms)`);
       isDetected = true;
       if (holder === null) continue;
 
@@ -77,8 +78,8 @@ async function pollLeaderKey(access: readonly MemberAccess[], emit: (push: PushN
   }
 
   const giveUp = (why: string) => notify('note', 'paws-top', `cannot follow Patroni's leader key: ${why}`);
-  if (formerLeader == null) giveUp('no member reports its holder');
-  const followers = formerLeader == null ? [] : access.filter(({ member }) => member.name !== formerLeader);
-  for (const observer of followers) follow(observer).catch((error: unknown) => giveUp(toProblem(error).message));
+  if (initialLeader == null) giveUp('no member reports its holder');
+  const replicas = initialLeader == null ? [] : access.filter(({ member }) => member.name !== initialLeader);
+  for (const replica of replicas) pollUntilElected(replica).catch((error: unknown) => giveUp(toProblem(error).message));
   return { close: () => ended.abort() };
 }

@@ -118,6 +118,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
       member,
       postgres,
       ownerOf: (slot) => owners.get(slot) ?? null,
+      // A slot that Patroni's `slots` setting lists is dropped by removing it from that setting.
       howToDrop: (slot) => (slot.name in recordOrEmpty(config?.slots) ? patroniRiskyFixes.dropSlot.advise(slot) : null),
     }));
   }),
@@ -243,6 +244,7 @@ function adviseOnTimeline(member: string): string {
   return `A replica follows by itself once it can stream and replay. Its log says why it cannot: paws-top logs ${member}`;
 }
 
+/** Reports the replicas that are stuck on another timeline than the leader's. This needs exactly one primary to compare with. */
 function findDivergedTimelines(facts: DoctorFacts): readonly Finding[] {
   const { patroni } = facts;
   const leaders = patroni.filter(({ postgres }) => postgres?.inRecovery === false);
@@ -251,11 +253,11 @@ function findDivergedTimelines(facts: DoctorFacts): readonly Finding[] {
   const leaderTimeline = results.find(({ member }) => member === leader?.member)?.status.timeline;
   if (leader === undefined || leaders.length > 1 || leaderTimeline == null) return [];
 
-  const detached = nonStreamingReplicas(facts.stackState).map(({ name }) => name);
+  const notStreaming = nonStreamingReplicas(facts.stackState).map(({ name }) => name);
   const diverged = results.filter(({ member, status: { timeline } }) => {
     if (timeline === null || timeline === leaderTimeline) return false;
     // A replica that streams on an older timeline is catching up.
-    return timeline > leaderTimeline || detached.includes(member);
+    return timeline > leaderTimeline || notStreaming.includes(member);
   });
 
   const streamProblems = patroniStreamCheck.find(facts);

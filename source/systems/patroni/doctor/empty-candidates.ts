@@ -22,13 +22,14 @@ export const emptyCandidatesSearch: CauseSearch = {
     const empty = running.filter((_, index) => areWaiting[index]);
     const nodes = buildPatroniNodes(snapshot).filter(({ name }) => memberNames.includes(name));
     const survivors = nodes.filter(isRunningReplica);
+    // The advice is to promote the replica that has the most WAL.
     const [candidate] = survivors
       .filter(({ status }) => status !== null && !hasNofailoverTag(status))
       .toSorted((a, b) => findWalEnd(b) - findWalEnd(a));
-    const [first] = empty;
-    if (first === undefined || !candidate?.status) return [];
+    const [firstEmpty] = empty;
+    if (firstEmpty === undefined || !candidate?.status) return [];
 
-    const sync = await readClusterKey('sync', first, context);
+    const sync = await readClusterKey('sync', firstEmpty, context);
     const stored = parsePatroniStoredState({ sync, leader: '', history: '' });
     const emptyNames = empty.map((member) => findStatus(member, context)?.name ?? '');
     if (!isElectionImpossible(stored, emptyNames)) return [];
@@ -59,8 +60,9 @@ export function isElectionImpossible({ sync, quorum }: PatroniStoredState, empty
   const isEmpty = (name: string): boolean => empty.some((other) => other.toLowerCase() === name.toLowerCase());
   const [leader, ...standbys] = sync;
   if (leader === undefined || !isEmpty(leader)) return false;
-  const holders = standbys.filter((name) => !isEmpty(name));
-  return holders.length < (quorum ? 2 : 1);
+  const standbysWithData = standbys.filter((name) => !isEmpty(name));
+  // With quorum commit, the candidate needs the vote of a second standby.
+  return standbysWithData.length < (quorum ? 2 : 1);
 }
 
 const isRunningReplica = ({ presence, status }: PatroniNode): boolean =>

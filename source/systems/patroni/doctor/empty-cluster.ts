@@ -26,7 +26,7 @@ export const emptyClusterSearch: CauseSearch = {
     const members = running.map(({ access }) => access.member.name);
     const stopped = memberNames.filter((name) => !members.includes(name));
     const subject = stopped.length === 0 ? 'no member' : 'no running member';
-    const memory = hasInitializeKey
+    const storedState = hasInitializeKey
       ? `etcd keeps the initialize key of ${scope}`
       : `the DCS still knows the cluster ${scope}`;
     const advice = patroniRiskyFixes.forgetCluster.advise({
@@ -38,7 +38,7 @@ export const emptyClusterSearch: CauseSearch = {
       {
         code: 'patroni.data-missing',
         members,
-        text: `${subject} has data, but ${memory}, so none runs initdb`,
+        text: `${subject} has data, but ${storedState}, so none runs initdb`,
         evidence: [`${first.access.member.name} logs: ${waitingMessage}`],
         ...advice,
       },

@@ -96,6 +96,7 @@ async function readUsesRewind(
 
   const memberConfig = await failures.attempt(what, () => readMemberConfig(platform, details, patroniDiscovery));
   if (memberConfig?.file == null) {
+    // If the read itself failed, `attempt` has already recorded why.
     if (memberConfig !== null) failures.add(`${what}: not set in etcd, and the configuration file was not found`);
     return null;
   }

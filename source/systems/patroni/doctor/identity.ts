@@ -32,7 +32,7 @@ const replicaSymptoms: readonly FindingCode[] = [
 /** A time span that covers Patroni's last attempt. It retries within loop_wait plus retry_timeout, by default 10 s each. */
 const lastAttemptMs = 30_000;
 
-/** Returns what a container has just logged, or logged just before it exited. */
+/** Returns what a container has just logged, or logged just before it exited. Lines before `since` are left out. */
 async function readLastLines(details: ContainerDetails, { readLog }: CauseContext, since = 0): Promise<string[]> {
   const { lines, now } = await readLog(details);
   const from = Math.max(since, (details.container.finishedAt ?? now) - lastAttemptMs);
@@ -58,7 +58,7 @@ export const etcdAddressSearch: CauseSearch = {
     if (first == null || failures.includes(null)) return [];
 
     const servers = context.coordinators.map(({ access }) => access.member.name);
-    const alike = servers.length > 1 ? `, and likewise for ${formatList(servers.slice(1))}` : '';
+    const othersNote = servers.length > 1 ? `, and likewise for ${formatList(servers.slice(1))}` : '';
     const upCommand = context.snapshot.project?.upCommand;
     const apply = upCommand === undefined ? 'restart etcd and Patroni.' : `run: ${upCommand}`;
     return [
@@ -69,43 +69,47 @@ export const etcdAddressSearch: CauseSearch = {
         evidence: [
           `${first.clients[0]} is configured for ${first.workingUrl}, but its log shows that it follows that address`,
         ],
-        fix: `Set --advertise-client-urls (ETCD_ADVERTISE_CLIENT_URLS) of ${servers[0]} to ${first.workingUrl}${alike}. Then ${apply}`,
+        fix: `Set --advertise-client-urls (ETCD_ADVERTISE_CLIENT_URLS) of ${servers[0]} to ${first.workingUrl}${othersNote}. Then ${apply}`,
       },
     ];
   },
 };
 
+/** `url` is what etcd advertises, `workingUrl` what it should advertise, and `clients` the Patroni members that fail. */
 type FailedUrl = { readonly url: string; readonly workingUrl: string; readonly clients: readonly string[] };
 
+/** Checks whether one etcd member advertises only wrong URLs, at each of which a Patroni member's log shows a failure. */
 async function findFailedUrl({ access, details }: ExaminedMember, context: CauseContext): Promise<FailedUrl | null> {
   const status = context.snapshot.etcd?.find(({ name }) => name === access.member.name)?.reading.value;
   const advertised = status?.roster?.find(({ memberId }) => memberId === status.memberId)?.clientUrls ?? [];
   const urls = advertised.map((url) => URL.parse(url)).filter((url) => url !== null);
-  const [first] = urls;
-  if (first === undefined || details === null) return null;
+  const [firstUrl] = urls;
+  if (firstUrl === undefined || details === null) return null;
 
   const clients: string[] = [];
   let workingUrl = '';
   for (const [name, client] of listContainers('patroni', context)) {
     const lines = await readLastLines(client, context, details.container.startedAt ?? 0);
     const failures = lines.filter((line) => /Failed to get list of machines from|Request to server/.test(line));
-    if (!urls.every(({ origin }) => failures.some((line) => line.includes(origin)))) continue;
+    const failsAtEveryUrl = urls.every(({ origin }) => failures.some((line) => line.includes(origin)));
+    if (!failsAtEveryUrl) continue;
 
     const config = await readMemberConfig(context.platform, client, patroniDiscovery);
     const configured = (patroniDiscovery.cluster?.(config).store?.addresses ?? []).map((address) =>
-      URL.parse(`${first.protocol}//${address}`),
+      URL.parse(`${firstUrl.protocol}//${address}`),
     );
-    const own = configured.find((url) => url !== null && isNameOf(url.hostname, details));
-    const port = own?.port || '2379';
+    // Of the etcd addresses in Patroni's configuration, find the one that names this etcd member.
+    const configuredUrl = configured.find((url) => url !== null && isNameOf(url.hostname, details));
+    const port = configuredUrl?.port || '2379';
     // If an advertised URL is correct, the network caused the failure, which this search does not report.
     const isRight = (url: URL): boolean =>
       configured.some((other) => other?.host === url.host) || (isNameOf(url.hostname, details) && url.port === port);
     if (urls.some(isRight)) continue;
 
     clients.push(name);
-    workingUrl = `${first.protocol}//${own?.hostname ?? access.member.name}:${port}`;
+    workingUrl = `${firstUrl.protocol}//${configuredUrl?.hostname ?? access.member.name}:${port}`;
   }
-  return clients.length === 0 ? null : { url: first.origin, workingUrl, clients };
+  return clients.length === 0 ? null : { url: firstUrl.origin, workingUrl, clients };
 }
 
 export const sharedNameSearch: CauseSearch = {
@@ -127,9 +131,9 @@ export const sharedNameSearch: CauseSearch = {
       })),
     );
     const causes: Cause[] = [];
-    for (const [name, twins] of Map.groupBy(named, (entry) => entry.name)) {
-      if (!name || twins.length < 2) continue;
-      const members = twins.map(({ member }) => member);
+    for (const [name, namesakes] of Map.groupBy(named, (entry) => entry.name)) {
+      if (!name || namesakes.length < 2) continue;
+      const members = namesakes.map(({ member }) => member);
       causes.push({
         code: 'patroni.duplicate-name',
         members,
@@ -158,6 +162,7 @@ async function readPatroniName(
   return /already a node named '([^']+)' running/.exec(lines.join('\n'))?.[1] ?? details.env.PATRONI_NAME;
 }
 
+/** Detects a leader that advertises a loopback address, or a host name that its replicas cannot resolve. */
 export const leaderAddressSearch: CauseSearch = {
   what: 'whether the replicas can reach the address that the leader advertises',
   explains: [...replicaSymptoms, 'patroni.member-starting', 'patroni.member-unhealthy'],

@@ -12,11 +12,11 @@ const isSlowNetworkDrill = ({ id }: Drill): boolean => id.split(':')[0] === 'slo
 
 /** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
 export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillFacts): Drill {
-  const supported = facts.netem === false ? replaceDelayFault(drill) : drill;
-  const changed = retargetIfAsync(supported, state);
-  const { patroni } = changed.expects;
-  if (patroni === undefined) return changed;
-  return { ...changed, expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, state) } };
+  const injectable = facts.netem === false ? replaceDelayFault(drill) : drill;
+  const adapted = retargetIfAsync(injectable, state);
+  const { patroni } = adapted.expects;
+  if (patroni === undefined) return adapted;
+  return { ...adapted, expects: { ...adapted.expects, patroni: adaptExpectation(patroni, adapted, state) } };
 }
 
 function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: StackState): DrillExpectation {
@@ -26,8 +26,8 @@ function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: St
 
   // A drill that breaks etcd's quorum expects writes to stop until the fault is undone. But writes continue if Patroni
   // uses another store, or if failsafe mode lets the leader keep its role without etcd.
-  const isUnaffected = findNonEtcdDcs(state.snapshot.patroni) !== null && isEtcdDrill(drill);
-  if (expectation.outage === 'until-healed' && (settings.failsafe || isUnaffected))
+  const isEtcdUnused = findNonEtcdDcs(state.snapshot.patroni) !== null && isEtcdDrill(drill);
+  if (expectation.outage === 'until-healed' && (settings.failsafe || isEtcdUnused))
     return { ...expectation, loss, change: 'same-leader', outage: 'none' };
 
   // With primary_start_timeout 0, Patroni fails over instead of restarting a crashed Postgres.

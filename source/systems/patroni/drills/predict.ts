@@ -38,8 +38,10 @@ type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 const leaseCheckMsOf = ({ kind }: DcsImpact): number => (kind === 'zookeeper' || kind === 'exhibitor' ? 2_000 : 500);
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const peerQueryTimeoutMs = 2000;
+/** A step that takes no time, and only adds its text to the explanation. */
 const note = (text: string): PredictionStep => predictionStep(0, 0, text);
 
+/** Marks a step whose length depends on `ttl`, so that the prediction can name that setting and its trade-off. */
 const governedByTtl = (step: PredictionStep, ttlMs: number): PredictionStep =>
   governedBy(
     step,
@@ -50,7 +52,10 @@ const governedByTtl = (step: PredictionStep, ttlMs: number): PredictionStep =>
 
 const promotionStep = predictionStep(500, 2000, '0.5–2 s to promote');
 
-/** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
+/**
+ * Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). The
+ * effects are tested from the most serious to the least, and the first that applies decides.
+ */
 export function predictPatroniDowntime(input: PredictionInput): DowntimePrediction {
   const { faultedMembers, stackState } = input;
   const settings = effectivePatroniSettings(stackState);
@@ -91,19 +96,20 @@ type DcsImpact = Readonly<{ kind: string; title: string; hasQuorum: boolean; etc
 
 function assessDcsFaultImpact(input: PredictionInput): DcsImpact {
   const { snapshot } = input.stackState;
-  const other = findNonEtcdDcs(snapshot.patroni);
-  if (other === null) {
+  const nonEtcdDcs = findNonEtcdDcs(snapshot.patroni);
+  if (nonEtcdDcs === null) {
     // An etcd that is not monitored cannot be the target of a fault, so it keeps its quorum.
     const etcd = input.quorumOf('etcd');
     return { kind: 'etcd', title: 'etcd', hasQuorum: etcd === null || etcd.hasQuorum, etcd };
   }
 
+  // Another DCS loses only the voters that run beside a faulted Patroni member.
   const lost = input.faultedMembers
     .filter(({ system, fault }) => system === 'patroni' && makesMemberUnavailable(fault))
     .map(({ name }) => name);
-  const votes = countDcsVotes(other, buildPatroniNodes(snapshot));
+  const votes = countDcsVotes(nonEtcdDcs, buildPatroniNodes(snapshot));
   const hasQuorum = votes === null || votes.up.filter((voter) => !lost.includes(voter ?? '')).length >= votes.needed;
-  return { kind: other.kind, title: dcsTitleOf(other), hasQuorum, etcd: null };
+  return { kind: nonEtcdDcs.kind, title: dcsTitleOf(nonEtcdDcs), hasQuorum, etcd: null };
 }
 
 /** Whether the fault stops the leader from renewing its lease. A partition does so only if it cuts off the DCS. */
@@ -137,6 +143,7 @@ function predictLeaderLoss(
 
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
+  // `leaderFault` is set if the drill also hits etcd's own leader.
   const lease = dcs.etcd?.leaderFault
     ? renewedLeaseSteps(settings, dcs.etcd)
     : [leaseExpiryStep(fault, settings, input)];
@@ -256,7 +263,7 @@ function predictDcsOutage(settings: PredictionSettings, input: PredictionInput, 
     note(`without ${dcs.title} the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
     healingPredictionStep(input),
     dcs.etcd?.reelection ?? predictionStep(0, 10_000, `then ${dcs.title} is assumed to have a quorum within 10 s`),
-    nextCycleStep(settings, 'that'),
+    nextCycleStep(settings, 'that'), // "Patroni detects that in its next cycle"
     restartStep,
   ]);
 }
@@ -291,6 +298,7 @@ function predictSyncStandbyLoss(
 
   const { ttlMs, loopWaitMs } = settings;
   const expiry = `its lease expires after ${formatSecondsRange(ttlMs - loopWaitMs, ttlMs)}`;
+  // A standby that falls silent leaves its stream open, so Patroni waits for its lease to expire.
   const isSilent = lost.some(({ fault }) => causesPeerTimeouts(fault));
   const detection = isSilent
     ? [governedByTtl(predictionStep(Math.max(0, ttlMs - loopWaitMs), ttlMs + 500, expiry), ttlMs)]

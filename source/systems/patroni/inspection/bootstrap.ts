@@ -29,7 +29,8 @@ type Setting = {
 type IgnoredSetting = Setting & { readonly running: string | null };
 
 const code = 'patroni.bootstrap-ignored';
-const reason = 'Patroni reads that section only once';
+const whyIgnored = 'Patroni reads that section only once';
+/** The note names at most this many settings, and counts the rest. */
 const maxNames = 5;
 
 /**
@@ -54,6 +55,7 @@ function listIgnoredSettings({ config, dynamic }: BootstrapFacts): readonly Igno
   for (const setting of listSettings(recordOrEmpty(recordOrEmpty(config.file?.bootstrap).dcs))) {
     const running = runningValues.get(setting.key) ?? null;
     const value = running === null ? setting.value : chooseValue(setting, running);
+    // A setting in the member's local configuration overrides the cluster's, so such a setting is not reported.
     if (value !== null && !localNames.includes(setting.name)) ignored.push({ ...setting, value, running });
   }
   return ignored;
@@ -76,6 +78,7 @@ function listSettings(section: UnknownRecord): readonly Setting[] {
 
 /** Returns the value to recommend instead of `running`; null if they are equal or the change could undo an edit-config. */
 function chooseValue({ name, value }: Setting, running: string): string | null {
+  // For a list such as shared_preload_libraries, recommend both lists together, so that no running library is dropped.
   if (name.endsWith('_libraries')) {
     const split = (list: string): readonly string[] => list.split(/[\s,]+/).filter(Boolean);
     const all = new Set([...split(running), ...split(value)]);
@@ -85,13 +88,13 @@ function chooseValue({ name, value }: Setting, running: string): string | null {
   // Split each value into a number and a unit, as in `128MB`.
   const [, amount, unit] = /^([\d.]+) ?(\w*)$/.exec(value) ?? [];
   const [, runningAmount, runningUnit] = /^(-?[\d.]+) ?(\w*)$/.exec(running) ?? [];
-  if (runningAmount === undefined) return normalize(value) === normalize(running) ? null : value;
+  if (runningAmount === undefined) return normalizeBoolean(value) === normalizeBoolean(running) ? null : value;
   // Recommend only a higher limit, because errors come from limits that are too low. 0 and -1 usually mean unlimited.
   const isHigher = unit === runningUnit && Number(runningAmount) > 0 && Number(amount) > Number(runningAmount);
   return isHigher ? value : null;
 }
 
-const normalize = (value: string): string =>
+const normalizeBoolean = (value: string): string =>
   value
     .toLowerCase()
     .replace(/^true$/, 'on')
@@ -104,7 +107,7 @@ const isPublic = ({ name, value }: Setting): boolean =>
 function toNote(settings: readonly IgnoredSetting[], facts: BootstrapFacts): Finding {
   const names = settings.map(({ name }) => name);
   const listed = names.length > maxNames ? [...names.slice(0, maxNames), `${names.length - maxNames} more`] : names;
-  const text = `bootstrap.dcs sets ${formatList(listed)}, but the running cluster does not: ${reason}`;
+  const text = `bootstrap.dcs sets ${formatList(listed)}, but the running cluster does not: ${whyIgnored}`;
   const fix = adviseOnSettings(settings, facts).map(sanitizeLine).join('\n');
   return createReason(code, 'ok', facts.member, sanitizeLine(text), fix);
 }
@@ -112,7 +115,7 @@ function toNote(settings: readonly IgnoredSetting[], facts: BootstrapFacts): Fin
 /** Explains one ignored setting. The text must differ from the note's, because findings with the same text are merged. */
 function toExplanation(setting: IgnoredSetting, facts: BootstrapFacts): Finding {
   const state = setting.running === null ? 'lacks it' : 'has another value';
-  const text = sanitizeLine(`${setting.name} is set in bootstrap.dcs, but the running cluster ${state}: ${reason}`);
+  const text = sanitizeLine(`${setting.name} is set in bootstrap.dcs, but the running cluster ${state}: ${whyIgnored}`);
   return { ...toNote([setting], facts), text, setting: setting.name };
 }
 

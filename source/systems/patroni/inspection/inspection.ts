@@ -14,6 +14,7 @@ const postgresInspection = createPostgresInspection({
   system: 'patroni',
   standbyNames: ({ patroni }) =>
     (patroni ?? []).map(({ reading }) => reading.value?.name).filter((name) => name != null),
+  /** Lists the replicas that could be promoted, as far as polling shows. The inspection then looks for their obstacles. */
   candidates(leader, { snapshot, clustersOf, hasKnownProblem, unchecked }) {
     const rows = clustersOf('patroni').find((cluster) => cluster.leader === leader)?.members ?? [];
     const names = rows

@@ -12,6 +12,7 @@ export async function fetchClusterBody({ member, endpoint, tls }: MemberAccess):
   try {
     return (await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body;
   } catch (error) {
+    // The errors of sockets and timeouts have a `code`. Any other error is a bug.
     if (error instanceof StackError || (error instanceof Error && 'code' in error)) return null;
     throw error;
   } finally {

@@ -29,6 +29,8 @@ const pollsPerClusterRequest = 3;
 const backoffAfterHangMs = 5000;
 /** The fraction of the timeout by which the optional requests must have ended. */
 const optionalRequestsShare = 0.9;
+/** An optional request is skipped if less time than this is left for it. */
+const minRequestMs = 10;
 
 /** Makes a request whose failure does not fail the poll. Returns the body, or null. */
 type GetOptional = (path: string) => Promise<unknown>;
@@ -47,10 +49,13 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
   // These persist between polls, so that a poll can return what an earlier one has fetched.
   let history: readonly PatroniHistoryEntry[] | null = null;
   let settings: PatroniSettings | null = null;
+  /** The member's timeline when the history and the settings were last requested. */
   let historyTimeline: number | null = null;
   let nextSettingsAt = 0;
   let cluster: PatroniClusterView | null = null;
+  /** The fields of the last status whose change makes the cluster view outdated. */
   let previousStatusKey = '';
+  /** Patroni's name for the member. Before 3.2.0, it is found only in a poll that fetches `/cluster`. */
   let name = '';
   let pollCount = 0;
   let backoffUntil = 0;
@@ -60,7 +65,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     return async (path) => {
       const budgetMs = optionalRequestsShare * timeoutMs * timeoutMultiplier();
       const remainingMs = Math.floor(budgetMs - (performance.now() - startedAt));
-      if (remainingMs < 10 || performance.now() < backoffUntil) return null;
+      if (remainingMs < minRequestMs || performance.now() < backoffUntil) return null;
 
       const hung = new AbortController();
       const cancelCountdown = startCountdown(remainingMs, () => hung.abort());
@@ -80,16 +85,20 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
 
   async function refreshHistoryAndSettings(getOptional: GetOptional, status: PatroniProbeResult): Promise<void> {
     const isDue = performance.now() >= nextSettingsAt || historyTimeline !== status.timeline;
+    // Missing settings are requested on every poll, and the history only when it is due.
     if (!isDue && settings !== null) return;
 
     // The history is complete if its last entry is for the previous timeline (patroni/ha.py, update_cluster_history).
     const isHistoryComplete = history !== null && (history.at(-1)?.timeline ?? 0) + 1 === status.timeline;
     const needsHistory = isDue && !isHistoryComplete;
-    const [lines, config] = await Promise.all([needsHistory ? getOptional('/history') : null, getOptional('/config')]);
-    if (lines !== null) history = parsePatroniHistory(lines);
+    const [historyBody, config] = await Promise.all([
+      needsHistory ? getOptional('/history') : null,
+      getOptional('/config'),
+    ]);
+    if (historyBody !== null) history = parsePatroniHistory(historyBody);
     if (config !== null) settings = parsePatroniSettings(config, status.version);
 
-    const hasFailed = (needsHistory && lines === null) || config === null;
+    const hasFailed = (needsHistory && historyBody === null) || config === null;
     if (isDue) nextSettingsAt = performance.now() + (hasFailed ? backoffAfterHangMs : settingsIntervalMs);
     historyTimeline = status.timeline;
   }
@@ -107,7 +116,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       const isClusterDue = pollCount % pollsPerClusterRequest === 0 || cluster === null || startedAt < backoffUntil;
       pollCount += 1;
       // `/health` returns the same body as `/patroni`, but does not retry its query after 1 s (patroni/api.py).
-      const [health, scheduledBody] = await Promise.all([
+      const [health, dueClusterBody] = await Promise.all([
         client.get('/health'),
         isClusterDue ? getOptional('/cluster') : null,
       ]);
@@ -115,9 +124,9 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       reader.remember('/patroni', health);
 
       const statusKey = `${status.role} ${status.state} ${status.timeline} ${status.clusterUnlocked} ${status.syncStandby}`;
-      const hasChanged = !isClusterDue && statusKey !== previousStatusKey;
-      const clusterBody = hasChanged ? await getOptional('/cluster') : scheduledBody;
-      if (isClusterDue || hasChanged) cluster = parsePatroniCluster(clusterBody);
+      const needsEarlyRefresh = !isClusterDue && statusKey !== previousStatusKey;
+      const clusterBody = needsEarlyRefresh ? await getOptional('/cluster') : dueClusterBody;
+      if (isClusterDue || needsEarlyRefresh) cluster = parsePatroniCluster(clusterBody);
       previousStatusKey = statusKey;
       name = status.name || findPatroniNameInCluster(clusterBody, access.member) || name;
 

@@ -1,3 +1,4 @@
+/** Reads the files and variables of patronictl and etcdctl on this machine, for the addresses and logins of a cluster. */
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -51,13 +52,14 @@ export async function readLocalConfiguration(
     if (name.startsWith('PATRONI_') && value) patroniVariables[name] = value;
   }
 
-  const config: MemberConfig = { args: [], env: patroniVariables, file: await readTree(resolve(path)) };
+  const config: MemberConfig = { args: [], env: patroniVariables, file: await readConfigFileOrFolder(resolve(path)) };
   const readSetting = (section: string, name: string) =>
     config.env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(config.file, section, name);
   const { name: scope = null, store } = rules.cluster?.(config) ?? {};
 
   const listen = rules.listenConfig(config);
   const address = readSetting('restapi', 'connect_address') ?? readSetting('restapi', 'listen');
+  // A member that listens on every interface is reached at localhost.
   const host = address && hostOfAddress(address).replace(wildcardHost, 'localhost');
   const port = Number(/:(\d+)$/.exec(address ?? '')?.[1] ?? rules.port);
 
@@ -115,6 +117,7 @@ const superuserOptions = [
   'gssencmode',
 ];
 
+/** Reads the superuser's TLS options. If they name a CA but no `sslmode`, the mode that libpq would use is filled in. */
 function readSuperuserSecurity({ env, file }: MemberConfig, pgSslMode: string | undefined): LibpqSettings {
   const options = superuserOptions.map((name) => [
     name,
@@ -123,12 +126,14 @@ function readSuperuserSecurity({ env, file }: MemberConfig, pgSslMode: string | 
   ]);
   const { sslrootcert, ...others }: LibpqSettings = Object.fromEntries(options.filter(([, value]) => value));
   // In its weaker modes, libpq ignores a CA file that does not exist (PostgreSQL manual, "SSL Support").
-  const isUsed = sslrootcert === 'system' || others.sslmode?.startsWith('verify-') || existsSync(sslrootcert ?? '');
-  if (sslrootcert === undefined || !isUsed) return others;
-  return { sslmode: sslrootcert === 'system' ? 'verify-full' : (pgSslMode ?? 'prefer'), ...others, sslrootcert };
+  const isCaUsed = sslrootcert === 'system' || others.sslmode?.startsWith('verify-') || existsSync(sslrootcert ?? '');
+  if (sslrootcert === undefined || !isCaUsed) return others;
+
+  const defaultMode = sslrootcert === 'system' ? 'verify-full' : (pgSslMode ?? 'prefer');
+  return { sslmode: defaultMode, ...others, sslrootcert };
 }
 
-async function readTree(path: string): Promise<MemberConfig['file']> {
+async function readConfigFileOrFolder(path: string): Promise<MemberConfig['file']> {
   const invalid = (file: string) =>
     new StackError('usage.invalid-patroni-config', `${file} is not a Patroni configuration: expected a YAML mapping`);
 
@@ -162,8 +167,8 @@ export function readEtcdctlAddress(env: Env): StartAddress | null {
   const isInsecure = /^(1|t|true)$/i.test(env.ETCDCTL_INSECURE_SKIP_TLS_VERIFY ?? '');
   const verification = isInsecure ? 'off' : verifyWith(env.ETCDCTL_CACERT);
   // With a CA, etcdctl uses TLS also for an endpoint without a scheme.
-  const schemePattern = env.ETCDCTL_CACERT ? /^(?!http:)/ : /^https:/;
-  const isTls = endpoints.some((endpoint) => schemePattern.test(endpoint.trim()));
+  const tlsEndpoint = env.ETCDCTL_CACERT ? /^(?!http:)/ : /^https:/;
+  const isTls = endpoints.some((endpoint) => tlsEndpoint.test(endpoint.trim()));
   try {
     return {
       ...etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || passwordInUser || null),

@@ -29,7 +29,7 @@ import type { LocalConfiguration } from './configuration.ts';
 const { resolveStartLogins } = await loadLibpq();
 const { querySectionsOnce } = await loadPostgresQueries();
 
-/** Every postgres:// address is searched, so the YAML parser and the HTTP clients load only when they are needed. */
+/** This search runs for every postgres:// address, even without Patroni, so parsers and HTTP clients load on demand. */
 const loadConfigurationReader = () => import('./configuration.ts');
 
 /** One member's description of its cluster. `scope` is the cluster's name, and `systemId` is PostgreSQL's system identifier. */
@@ -41,7 +41,10 @@ type Listing = {
 };
 type PostgresServer = { readonly host: string; readonly port: number };
 
-/** Finds a cluster from a member's REST API, its PostgreSQL or its configuration file. `rules` are Patroni's own. */
+/**
+ * Finds a cluster from a member's REST API, its PostgreSQL or its configuration file. `search.known` is the result of an
+ * earlier search, if there was one. Returns null if the address is that of a PostgreSQL at which no Patroni is found.
+ */
 export async function findPatroniCluster(search: ClusterSearch, rules: DiscoveryRules): Promise<ListedCluster | null> {
   const { address, known, env } = search;
   const isFile = address.scheme === 'file';
@@ -51,19 +54,20 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const { servers: postgresServers, loginTo } = await resolveStartLogins(address, env, search.accessOf);
 
   // Use the file's CA only if the user gave that file. PATRONICTL_CONFIG_FILE may describe another cluster.
-  const ofKnown = known?.systems.patroni?.settings.verification;
-  const askingSettings = omitNullish({ verification: isFile ? fileConfig?.apiVerification : ofKnown });
+  const knownVerification = known?.systems.patroni?.settings.verification;
+  const requestSettings = omitNullish({ verification: isFile ? fileConfig?.apiVerification : knownVerification });
 
   async function findListing(): Promise<Listing | null> {
     const fileScope = isFile ? fileConfig?.scope : null;
-    const ask = (member: ListedMember) => askMember(member, search, askingSettings, known?.name ?? fileScope);
-    // `known` is the result of an earlier search. Its members are asked instead of the address.
+    const ask = (member: ListedMember) => askMember(member, search, requestSettings, known?.name ?? fileScope);
+    // After an earlier search, the members that it found are asked instead of the address.
     if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
     if (isPostgres) return firstAnswer(postgresServers.map((server) => askPostgres(server, loginTo(server), search)));
 
     const tls = address.scheme === 'https';
     if (!isFile) return firstAnswer(address.servers.map((server) => ask({ ...server, name: server.host, tls })));
 
+    // A file leads to the member that it configures, and through etcd to the others. The first answer is used.
     const localRequests = fileConfig?.api ? [ask(fileConfig.api)] : [];
     const askRegisteredMembers = async (): Promise<Listing> => {
       const registered = await readRegisteredMembers(fileConfig, search);
@@ -99,12 +103,12 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
 
   const { readEtcdctlAddress } = await loadConfigurationReader();
   const etcd = local?.otherDcs ? null : (local?.etcd ?? readEtcdctlAddress(env));
-  const stores = await findEtcd(etcd, search);
-  const keys = await readKeysIn(stores, local, search);
+  const etcdSystem = await findEtcd(etcd, search);
+  const keys = await readEtcdMemberKeys(etcdSystem, local, search);
   const isCitus =
     listing.hasCitus || local?.group != null || keys.some((key) => key.scope === scope && key.group !== null);
   if (isCitus) warnOfOtherGroups(scope, members);
-  return { name: scope, systems: { ...stores, patroni } };
+  return { name: scope, systems: { ...etcdSystem, patroni } };
 }
 
 /**
@@ -120,7 +124,11 @@ function warnOfOtherGroups(scope: string, members: readonly ListedMember[]): voi
   warnOnce(sanitizeLine(`${problem}; run paws-top with an address of each other group`));
 }
 
-async function readKeysIn({ etcd }: ListedCluster['systems'], local: LocalConfiguration | null, search: ClusterSearch) {
+async function readEtcdMemberKeys(
+  { etcd }: ListedCluster['systems'],
+  local: LocalConfiguration | null,
+  search: ClusterSearch,
+) {
   const { members = [], settings = {} } = etcd ?? {};
   const access = await Promise.all(members.map((member) => search.accessOf('etcd', member, settings)));
   const { readMemberKeys } = await import('../dcs/etcd/member-keys.ts');
@@ -202,7 +210,10 @@ async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSe
   return listing && { ...listing, hasCitus: hasCitus === true };
 }
 
-/** If etcd cannot be asked, its configured addresses stand in for its members, so that polling reports why. */
+/**
+ * Finds etcd's members, in the first search only. If etcd cannot be asked, its configured addresses stand in for its
+ * members, so that polling reports why.
+ */
 async function findEtcd(
   etcd: StartAddress | null,
   { known, findOther }: ClusterSearch,
@@ -222,11 +233,11 @@ async function findEtcd(
 
 /** Lists the members in etcd, for when the Patroni of a configuration file is down. */
 async function readRegisteredMembers(local: LocalConfiguration | null, search: ClusterSearch) {
-  const stores = await findEtcd(local?.etcd ?? null, search);
-  const keys = await readKeysIn(stores, local, search);
+  const etcdSystem = await findEtcd(local?.etcd ?? null, search);
+  const keys = await readEtcdMemberKeys(etcdSystem, local, search);
   const members = keys
     .filter(({ scope, group }) => scope === local?.scope && (local.group === null || group === local.group))
-    .map(({ name, api }) => toListedMember(name, api, stores.etcd?.members[0]?.host ?? ''));
+    .map(({ name, api }) => toListedMember(name, api, etcdSystem.etcd?.members[0]?.host ?? ''));
   if (members.length > 0) return members;
 
   const message = 'the Patroni configuration leads to no member: it needs restapi.connect_address, or scope and etcd3';

@@ -1,3 +1,4 @@
+/** Finds Patroni's leader key in etcd, whose prefix depends on Patroni's settings, and reads it and its lease. */
 import { logIgnoredError } from '../../../../base/debug.ts';
 import { StackError } from '../../../../base/errors.ts';
 import {
@@ -156,11 +157,12 @@ async function pickPrefix(
     // the group to the prefix (patroni/dcs/__init__.py, client_path).
     const [, prefix, memberName] = /^(.*\/)(?:initialize|members\/([^/]+))$/.exec(key) ?? [];
     if (prefix === undefined) continue;
-    if (prefix.endsWith(`/${scope}/`) && memberName === undefined) return prefix;
+    const isInitializeKey = memberName === undefined;
+    if (prefix.endsWith(`/${scope}/`) && isInitializeKey) return prefix;
 
     const withoutGroup = prefix.replace(/\d+\/$/, '');
     if (!withoutGroup.endsWith(`/${scope}/`)) continue;
-    if (memberName === undefined) groupPrefixes.push(prefix);
+    if (isInitializeKey) groupPrefixes.push(prefix);
     else if (findMemberByAddress(members, memberName) !== null) return prefix;
   }
   return groupPrefixes.length === 1 ? groupPrefixes[0] : undefined;

@@ -1,3 +1,4 @@
+/** Keeps Patroni's keys in etcd watched for as long as the monitor runs, so that their changes appear as events at once. */
 import { logIgnoredError } from '../../../../base/debug.ts';
 import type { PushNotification } from '../../../../base/events.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
@@ -5,18 +6,20 @@ import { etcdKeyRange } from '../../../clients/etcd-api/gateway.ts';
 import { findNonEtcdDcs } from '../assess.ts';
 import { PatroniKeyWatcher } from './watch-leader-key.ts';
 
-const findEveryMs = 5_000;
+/** The delay before the keys are searched again, if they could not be located. */
+const locateRetryMs = 5_000;
 /** How long a watch must stay open before it is reported as restored. By then etcd has reported any compaction. */
 const stableAfterMs = 500;
 /** How often to check that the watches have missed no change. This detects a watch that died silently. */
 const verifyEveryMs = 60_000;
+/** The delay before the second check of watches that seem to be behind. Only that check reopens them. */
 const verifyAgainMs = 3_000;
 
 /**
  * Covers the leader, sync, failover, config and history keys. Excludes `members/` and `status`, which change with every
  * write to Postgres (patroni/dcs/__init__.py).
  */
-const ranges = (prefix: string) => [
+const watchedRangesOf = (prefix: string) => [
   etcdKeyRange(`${prefix}config`, `${prefix}members/`),
   etcdKeyRange(`${prefix}sync`),
 ];
@@ -37,25 +40,26 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
  */
 class KeyWatchSupervisor {
   readonly #emit: (push: PushNotification) => void;
-  readonly #keys: PatroniKeyWatcher;
+  readonly #watcher: PatroniKeyWatcher;
   /** The etcd members whose watch is open. */
   readonly #watching = new Set<string>();
   /** The first member whose watch reopened after all were down. Only its recovery is reported. */
   #firstRecovered: string | null = null;
+  /** For each member whose watch has just opened, the timer that reports its recovery unless the watch breaks again. */
   readonly #recoveryTimers = new Map<string, NodeJS.Timeout>();
   /** The time at which each member's watch broke, in monotonic ms. */
   readonly #brokenSince = new Map<string, number>();
   /** Set when etcd has discarded changes that no watch delivered, and kept until the next report of a recovery. */
   #missedChangesNote: string | null = null;
-  #timer: NodeJS.Timeout | null = null;
-  #isStarted = false;
+  #checkTimer: NodeJS.Timeout | null = null;
+  #hasStartedChecks = false;
   #closed = false;
 
   constructor(emit: (push: PushNotification) => void, onWatchEnded: () => void) {
     this.#emit = emit;
-    this.#keys = new PatroniKeyWatcher({
+    this.#watcher = new PatroniKeyWatcher({
       emit,
-      rangesOf: ranges,
+      rangesOf: watchedRangesOf,
       onWatchOpened: (member, brokenAt) => this.#onWatchOpened(member, brokenAt),
       onEnd: (member) => {
         clearTimeout(this.#recoveryTimers.get(member));
@@ -71,8 +75,9 @@ class KeyWatchSupervisor {
   }
 
   follow(access: readonly MemberAccess[]): void {
-    this.#keys.follow(access);
+    this.#watcher.follow(access);
 
+    // Forget the members that have left the stack.
     const names = new Set(access.map(({ member }) => member.name));
     for (const name of [...this.#watching, ...this.#brokenSince.keys()]) {
       if (names.has(name)) continue;
@@ -80,22 +85,22 @@ class KeyWatchSupervisor {
       this.#brokenSince.delete(name);
     }
 
-    if (this.#isStarted) return;
+    if (this.#hasStartedChecks) return;
 
     const members = access.map(({ member }) => member);
     const hasSystem = (system: string) => members.some((member) => member.system === system);
     const usesMonitoredEtcd = hasSystem('etcd') && hasSystem('patroni') && findNonEtcdDcs(members) === null;
     if (!usesMonitoredEtcd) return;
 
-    this.#isStarted = true;
+    this.#hasStartedChecks = true;
     this.#scheduleCheck(0);
   }
 
   close(): void {
     this.#closed = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    if (this.#checkTimer !== null) clearTimeout(this.#checkTimer);
     for (const pending of this.#recoveryTimers.values()) clearTimeout(pending);
-    this.#keys.close();
+    this.#watcher.close();
   }
 
   /** `brokenAt` is when this watch was interrupted; null if it opens for the first time. */
@@ -124,9 +129,10 @@ class KeyWatchSupervisor {
     this.#emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'etcd', text, event });
   }
 
+  /** Tells the user that a member's broken watch works again, and whether changes were missed meanwhile. */
   async #reportRecovery(member: string): Promise<void> {
     this.#recoveryTimers.delete(member);
-    await this.#keys.isBehind(); // detects a replaced etcd cluster, which resets all state
+    await this.#watcher.isBehind(); // detects a replaced etcd cluster, which resets all state
 
     const since = this.#brokenSince.get(member);
     const missed = this.#missedChangesNote ?? 'no changes were missed';
@@ -148,25 +154,25 @@ class KeyWatchSupervisor {
   }
 
   #scheduleCheck(ms: number, wasBehind = false): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = this.#closed ? null : setTimeout(() => void this.#checkWatches(wasBehind), ms);
-    this.#timer?.unref();
+    if (this.#checkTimer !== null) clearTimeout(this.#checkTimer);
+    this.#checkTimer = this.#closed ? null : setTimeout(() => void this.#checkWatches(wasBehind), ms);
+    this.#checkTimer?.unref();
   }
 
   /** Locates the keys if necessary, and reopens the watches if they are behind in two consecutive checks. */
   async #checkWatches(wasBehind: boolean): Promise<void> {
     try {
-      await this.#keys.find();
+      await this.#watcher.locateKeys();
     } catch (error) {
       logIgnoredError("find Patroni's keys", error);
-      return this.#scheduleCheck(findEveryMs); // the monitor already reports unresponsive members
+      return this.#scheduleCheck(locateRetryMs); // the monitor already reports unresponsive members
     }
 
-    const isBehind = (await this.#keys.isBehind()) === true;
+    const isBehind = (await this.#watcher.isBehind()) === true;
     // `isBehind` forgets where the keys are if it finds that the etcd cluster was replaced.
-    if (!this.#keys.isLocated()) return this.#scheduleCheck(0);
+    if (!this.#watcher.isLocated()) return this.#scheduleCheck(0);
     if (isBehind && !wasBehind) return this.#scheduleCheck(verifyAgainMs, true);
-    if (isBehind) this.#keys.reopen();
+    if (isBehind) this.#watcher.reopen();
     this.#scheduleCheck(verifyEveryMs);
   }
 }

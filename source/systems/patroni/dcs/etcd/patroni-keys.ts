@@ -30,7 +30,7 @@ export class KeyChangeTranslator {
   readonly #toMemberName: (name: string) => string;
   readonly #emit: (push: PushNotification) => void;
   // These fields hold what was last seen of each key, to compare the next change with. `#holder` is null while the
-  // leader key is free, whereas `#lastLeader` keeps the previous holder.
+  // leader key is free, whereas `#lastLeader` keeps the previous holder. `#sync` has the sync standbys' names, with commas.
   #holder: string | null;
   #lastLeader: string | null;
   #sync: string | null = null;
@@ -60,6 +60,7 @@ export class KeyChangeTranslator {
     }
   }
 
+  /** Takes one event of an etcd watch, and emits what it means. */
   read(event: UnknownRecord, origin: KeyChangeOrigin): void {
     const kv = recordOrEmpty(event.kv);
     const key = fromBase64(kv.key).slice(this.#prefix.length);
@@ -76,9 +77,9 @@ export class KeyChangeTranslator {
   }
 
   /**
-   * Emits a notification, which drills use to time a failover. It contains an event for the event list, whose defaults
-   * `event` overrides. `mark` is the phase of the failover. `fact` and `implies` state what changed, so that polling
-   * does not report the change again.
+   * Emits a notification, which drills use to time a failover. The notification also carries an event for the event
+   * list, to which `event` adds fields: `mark` is the phase of the failover, and `fact` and `implies` state what has
+   * changed, so that polling does not report the same change again.
    */
   #emitChange(code: `patroni.${string}`, text: string, origin: KeyChangeOrigin, event: Partial<Event>): void {
     const { at, from, lateSince } = origin;
@@ -206,8 +207,12 @@ function parseMemberNames(names: string, toMemberName: (name: string) => string)
 
 /** Returns the dotted paths of the leaf values that differ. */
 function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {
-  if (!isUnknownRecord(a) || !isUnknownRecord(b))
-    return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
+  if (!isUnknownRecord(a) || !isUnknownRecord(b)) {
+    const isUnchanged = JSON.stringify(a) === JSON.stringify(b);
+    const isRoot = path === ''; // the root has no name to report
+    return isUnchanged || isRoot ? [] : [path];
+  }
+
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];
   return names.flatMap((name) => changedPaths(a[name], b[name], path === '' ? name : `${path}.${name}`));
 }

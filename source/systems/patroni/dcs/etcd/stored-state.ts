@@ -65,19 +65,22 @@ export function requiredPatroniMembers(
   const withData = promotable.filter(({ hasData }) => hasData);
   const outsidersWithData = members.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
   if (promotable.length === 0) {
-    // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file.
+    // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file. Any
+    // member with data may then have been the leader.
     if (outsidersWithData.length === 0) return noRequiredMembers;
     return { services: serviceNamesOfMembers(outsidersWithData), why: 'the last Patroni leader is unknown' };
   }
   if (withData.length === 0) {
-    const staying = members.find(({ isInProfile }) => isInProfile)?.service;
-    const { fix } = patroniRiskyFixes.failOver.advise({ candidate: staying, areOthersDown: withData.length === 0 });
+    // Starting more members would not help, so the user is advised to force a failover to a member of the profile.
+    const candidate = members.find(({ isInProfile }) => isInProfile)?.service;
+    const { fix } = patroniRiskyFixes.failOver.advise({ candidate, areOthersDown: withData.length === 0 });
     return {
       services: [],
       why: `Patroni can promote only ${formatList(promotableNames)}, whose data is gone. ${fix}`,
     };
   }
   if (stored.quorum) {
+    // No single standby is known to have all writes, so every member of `/sync` that has data is needed.
     const needed = withData.filter(({ isInProfile }) => !isInProfile);
     return needed.length === 0
       ? noRequiredMembers

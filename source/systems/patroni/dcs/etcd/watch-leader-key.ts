@@ -1,3 +1,7 @@
+/**
+ * Watches Patroni's keys in etcd. `watchLeaderKey` times a failover during a drill. The class behind it,
+ * `PatroniKeyWatcher`, also serves the monitor's permanent watches (maintain-key-watches.ts).
+ */
 import { ignoreError } from '../../../../base/debug.ts';
 import type { PushNotification } from '../../../../base/events.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../../base/fields.ts';
@@ -40,7 +44,7 @@ export async function watchLeaderKey(
   watch.follow(access);
 
   try {
-    await watch.find();
+    await watch.locateKeys();
     const hasOpened = await withTimeout(opened.promise, openTimeoutMs, () => false);
     if (!hasOpened) reportNotWatched(`no etcd member accepted the watch within ${openTimeoutMs / 1_000} s`);
   } catch (error) {
@@ -52,8 +56,10 @@ export async function watchLeaderKey(
 
 type PatroniKeyWatcherOptions = {
   readonly emit: (push: PushNotification) => void;
+  /** Returns the key ranges to watch, given the prefix of the cluster's keys. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
   readonly maxRetryDelayMs?: number;
+  /** `member` is an etcd member. `brokenAt` is when its watch was interrupted; null if it opens for the first time. */
   readonly onWatchOpened?: (member: string, brokenAt: number | null) => void;
   readonly onEnd?: (member: string) => void;
   /** Called when etcd has compacted the revisions from `from` up to, but excluding, `to`. */
@@ -65,16 +71,17 @@ type PatroniKeyWatcherOptions = {
 /** `fingerprint` changes with the member's connection settings. */
 type MemberWatch = { readonly fingerprint: string; readonly gateway: EtcdGateway; readonly closing: AbortController };
 
-/** Watches Patroni's keys on every etcd member passed to `follow`. The watches start once `find` has located the keys. */
+/** Watches Patroni's keys on every etcd member passed to `follow`. The watches start once `locateKeys` has located the keys. */
 export class PatroniKeyWatcher {
   readonly #options: PatroniKeyWatcherOptions;
   #access: readonly MemberAccess[] = [];
-  /** The key as `find` read it, with its prefix and etcd cluster id. Null until then, and after etcd was replaced. */
+  /** The key as `locateKeys` read it, with its prefix and etcd cluster id. Null until then, and after etcd was replaced. */
   #leaderKey: PatroniLeaderKey | null = null;
   #translator: KeyChangeTranslator | null = null;
   /** Shared by the watches on all members. Each range records the last revision delivered, so no change is repeated. */
   #ranges: readonly WatchedRange[] = [];
   #closed = false;
+  /** By the name of the etcd member. */
   readonly #watches = new Map<string, MemberWatch>();
 
   constructor(options: PatroniKeyWatcherOptions) {
@@ -101,12 +108,12 @@ export class PatroniKeyWatcher {
         closing: new AbortController(),
       };
       this.#watches.set(name, entry);
-      if (this.#leaderKey !== null) this.#watchAt(name, entry);
+      if (this.#leaderKey !== null) this.#openWatchesOn(name, entry);
     }
   }
 
   /** Locates the keys and opens the watches. Does nothing if they are already located. @throws StackError, AggregateError */
-  async find(): Promise<void> {
+  async locateKeys(): Promise<void> {
     if (this.#leaderKey !== null || this.#closed) return;
 
     const scope = await fetchPatroniScope(this.#access, openTimeoutMs);
@@ -114,7 +121,7 @@ export class PatroniKeyWatcher {
     const initial = await Promise.any(
       gateways.map(async (gateway) => {
         const key = await readLeaderKey(gateway, scope, openTimeoutMs, this.#access);
-        return { key, kvs: await this.#seed(gateway, key) };
+        return { key, kvs: await this.#readInitialValues(gateway, key) };
       }),
     );
     // Another call may have finished, or the watcher may have been closed, during the requests.
@@ -129,7 +136,7 @@ export class PatroniKeyWatcher {
     this.#ranges = this.#options
       .rangesOf(this.#leaderKey.prefix)
       .map((range) => ({ ...range, deliveredRevision, openWatchCount: 0, lostAt: null, unwatched: null }));
-    for (const [name, entry] of this.#watches) this.#watchAt(name, entry);
+    for (const [name, entry] of this.#watches) this.#openWatchesOn(name, entry);
   }
 
   /** Reopens all watches from the last revision they delivered. */
@@ -156,6 +163,7 @@ export class PatroniKeyWatcher {
     return result === 'behind';
   }
 
+  /** Asks one member whether a watched key was modified after the last revision that the watches delivered. */
   async #compareRevisions(gateway: EtcdGateway): Promise<'current' | 'behind' | 'replaced'> {
     for (const range of this.#ranges) {
       const { deliveredRevision } = range;
@@ -174,7 +182,7 @@ export class PatroniKeyWatcher {
   }
 
   /** Opens one watch per range on a member. Only the first range's watch reports its state, to avoid duplicate reports. */
-  #watchAt(name: string, entry: MemberWatch): void {
+  #openWatchesOn(name: string, entry: MemberWatch): void {
     const { gateway, closing } = entry;
     for (const range of this.#ranges) {
       void watchEtcdRangeWithRetry({
@@ -192,7 +200,7 @@ export class PatroniKeyWatcher {
           if (range === this.#ranges[0]) this.#options.onEnd?.(name);
         },
         onCompacted: (from, to) => {
-          void this.#catchUp(gateway, range, from);
+          void this.#readCompactedChanges(gateway, range, from);
           if (range === this.#ranges[0]) this.#options.onCompacted?.(from, to);
         },
       });
@@ -204,7 +212,7 @@ export class PatroniKeyWatcher {
   }
 
   /** Reads the current values of the keys whose changes were lost to compaction. */
-  async #catchUp(gateway: EtcdGateway, range: WatchedRange, from: bigint): Promise<void> {
+  async #readCompactedChanges(gateway: EtcdGateway, range: WatchedRange, from: bigint): Promise<void> {
     const answer = await gateway
       .call('/v3/kv/range', toEtcdRange(range), openTimeoutMs)
       .catch(ignoreError("read Patroni's keys", null));
@@ -237,7 +245,10 @@ export class PatroniKeyWatcher {
   }
 
   /** Reads the current values, so that only later changes are reported. */
-  async #seed(gateway: EtcdGateway, { prefix, revision }: PatroniLeaderKey): Promise<readonly UnknownRecord[]> {
+  async #readInitialValues(
+    gateway: EtcdGateway,
+    { prefix, revision }: PatroniLeaderKey,
+  ): Promise<readonly UnknownRecord[]> {
     const requests = this.#options
       .rangesOf(prefix)
       .map((range) => gateway.call('/v3/kv/range', { ...range, revision }, openTimeoutMs));
