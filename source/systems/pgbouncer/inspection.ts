@@ -1,3 +1,4 @@
+/** PgBouncer's part of an inspection: it logs in through each pooler as a client, and measures how full the pooler is. */
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { formatDuration } from '../../base/format.ts';
 import { judgeLimit } from '../../model/limits.ts';
@@ -33,6 +34,7 @@ export const pgbouncerInspection: SystemInspection = {
   clientProtocol: 'postgres',
   listLinks: (snapshot, report) =>
     (report.pgbouncer?.members ?? []).flatMap(({ name: client, to, servers }) => {
+      // `to` names the servers that the pooler is connected to. `servers` counts its connections to all of them together.
       const state = to.length > 0 ? 'connected' : 'idle';
       const addresses = to.length > 0 ? to : listConfiguredHosts(snapshot, client);
       return addresses.map((address) => ({
@@ -126,26 +128,29 @@ async function listEntryPoints(
   );
 
   // Without force_user, PgBouncer and PostgreSQL need the same password, so an application's direct login applies here too.
-  const sharedWithServer = directLogins.filter(
+  const directLoginsValidHere = directLogins.filter(
     ({ database }) => !databases.find(({ name }) => name === database)?.hasForcedUser,
   );
 
+  /** Finds an application's login for this role whose password is known, and is valid for the pooler. */
   const findLoginInUse = ({ role, database }: Omit<Login, 'password'>): Login | undefined =>
-    [...poolerLogins, ...sharedWithServer.filter((login) => login.database === database)].find(
+    [...poolerLogins, ...directLoginsValidHere.filter((login) => login.database === database)].find(
       (login) => login.role === role && login.password !== null,
     );
 
   // Prefer an application's password, together with its security options, to the one in PgBouncer's configuration.
   const withPassword = (login: Omit<Login, 'password'>): Login => {
     const inUse = findLoginInUse(login);
-    const listed = plaintextUsers.find(({ username }) => username === login.role)?.password;
+    const configuredPassword = plaintextUsers.find(({ username }) => username === login.role)?.password;
     const security = inUse?.security ?? login.security ?? defaultSecurity;
-    return { ...login, password: inUse?.password ?? listed ?? null, security };
+    return { ...login, password: inUse?.password ?? configuredPassword ?? null, security };
   };
 
-  const active = pools.filter(({ clients }) => clients > 0).map(({ user, database }) => ({ role: user, database }));
+  const rolesOfBusyPools = pools
+    .filter(({ clients }) => clients > 0)
+    .map(({ user, database }) => ({ role: user, database }));
   const directRoles = directLogins.map(({ role, database }) => ({ role, database }));
-  const candidates = [...poolerLogins, ...active, ...directRoles].map(withPassword);
+  const candidates = [...poolerLogins, ...rolesOfBusyPools, ...directRoles].map(withPassword);
   const logins = distinctLogins(candidates).slice(0, maxLogins);
 
   const entryPoint = (database: string, login: Login | null, probe: EntryPoint['probe']): EntryPoint => ({

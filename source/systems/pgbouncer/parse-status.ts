@@ -125,13 +125,13 @@ function parsePool(row: UnknownRecord, results: PgbouncerShowResults): Pgbouncer
  * PgBouncer does not read a waiting client's socket (src/objects.c, pause_client).
  */
 function withoutOwnProbes(pool: PgbouncerPool, clients: readonly UnknownRecord[]): PgbouncerPool {
-  // With force_user, clients are listed under their own names, and share the one pool of their database.
-  const inDatabase = clients.filter(
+  const waitingInDatabase = clients.filter(
     (row) => row.database === pool.database && /^waiting(_login)?$/.test(`${row.state}`),
   );
-  const ofUser = inDatabase.filter(({ user }) => user === pool.user);
-  // So if the database's waiting clients are as many as the pool's, all of them are in this pool.
-  const queued = inDatabase.length === pool.waiting ? inDatabase : ofUser;
+  const waitingAsUser = waitingInDatabase.filter(({ user }) => user === pool.user);
+  // With force_user, clients are listed under their own names, but share one pool. So if the database has as many
+  // waiting clients as this pool, all of them belong to it.
+  const queued = waitingInDatabase.length === pool.waiting ? waitingInDatabase : waitingAsUser;
   const probes = queued.filter((row) => row.application_name === 'paws-top');
   if (probes.length === 0) return pool;
 
@@ -147,6 +147,7 @@ function withoutOwnProbes(pool: PgbouncerPool, clients: readonly UnknownRecord[]
   };
 }
 
+/** Lists the pool's holders: the clients that occupy a server connection, and have had no traffic for `minQuietMs`. */
 function findHolders(
   { database, user }: PgbouncerPool,
   servers: readonly UnknownRecord[],

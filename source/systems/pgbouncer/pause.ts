@@ -23,6 +23,7 @@ export function scopesToPause(status: PgbouncerStatus): readonly PauseScope[] {
   return scopes.filter((scope) => !isScopePaused(status, scope));
 }
 
+/** Returns the scopes that are paused. That includes the whole pooler if this version cannot report a global pause. */
 export const scopesToResume = (status: PgbouncerStatus): readonly PauseScope[] => [
   ...(status.paused || status.isGlobalPauseUnknown ? [null] : []),
   ...status.databases.filter(({ paused }) => paused).map(({ name }) => name),

@@ -44,6 +44,7 @@ export async function connectionsThroughPgbouncer(
   );
   const primaryIds = ids.filter((id) => id !== null);
   const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaryIds)));
+  // A result that is a string explains why a pooler has no route.
   const routes = results.filter((result) => typeof result !== 'string');
   if (routes.length === 0) throw new StackError('precondition.no-pooled-route', results.join('; '));
   return routes;
@@ -57,6 +58,7 @@ async function findRoute(
 ): Promise<MemberAccess | string> {
   const { access } = proxy;
   const { databases, logins } = await listCandidates(proxy, direct);
+  /** Why each database that was tried does not lead to the primary. */
   const reasons = new Map<string, string>();
   const endsAt = performance.now() + searchTimeoutMs;
 
@@ -102,6 +104,7 @@ async function listCandidates({ platform, details, access }: RunningMember, dire
 
   const configured = [access.credentials, ...(config === null ? [] : findPlaintextLogins(config))];
   const withPassword = configured.filter(({ password }) => password !== null);
+  // The map removes duplicates.
   const logins = new Map<string, Credentials>(
     [direct.credentials, ...withPassword].map((login) => [JSON.stringify([login.username, login.password]), login]),
   );

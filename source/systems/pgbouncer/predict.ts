@@ -25,21 +25,22 @@ export function predictPgbouncerDowntime(input: PredictionInput, direct: Downtim
   const { snapshot } = input.stackState;
   const statuses = (snapshot.pgbouncer ?? []).map(({ reading }) => reading.value).filter((status) => status != null);
   const hosts = statuses.flatMap(({ databases }) => databases.map(({ host }) => host));
+  // A null host is the local Unix socket. Unless every host is a database server, clients also wait for HAProxy, if any.
   const bypassesHaproxy =
     hosts.length > 0 && hosts.every((host) => host === null || findMemberByAddress(postgresServersIn(snapshot), host));
   const upstream = bypassesHaproxy ? direct : input.throughProxy('haproxy', direct);
 
   const settings = statuses.length === 0 ? [defaults] : statuses.map(({ reconnect }) => reconnect ?? defaults);
-  const hangMs = Math.max(...settings.map(({ connectTimeoutMs }) => connectTimeoutMs));
+  const longestAttemptMs = Math.max(...settings.map(({ connectTimeoutMs }) => connectTimeoutMs));
   const retryMs = Math.max(...settings.map(({ loginRetryMs }) => loginRetryMs));
-  const waitMs = Math.max(hangMs, retryMs);
-  const causes = `server_connect_timeout ${formatSecondsRange(hangMs)}, server_login_retry ${formatSecondsRange(retryMs)}`;
+  const waitMs = Math.max(longestAttemptMs, retryMs);
+  const causes = `server_connect_timeout ${formatSecondsRange(longestAttemptMs)}, server_login_retry ${formatSecondsRange(retryMs)}`;
 
   return sumPredictionSteps([
     upstreamStep(upstream),
     governedBy(
       predictionStep(0, waitMs, `PgBouncer reconnects within ${formatSecondsRange(waitMs)} (${causes})`),
-      hangMs > retryMs ? 'server_connect_timeout' : 'server_login_retry',
+      longestAttemptMs > retryMs ? 'server_connect_timeout' : 'server_login_retry',
       waitMs,
       'Lower values of server_connect_timeout and server_login_retry reconnect sooner, but give up on a slow server and retry it more often.',
     ),

@@ -1,3 +1,4 @@
+/** Judges PgBouncer: reports pauses, pools that are stuck or have waiting clients, and poolers that miss the leader. */
 import { formatDuration, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -78,40 +79,43 @@ function poolReasons(node: PgbouncerNode, snapshot: Snapshot): readonly Finding[
 
   // A global pause closes every server connection, but so does a database that refuses them.
   const mayBePaused = status.isGlobalPauseUnknown && status.pools.every(({ servers }) => servers === 0);
-  const hint = mayBePaused ? '; PgBouncer may be paused, which this version does not report: try "Resume"' : '';
+  const pauseHint = mayBePaused ? '; PgBouncer may be paused, which this version does not report: try "Resume"' : '';
   const pausedText = `has paused ${nameDatabases(paused)}: clients wait until the pause is ended`;
   const disabledText = `has disabled ${nameDatabases(disabled)}: new clients are rejected`;
 
   return [
     ...(paused.length > 0 ? [reason('pgbouncer.database-paused', 'down', pausedText)] : []),
     ...(disabled.length > 0 ? [reason('pgbouncer.database-disabled', 'degraded', disabledText)] : []),
-    ...running.map((pool) => judgePool(node.name, pool, hint, snapshot)).filter((finding) => finding !== null),
+    ...running.map((pool) => judgePool(node.name, pool, pauseHint, snapshot)).filter((finding) => finding !== null),
   ];
 }
 
 /**
  * Reports a pool whose connections are all stuck, even before a client asks for one, and a pool whose clients wait.
- * `holders` are the clients that keep a server connection without traffic; they are listed only if none is free.
+ * A pool's holders are the clients that keep a server connection without traffic; they are listed only if none is free.
  */
-function judgePool(member: string, pool: PgbouncerPool, hint: string, snapshot: Snapshot): Finding | null {
+function judgePool(member: string, pool: PgbouncerPool, pauseHint: string, snapshot: Snapshot): Finding | null {
   const { waiting, waitedMs } = pool;
   const login = `${sanitizeLine(pool.database)} as ${sanitizeLine(pool.user)}`;
   const hasQueue = waiting > 0 && waitedMs >= longWaitMs;
-  const held = explainHolders(pool, snapshot);
+  const explanation = explainHolders(pool, snapshot);
 
-  if (held !== null && isExhausted(pool)) {
+  if (explanation !== null && isExhausted(pool)) {
     const queue = hasQueue ? `, and ${plural(waiting, 'client')} waiting up to ${formatDuration(waitedMs)}` : '';
-    const text = `${member} has no free connection to ${login}${queue}: ${held.text}`;
-    const level = hasQueue ? 'down' : held.level;
+    const text = `${member} has no free connection to ${login}${queue}: ${explanation.text}`;
+    const level = hasQueue ? 'down' : explanation.level;
     if (level === 'ok') return createReason('pgbouncer.pool-exhausted', level, member, text);
-    return withCause(createReason('pgbouncer.pool-exhausted', level, member, text, held.fix), held.cause);
+    return withCause(createReason('pgbouncer.pool-exhausted', level, member, text, explanation.fix), explanation.cause);
   }
 
   if (!hasQueue) return null;
   const queue = `${plural(waiting, 'client')} waiting for a connection to ${login} (longest wait ${formatDuration(waitedMs)})`;
-  const explanation = held === null ? hint : `: ${held.text}`;
-  const text = `${member} has ${queue}${explanation}`;
-  return withCause(createReason('pgbouncer.clients-waiting', 'degraded', member, text, held?.fix), held?.cause);
+  const detail = explanation === null ? pauseHint : `: ${explanation.text}`;
+  const text = `${member} has ${queue}${detail}`;
+  return withCause(
+    createReason('pgbouncer.clients-waiting', 'degraded', member, text, explanation?.fix),
+    explanation?.cause,
+  );
 }
 
 function isExhausted({ sessionClients, servers, holders = [] }: PgbouncerPool): boolean {
@@ -126,15 +130,17 @@ const withCause = (finding: Finding, cause: FindingId | undefined): Finding =>
 type HolderExplanation = {
   readonly text: string;
   readonly fix: Fix;
+  /**
+   * The severity while no client waits: `ok` for workers that take turns at a lock by design, `degraded` for running
+   * statements, and otherwise `down`.
+   */
   readonly level: Level;
   readonly cause?: FindingId;
 };
 
 /**
  * Explains why clients occupy a pool's connections without traffic; null if no client does. PostgreSQL's probe groups
- * stalled sessions, and this describes the group that has most of the pool's connections (matched by pid). `level` is
- * the severity while no client waits: `ok` for workers that take turns at a lock by design, `degraded` for running
- * statements, and otherwise `down`.
+ * stalled sessions, and this describes the group that has most of the pool's connections (matched by pid).
  */
 function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snapshot): HolderExplanation | null {
   if (holders.length === 0) return null;
@@ -163,7 +169,7 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
   const isRunning = waits === undefined && session.state === 'active';
   const problemLevel = isRunning ? 'degraded' : 'down';
   const level = waits?.isByDesign ? 'ok' : problemLevel;
-  const held = {
+  const explanation = {
     text: `${describeShare(pids.length, servers)} held by ${text}`,
     fix: prefixFix(`On ${largest.name}:`, fix),
     level,
@@ -171,9 +177,9 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
 
   // If the server reports a lock wait behind the same blocker, name that finding as the cause of this one.
   const blocker = largest.reading.value?.held?.locks?.by;
-  if (blocker == null || blocker.pid !== waits?.by?.pid) return held;
+  if (blocker == null || blocker.pid !== waits?.by?.pid) return explanation;
   const system = snapshot.patroni?.some(({ name }) => name === largest.name) ? 'patroni' : 'postgres';
-  return { ...held, cause: { code: `${system}.lock-wait`, member: largest.name } };
+  return { ...explanation, cause: { code: `${system}.lock-wait`, member: largest.name } };
 }
 
 /** PostgreSQL reports none of these sessions as stalled, so only PgBouncer's view of the clients is available. */

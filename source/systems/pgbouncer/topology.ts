@@ -4,6 +4,7 @@ import type { DescribeTopology } from '../contract/topology.ts';
 import { postgresServersIn } from '../postgres/index.ts';
 import { listConfiguredHosts, type PgbouncerReport } from './rules.ts';
 
+/** Guesses what a pooler connects to, only to place it in the diagram: HAProxy if there is one, or else the databases. */
 function likelyServersIn(snapshot: Snapshot): readonly string[] {
   const servers = snapshot.haproxy?.length ? snapshot.haproxy : postgresServersIn(snapshot);
   return servers.map(({ name }) => name);
