@@ -22,8 +22,10 @@ type AdminActionSpec = {
   readonly id: string;
   readonly label: string;
   readonly description: string;
-  readonly action: AdminState;
+  /** The state that the action puts the server into. */
+  readonly state: AdminState;
   readonly effect: (server: string, sessions: number) => string;
+  /** The message after the change, worded to follow the server's name. */
   readonly result: string;
 };
 
@@ -32,7 +34,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
     id: 'haproxy.drain',
     label: 'Drain server',
     description: 'Stops sending new sessions to a server; its open sessions continue.',
-    action: 'drain',
+    state: 'drain',
     effect: (server, sessions) =>
       `${server} gets no new sessions. Open sessions (${sessions} now) continue until they end.`,
     result: 'gets no new sessions',
@@ -41,7 +43,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
     id: 'haproxy.maintenance',
     label: 'Disable server',
     description: 'Puts a server into maintenance mode, with no new sessions and no health checks.',
-    action: 'maint',
+    state: 'maint',
     effect: (server, sessions) =>
       `${server} gets no new sessions, even if it is healthy. Open sessions (${sessions} now) are closed only if HAProxy is configured to close them.`,
     result: 'is in maintenance',
@@ -50,7 +52,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
     id: 'haproxy.ready',
     label: 'Enable server',
     description: 'Ends draining or maintenance, so that the server gets sessions whenever it passes its health check.',
-    action: 'ready',
+    state: 'ready',
     effect: (server) => `${server} gets sessions again as soon as it passes its health check.`,
     result: 'is enabled again',
   },
@@ -75,7 +77,7 @@ const serverNameOf = ({ route, server }: BackendServer): BackendServerName => ({
   server: server.name,
 });
 
-async function run(context: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
+async function run(context: ActionRunContext, { state, result }: AdminActionSpec): Promise<string> {
   const { dependencies, targets, stackState } = context;
   const entry = selectedServer(context, dependencies.stackState() ?? stackState);
   const member = targets[0]?.member ?? '';
@@ -111,7 +113,7 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
   description: spec.description,
   scope: 'member',
   system: 'haproxy',
-  danger: spec.action === 'ready' ? 'safe' : 'disrupts',
+  danger: spec.state === 'ready' ? 'safe' : 'disrupts',
   acceptsMultiple: false,
   prompt: { label: 'Backend and server', hint: 'primary/patroni1', initial: '' },
   unavailable: (target, state) =>
@@ -127,7 +129,7 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
     }
     return createActionPreview({
       effects: [spec.effect(sanitizeLine(nameOf(entry)), entry.server.sessions)],
-      commands: adminActionsForState(entry.server, spec.action).map((action) => {
+      commands: adminActionsForState(entry.server, spec.state).map((action) => {
         const form = encodeAdminForm(serverNameOf(entry), action);
         return `POST ${sanitizeLine(form)}   # to the HAProxy stats page`;
       }),

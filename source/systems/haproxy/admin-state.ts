@@ -36,7 +36,8 @@ export async function readHaproxyServer(
 
 /**
  * Returns the form actions that put a server into a state. After maintenance, a server counts as UP until its next check
- * (src/server.c, srv_update_status), so a replica could get writes. To prevent that, it is first drained and marked down.
+ * (src/server.c, srv_update_status), so a replica could get writes. To prevent that, it is first drained and marked down
+ * (`hdown`).
  */
 export const adminActionsForState = (server: HaproxyServer, state: AdminState): readonly string[] =>
   state === 'ready' && adminStateOf(server) === 'maint' ? ['drain', 'hdown', 'ready'] : [state];
@@ -87,6 +88,7 @@ export async function restoreAdminState(access: MemberAccess, { data }: SystemUn
   const name = { backend: String(data.backend), server: String(data.server) };
   const state = data.state === 'drain' || data.state === 'maint' ? data.state : 'ready';
   const server = await readHaproxyServer(access, name);
+  // A status such as DOWN may hide a drain, so the state is then set even if it seems to be right.
   if (server === null || (adminStateOf(server) === state && !isAdminStateHidden(server))) return null;
 
   try {

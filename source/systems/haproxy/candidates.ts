@@ -17,7 +17,7 @@ export type PolledProxy = { readonly proxy: ExaminedMember; readonly status: Hap
 /** The last health check may be from before a recovery, so a failed one is read again after this time. */
 export const recheckDelayMs = 3_000;
 /** A proxy may take this long to learn the address of a container that has just started. */
-const settleMs = 60_000;
+const addressLearningMs = 60_000;
 
 /**
  * Whether the health check got no response at all: the name does not resolve, or the connection failed or timed out. A
@@ -26,7 +26,8 @@ const settleMs = 60_000;
 export const isUnreachable = ({ status, check }: HaproxyServer): boolean =>
   status === 'MAINT (resolution)' || (status.startsWith('DOWN') && /L4(CON|TOUT)/.test(check ?? ''));
 
-const leadsToMember = ({ address, name }: HaproxyServer, members: readonly Member[]): Member | null =>
+/** Returns the member that an HAProxy server stands for, by its address or else by its name. */
+const findMemberBehind = ({ address, name }: HaproxyServer, members: readonly Member[]): Member | null =>
   findMemberByAddress(members, address) ?? findMemberByAddress(members, name);
 
 export async function findRoutingObstacles(
@@ -61,17 +62,17 @@ async function findRoutingObstacle(
 ): Promise<Finding | null> {
   const backends = proxies
     .flatMap(({ proxy, status }) => status.routes.map((route) => ({ proxy, ...route })))
-    .filter(({ wants, servers }) => wants === 'writes' && servers.some((server) => leadsToMember(server, members)));
+    .filter(({ wants, servers }) => wants === 'writes' && servers.some((server) => findMemberBehind(server, members)));
   const [first] = backends;
   if (first === undefined) return null;
 
   const { system, name, container } = candidate;
-  const isCandidate = (server: HaproxyServer): boolean => leadsToMember(server, members) === candidate;
+  const isCandidate = (server: HaproxyServer): boolean => findMemberBehind(server, members) === candidate;
   const allServers = backends.flatMap(({ servers }) => servers);
-  // An unknown server, or a proxy that is down, may be the way to the candidate.
-  const isComplete =
-    proxies.length === snapshot.haproxy?.length && allServers.every((server) => leadsToMember(server, members));
-  if (isComplete && !allServers.some(isCandidate)) {
+  // An unknown server, or a proxy that is down, may lead to the candidate. It then cannot be reported as missing.
+  const areAllRoutesKnown =
+    proxies.length === snapshot.haproxy?.length && allServers.every((server) => findMemberBehind(server, members));
+  if (areAllRoutesKnown && !allServers.some(isCandidate)) {
     const backend = `backend ${first.name} of ${first.proxy.access.member.name}`;
     const text = `would get no writes after a promotion: it is not a server in ${backend}`;
     return createObstacle(system, name, text, `Add ${name} to ${backend} and reload, or exclude it from failovers.`);
@@ -80,7 +81,7 @@ async function findRoutingObstacle(
   const isCutOff = (server: HaproxyServer): boolean => isCandidate(server) && isUnreachable(server);
   const suspect = backends.find(({ servers }) => servers.some(isCutOff));
   const startedAt = snapshot.containers.find((row) => row.name === container)?.startedAt ?? 0;
-  if (suspect === undefined || snapshot.at - startedAt < settleMs) return null;
+  if (suspect === undefined || snapshot.at - startedAt < addressLearningMs) return null;
 
   const proxy = suspect.proxy.access.member.name;
   await sleep(recheckDelayMs);

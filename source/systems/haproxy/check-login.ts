@@ -6,7 +6,7 @@ import type { ExaminedMember } from '../clients/connection.ts';
 import type { Cause, CauseContext, CauseSearch } from '../contract/diagnosis/cause-search.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { readProxySections } from './read-sections.ts';
-import { directiveArguments, type HaproxyConfigLine } from './sections.ts';
+import { directiveArguments, findCheckOption, type HaproxyConfigLine } from './sections.ts';
 import { type HaproxyBackend, listActiveServers } from './stats.ts';
 
 export const createCheckLoginSearch = (discovery: DiscoveryRules): CauseSearch => ({
@@ -66,10 +66,11 @@ type CheckLogin = {
 
 /** Returns how a backend's check logs in; null if it is no check of Redis, or sends what cannot be read here. */
 export function parseCheckLogin(lines: readonly HaproxyConfigLine[]): CheckLogin | null {
-  const [option] = directiveArguments(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
+  const [option] = findCheckOption(lines) ?? [];
   if (option === 'redis-check') return { kind: option, credentials: noCredentials };
 
   const rules = directiveArguments(lines, 'tcp-check');
+  // The data of `send-binary` and `send-lf` is not plain text, so a login in it cannot be read.
   if (option !== 'tcp-check' || rules.some(([action]) => action?.startsWith('send-'))) return null;
   // A check with its own `port` or `addr` queries another server, such as a Sentinel.
   if (lines.some((line) => line.includes('port') || line.includes('addr'))) return null;
@@ -80,11 +81,12 @@ export function parseCheckLogin(lines: readonly HaproxyConfigLine[]): CheckLogin
     .join('');
   if (!/\bAUTH\b/i.test(sent)) return { kind, credentials: noCredentials };
 
+  // Matches `AUTH [USER] PASSWORD` as the first command, without quotes.
   const [, username = null, password] = /^AUTH (?:([^\s"']+) )?([^\s"']+)\r\n/i.exec(sent) ?? [];
   return password === undefined ? null : { kind, credentials: { username, password } };
 }
 
-/** Tries the check's login on the server. HAProxy does so with every check, so one more failure adds no noise. */
+/** Tries the check's login on the server. HAProxy's own checks already fail there, so one more attempt does no harm. */
 async function isRejected(server: MemberAccess, credentials: Credentials, context: CauseContext): Promise<boolean> {
   if (context.probesClients === false) return false;
   try {

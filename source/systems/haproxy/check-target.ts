@@ -1,4 +1,7 @@
-/** Compares the port and the TLS of a failing health check with what the member offers. It sends nothing. */
+/**
+ * Explains why a backend has no server: its health check may use the wrong port, or disagree with the member about TLS.
+ * This compares HAProxy's configuration with how paws-top reaches the member, and sends no request.
+ */
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { MemberAccess } from '../../model/access.ts';
@@ -10,7 +13,7 @@ import type { DiscoveryRules } from '../find/discovery-types.ts';
 import { parseAddressPort } from '../find/ports.ts';
 import { type ConfiguredServer, parseServers } from './configuration.ts';
 import { readProxySections } from './read-sections.ts';
-import { directiveArguments, type HaproxySection, lastOptionValue } from './sections.ts';
+import { directiveArguments, findCheckOption, type HaproxySection, lastOptionValue } from './sections.ts';
 import { type HaproxyBackend, listActiveServers } from './stats.ts';
 
 /** Where a health check connects to, and how. */
@@ -65,9 +68,9 @@ async function examineProxy(
 
   // Backends usually share their mistake, and one reload should repair them all.
   const { mistake, fact, change } = first.mismatch;
-  const alike = failures.filter(({ mismatch }) => mismatch.change === change);
-  const members = formatList([...new Set(alike.map(({ member }) => member))]);
-  const names = [...new Set(alike.map(({ backend }) => backend))];
+  const withSameFix = failures.filter(({ mismatch }) => mismatch.change === change);
+  const members = formatList([...new Set(withSameFix.map(({ member }) => member))]);
+  const names = [...new Set(withSameFix.map(({ backend }) => backend))];
   return [
     {
       code: 'haproxy.check-mismatch',
@@ -94,7 +97,7 @@ function listFailures(
     const server = backend.servers.find(({ name }) => name === configured.name);
     // HAProxy puts `* ` before the last result while another check is running.
     const result = server?.check?.replace('* ', '');
-    // A status code shows that the request was understood.
+    // A check that passes, or gets a status code (L7STS), has the right port and the right TLS.
     if (server === undefined || result === undefined || /OK|L7STS/.test(result)) continue;
 
     const access = context.access.find(({ member }) => findMemberByAddress([member], server.address) !== null);
@@ -107,7 +110,7 @@ function listFailures(
   return failures;
 }
 
-/** Only a member that answers us proves where and how it listens. */
+/** Returns null for a member with a known problem, because only one that answers paws-top proves where and how it listens. */
 function findRoleListener(access: MemberAccess, { containers, hasKnownProblem }: CauseContext): RoleListener | null {
   const { system, name, container } = access.member;
   const details = containers.find((candidate) => candidate.container.name === container);
@@ -133,8 +136,9 @@ function findRoleListener(access: MemberAccess, { containers, hasKnownProblem }:
  */
 export function parseCheckTarget({ lines }: HaproxySection, server: ConfiguredServer): CheckTarget | null {
   const { address, options } = server;
-  const [kind] = directiveArguments(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
+  const [kind] = findCheckOption(lines) ?? [];
   const family = kind === 'httpchk' ? 'http-check' : 'tcp-check';
+  // A `connect` rule, such as `http-check connect port 8008 ssl`, may override the options of the server line.
   const [rule, secondRule] = directiveArguments(lines, family, 'connect');
   if (kind === undefined || secondRule !== undefined || [...options, ...(rule ?? [])].includes('addr')) return null;
 
@@ -142,8 +146,9 @@ export function parseCheckTarget({ lines }: HaproxySection, server: ConfiguredSe
   const inheritsTls = isOn('ssl') && !options.includes('port') && !options.includes('no-check-ssl');
   const serverUsesTls = isOn('check-ssl') || inheritsTls;
   const ruleUsesTls = rule?.includes('ssl') === true;
-  const ruleDecides = ruleUsesTls || (rule !== undefined && !rule.includes('default'));
-  if (ruleDecides && serverUsesTls && !ruleUsesTls) return null;
+  // With the keyword `default`, a rule takes over the server's options.
+  const ruleDecidesTls = ruleUsesTls || (rule !== undefined && !rule.includes('default'));
+  if (ruleDecidesTls && serverUsesTls && !ruleUsesTls) return null;
 
   const ownPort = lastOptionValue(rule ?? [], 'port') ?? lastOptionValue(options, 'port');
   const port = Number(ownPort ?? parseAddressPort(address));
@@ -151,32 +156,36 @@ export function parseCheckTarget({ lines }: HaproxySection, server: ConfiguredSe
   return {
     protocol: kind === 'httpchk' ? 'http' : 'other',
     port,
-    usesTls: ruleDecides ? ruleUsesTls : serverUsesTls,
-    connectRule: ruleDecides || rule?.includes('port') ? `${family} connect` : null,
+    usesTls: ruleDecidesTls ? ruleUsesTls : serverUsesTls,
+    connectRule: ruleDecidesTls || rule?.includes('port') ? `${family} connect` : null,
     hasVerification: options.includes('verify') || options.includes('ca-file'),
   };
 }
 
-/** `result` is that of the failed check, such as `L4CON` (management guide, 9.1 "CSV format"). */
+/**
+ * Returns how a failed check differs from the member's listener; null if no difference is certain to be the cause.
+ * `result` is that of the check, such as `L4CON` for a refused connection (management guide, 9.1 "CSV format").
+ */
 export function compareCheck(check: CheckTarget, listener: RoleListener, result: string): Mismatch | null {
   const isPatroni = listener.databasePort !== null;
+  // Only an HTTP check of Patroni, or another kind of check of Redis, is meant for this listener.
   if (isPatroni !== (check.protocol === 'http')) return null;
 
-  const offerer = isPatroni ? "Patroni's API" : 'Redis';
+  const listenerName = isPatroni ? "Patroni's API" : 'Redis';
   const place = check.connectRule === null ? 'each server line' : `\`${check.connectRule}\``;
   if (check.port !== listener.port) {
     // Another port may be that of a script which reports the role, unless it is closed.
     const isWrong = isPatroni && (check.port === listener.databasePort || result === 'L4CON');
     if (!isWrong) return null;
     const change = `set \`port ${listener.port}\` on ${place}`;
-    return { mistake: `asks port ${check.port}`, fact: `${offerer} listens on ${listener.port}`, change };
+    return { mistake: `asks port ${check.port}`, fact: `${listenerName} listens on ${listener.port}`, change };
   }
   if (check.usesTls === listener.usesTls) return null;
 
   const option = check.connectRule === null ? 'check-ssl' : 'ssl';
   if (check.usesTls) {
     const change = check.connectRule === null ? `add \`no-check-ssl\` to ${place}` : `remove \`ssl\` from ${place}`;
-    return { mistake: 'uses TLS', fact: `${offerer} has TLS off`, change };
+    return { mistake: 'uses TLS', fact: `${listenerName} has TLS off`, change };
   }
 
   // By default, HAProxy does not start without a CA for a server that it reaches over TLS (manual, "ssl-server-verify").
@@ -185,5 +194,5 @@ export function compareCheck(check: CheckTarget, listener: RoleListener, result:
     check.connectRule === null && verification !== ''
       ? `add \`check-ssl verify none\` to ${place} (or \`check-ssl ca-file\` with the CA's path)`
       : `add \`${option}\` to ${place}${verification}`;
-  return { mistake: 'does not use TLS', fact: `${offerer} requires it`, change };
+  return { mistake: 'does not use TLS', fact: `${listenerName} requires it`, change };
 }

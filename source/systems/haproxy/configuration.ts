@@ -1,3 +1,4 @@
+/** Reads HAProxy's configuration files, and extracts how to reach the stats page and what each backend is for. */
 import { posix } from 'node:path';
 import type { ProxyRoute } from '../clients/connection-strings.ts';
 import type { CertificateFile } from '../contract/diagnosis/prerequisites.ts';
@@ -39,7 +40,9 @@ export type BackendConfiguration = ProxyRoute & {
   readonly markUpMs: number;
   /** A plain connection to the port may be refused by design, so it says nothing about clients. */
   readonly isRestricted?: true;
+  /** No connection is routed to the backend. It only runs health checks. */
   readonly isCheckOnly?: true;
+  /** The backends that take its connections while it has no server. */
   readonly alternatives?: readonly string[];
   /** HAProxy resolves the servers' names again while it runs. */
   readonly hasResolvers?: true;
@@ -142,6 +145,7 @@ function parseIdleTimeout({ kind, lines }: HaproxySection): Pick<ProxyRoute, 'id
   const read = (name: string): number => parseDurationMs(directiveArguments(lines, 'timeout', name).at(-1)?.[0] ?? '0');
   const sides = kind === 'listen' ? ['client', 'server'] : ['server'];
   const idleTimeoutMs = read('tunnel') || Math.min(...sides.map(read).filter((ms) => ms > 0));
+  // If no timeout is set, `Math.min` has no arguments and returns Infinity.
   return Number.isFinite(idleTimeoutMs) ? { idleTimeoutMs } : {};
 }
 

@@ -47,16 +47,20 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
       if (files.length === 0) return stats;
 
       const startedAt = await readStartTime();
-      const current = files.filter((file) => {
+      // A file is named `KEY-START`. One with another start time is from an earlier HAProxy process.
+      const filesOfThisRun = files.filter((file) => {
         const [, recordedStart] = file.split('-');
         return Math.abs(Number(recordedStart) - startedAt) <= startToleranceMs;
       });
-      const kept = new Set<string>();
+      const filesToKeep = new Set<string>();
 
       const mark = (backend: string, server: HaproxyServer): HaproxyServer => {
-        const file = current.find((name) => name.startsWith(keyOf({ backend, server: server.name })));
-        if (file === undefined || !(isAdminStateHidden(server) || adminStateOf(server) === 'drain')) return server;
-        kept.add(file);
+        const file = filesOfThisRun.find((name) => name.startsWith(keyOf({ backend, server: server.name })));
+        if (file === undefined) return server;
+
+        const mayBeDrained = isAdminStateHidden(server) || adminStateOf(server) === 'drain';
+        if (!mayBeDrained) return server;
+        filesToKeep.add(file);
         return { ...server, isDrained: true };
       };
 
@@ -66,7 +70,7 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
       }));
 
       // A state directory that is read-only must not fail the poll.
-      await Promise.allSettled(files.filter((file) => !kept.has(file)).map(remove));
+      await Promise.allSettled(files.filter((file) => !filesToKeep.has(file)).map(remove));
       return { ...stats, routes };
     },
   };

@@ -1,12 +1,12 @@
+/** Reads from a backend's health check which role it selects, and how long it takes to mark a server as up. */
 import type { ProxyRoute } from '../clients/connection-strings.ts';
-import { directiveArguments, type HaproxyConfigLine, lastOptionValue } from './sections.ts';
+import { directiveArguments, findCheckOption, type HaproxyConfigLine, lastOptionValue } from './sections.ts';
 
 export type BackendRole = ProxyRoute['role'];
 
-/** Returns the role that passes a backend's health check. The last `option` that names a check type wins. */
+/** Returns the role that passes a backend's health check: `writes` for a leader, `reads` for a replica, or else null. */
 export function roleSelectedByHealthCheck(lines: readonly HaproxyConfigLine[]): BackendRole {
-  const [kind, ...request] =
-    directiveArguments(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
+  const [kind, ...request] = findCheckOption(lines) ?? [];
   if (kind !== 'httpchk') return redisRole(lines);
 
   const uris = directiveArguments(lines, 'http-check', 'send')
@@ -79,7 +79,10 @@ export function maxTimeToMarkUpMs(options: HaproxyConfigLine): number {
   return interval('downinter') + (rise - 1) * interval('fastinter');
 }
 
-/** Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). */
+/**
+ * Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). A missing or
+ * invalid value gives HAProxy's default interval between checks.
+ */
 export function parseDurationMs(text: string | undefined): number {
   const [, amount, unit = 'ms'] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(text ?? '') ?? [];
   if (amount === undefined) return defaultIntervalMs;

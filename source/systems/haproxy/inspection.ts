@@ -1,3 +1,7 @@
+/**
+ * HAProxy's part of an inspection: it logs in through each backend as a client, measures the sessions against their
+ * limits, and looks for members that the proxy cannot reach. In this file, a route is an HAProxy backend.
+ */
 import { plural } from '../../base/format.ts';
 import { judgeLimit } from '../../model/limits.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
@@ -35,6 +39,8 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
       ...proxies.map((proxy) => findStaleAddresses(proxy, context)),
     ]);
     const stale = staleByProxy.flat();
+    // A stale address is also a routing obstacle. Keep the finding that names the address as the cause.
+    const otherObstacles = obstacles.filter((obstacle) => !stale.some((other) => isSameFinding(other, obstacle)));
     return {
       entryPoints: proxies.flatMap(({ proxy, status }) =>
         status.routes
@@ -42,7 +48,7 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
           .flatMap((route) => listEntryPoints(proxy, route, context)),
       ),
       gauges: proxies.flatMap(({ proxy, status }) => buildGauges(proxy.access.member.name, status)),
-      findings: [...stale, ...obstacles.filter((obstacle) => !stale.some((other) => isSameFinding(other, obstacle)))],
+      findings: [...stale, ...otherObstacles],
     };
   },
   prerequisites: [
@@ -165,7 +171,10 @@ function listEntryPoints(proxy: ExaminedMember, route: HaproxyBackend, context: 
   return [{ ...entry, login: redis.credentials.username, backend: 'redis', probe }];
 }
 
-/** Returns the members behind a backend; none unless all its active servers are among them, so that no other gets a password. */
+/**
+ * Returns the members that a backend's active servers lead to. Returns none if any server is not among `ports`, because
+ * a test login through the backend could then send a password to an unknown server.
+ */
 function serversBehind(route: HaproxyBackend, ports: readonly MemberPort[]): readonly MemberPort[] {
   // The default port 0 keeps an address without a port from matching any member.
   const members = listActiveServers(route).map(({ address }) => ports.find((port) => leadsTo(address ?? '', port, 0)));

@@ -24,24 +24,33 @@ export function listProxyLinks({ haproxy }: Snapshot): readonly MemberLink[] {
     const servers = (reading.value?.routes ?? [])
       .flatMap((route) => route.servers)
       .filter(({ status }) => !status.startsWith('MAINT'));
-    for (const [address, same] of Map.groupBy(servers, (server) => server.address ?? server.name)) {
-      const connections = same.reduce((sum, { sessions }) => sum + sessions, 0);
+    for (const [address, serversAtAddress] of Map.groupBy(servers, (server) => server.address ?? server.name)) {
+      const connections = serversAtAddress.reduce((sum, { sessions }) => sum + sessions, 0);
       const state = connections > 0 ? 'connected' : 'idle';
-      links.push({ client, kind: 'proxy', address, connections, state: same.every(isUnreachable) ? 'failing' : state });
+      links.push({
+        client,
+        kind: 'proxy',
+        address,
+        connections,
+        state: serversAtAddress.every(isUnreachable) ? 'failing' : state,
+      });
     }
   }
   return links;
 }
 
-/** Lists the servers among which a port balances whatever their role; none if it selects a role or is a read port. */
+/**
+ * Lists the servers among which a port balances its clients, whatever their role. Returns none if the port's health check
+ * selects a role, or if another backend offers these servers for writes, which makes this port the one for reads.
+ */
 export function listBalancedServers(proxy: MemberAccess, port: number, { haproxy }: Snapshot): readonly string[] {
   const configured = (proxy.configured ?? {}) as HaproxyConfiguration['routes'];
   const routes = haproxy?.find(({ name }) => name === proxy.member.name)?.reading.value?.routes ?? [];
   const route = routes.find(({ name }) => configured[name]?.port === port);
-  const own = route && configured[route.name];
-  if (route === undefined || own?.role !== null) return [];
+  const backendConfig = route && configured[route.name];
+  if (route === undefined || backendConfig?.role !== null) return [];
 
-  const addresses = listActiveServers(route).map(({ name, address }) => own.servers[name] ?? address ?? name);
+  const addresses = listActiveServers(route).map(({ name, address }) => backendConfig.servers[name] ?? address ?? name);
   const hasWritePort = Object.values(configured).some(
     ({ role, servers }) => role === 'writes' && Object.values(servers).some((address) => addresses.includes(address)),
   );
@@ -72,13 +81,15 @@ function listStaleMembers(
     if (route === undefined || route.hasResolvers) continue;
 
     const address = route.servers[server.name] ?? '';
+    // A server that is configured by its IP address has no name that could resolve to an old one.
     const member = isIP(hostOfAddress(address)) ? null : findMemberByAddress(members, address);
     if (member === null || hasKnownProblem(member.system, member.name)) continue;
 
     const startedAt = snapshot.containers.find((row) => row.name === member.container)?.startedAt ?? 0;
-    const isCurrent = server.address !== address && findMemberByAddress([member], server.address) !== null;
+    const hasCurrentAddress = server.address !== address && findMemberByAddress([member], server.address) !== null;
     const hasBeenChecked = snapshot.at - startedAt > route.markUpMs + recheckDelayMs;
-    if (!isCurrent && hasBeenChecked && startedAt > proxyStartedAt + sameStartMs) stale.add(member);
+    const hasStartedAfterProxy = startedAt > proxyStartedAt + sameStartMs;
+    if (!hasCurrentAddress && hasBeenChecked && hasStartedAfterProxy) stale.add(member);
   }
   return [...stale];
 }

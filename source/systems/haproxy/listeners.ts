@@ -1,5 +1,7 @@
 import { directiveArguments, type HaproxyConfigLine, type HaproxySection } from './sections.ts';
 
+// This file works out which ports lead to a section of haproxy.cfg.
+//
 // In haproxy.cfg, a `frontend` section binds ports and passes connections on, a `backend` section has servers, and a
 // `listen` section is both. A connection goes to the first `use_backend` whose condition holds, else to the
 // `default_backend`, else to the `listen` section's own servers.
@@ -47,6 +49,7 @@ export function listAlternatives(target: HaproxySection, all: readonly HaproxySe
   return first.filter((name) => name !== target.name && others.every((names) => names.includes(name)));
 }
 
+/** Lists the backends to which a section can pass connections. A `listen` section is also its own backend. */
 function listBackendNames({ kind, name, lines }: HaproxySection): readonly string[] {
   if (kind === 'backend') return [];
   const rules = [...directiveArguments(lines, 'use_backend'), ...directiveArguments(lines, 'default_backend')];
@@ -56,12 +59,15 @@ function listBackendNames({ kind, name, lines }: HaproxySection): readonly strin
 
 /** Whether a frontend's rules depend only on which servers are up, and so treat every client alike (manual, 7.3.2). */
 function choosesByAvailability({ lines }: HaproxySection): boolean {
+  // A rule is `use_backend NAME if|unless TERMS…`. A term that names an ACL is replaced with the ACL's definition.
   const terms = directiveArguments(lines, 'use_backend').flatMap((rule) => rule.slice(2));
   const expanded = terms.flatMap((term) => {
     const tests = directiveArguments(lines, 'acl', term.replace(/^!/, ''));
     return tests.length > 0 ? tests.flat() : [term];
   });
-  const fetches = expanded.filter((term) => !/^(?:[!{}|]+|or|eq|ge|gt|le|lt|-m|int|bool|[\d:]+)$/.test(term));
+  const operatorOrNumber = /^(?:[!{}|]+|or|eq|ge|gt|le|lt|-m|int|bool|[\d:]+)$/;
+  // What remains are the fetches, which is HAProxy's word for the values that a condition tests.
+  const fetches = expanded.filter((term) => !operatorOrNumber.test(term));
   return fetches.length > 0 && fetches.every((term) => /^(?:nbsrv|srv_is_up)\b/.test(term));
 }
 

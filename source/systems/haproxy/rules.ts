@@ -1,3 +1,4 @@
+/** Judges HAProxy: reports backends without a server, writes that miss the leader, and servers that an operator disabled. */
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -132,6 +133,7 @@ function adviseHealthCheck({ servers, leader, nameOf }: ResolvedRoute): string |
   const result = /L7(?:RSP|TOUT|STS \d+)|L6(?:RSP|TOUT)|L4(?:CON|TOUT)|SOCKERR/.exec(server?.check ?? '')?.[0];
   if (server === undefined || result === undefined) return undefined;
 
+  // The digit is the layer at which the check fails: 4 is the connection, 6 is TLS, and 7 is the reply.
   if (result.startsWith('L6'))
     return `${leader} is the leader, but the check's TLS handshake fails (${result}).\nCompare check-ssl, ca-file and crt with the server's TLS settings.`;
   if (!result.startsWith('L7'))
@@ -170,6 +172,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Finding[] {
   if (!to.includes(leader)) return misrouted('haproxy.writes-miss-leader', sendsWrites);
   if (others.length > 0) return misrouted('haproxy.writes-to-replica', `also ${sendsWrites}`);
 
+  // New writes go only to the leader, but sessions from before a failover may still be open to another member.
   const stale = route.servers.filter((server) => !canReceiveTraffic(server) && server.sessions > 0);
   return stale.flatMap((server) => {
     const memberName = route.nameOf(server);

@@ -1,3 +1,4 @@
+/** Splits haproxy.cfg into its proxy sections (`frontend`, `backend` and `listen`), and looks up their directives. */
 /** One tokenised line of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
 export type HaproxyConfigLine = readonly string[];
 export type HaproxyEnvironment = Readonly<Record<string, string>>;
@@ -48,6 +49,10 @@ export const directiveArguments = (
   lines
     .filter((line) => keywords.every((keyword, index) => line[index] === keyword))
     .map((line) => line.slice(keywords.length));
+
+/** Returns the `option` that selects the health check, such as `httpchk GET /primary` or `tcp-check`. The last one wins. */
+export const findCheckOption = (lines: readonly HaproxyConfigLine[]): HaproxyConfigLine | undefined =>
+  directiveArguments(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name));
 
 export const lastOptionValue = (tokens: HaproxyConfigLine, option: string): string | undefined =>
   tokens.includes(option) ? tokens[tokens.lastIndexOf(option) + 1] : undefined;

@@ -34,6 +34,7 @@ export type HaproxyBackend = {
 };
 
 export type HaproxyStatus = {
+  /** The backends that have servers. */
   readonly routes: readonly HaproxyBackend[];
   /** Absent in older recordings. */
   readonly frontends?: readonly Readonly<{ name: string; sessions: number; maxSessions: number }>[];
