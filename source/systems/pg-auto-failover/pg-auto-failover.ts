@@ -11,6 +11,7 @@ const failover: ManagerStatus['failover'] = {
   ],
 };
 
+/** What pg_auto_failover does by itself. `ManagerStatus` describes each field. */
 const traits = {
   ownsSlots: true,
   relaxesSync: true,

@@ -1,3 +1,7 @@
+/**
+ * Finds out whether repmgr would promote a PostgreSQL server after a failure. It reads repmgr's table of nodes, the state
+ * of its daemon (repmgrd) and repmgr.conf, all through SQL.
+ */
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../clients/connection.ts';
 import { systemErrorCodeOf } from '../clients/failures.ts';
 import {
@@ -68,6 +72,7 @@ export const manager: PostgresManager = {
     /** The last read of repmgr.conf. A different `pid` means that repmgrd has restarted, so the file is read again. */
     let cached: { readonly pid: number | null; readonly at: number; readonly settings: Settings | string } | null =
       null;
+    /** When the databases may next be searched for repmgr's tables, in monotonic ms. */
     let nextSearchAt = 0;
 
     const inDatabase = <T>(database: string, query: (client: Client) => Promise<T>): Probe<T> =>
@@ -100,7 +105,7 @@ export const manager: PostgresManager = {
       if (!installed?.reads_files) return `reading ${path} requires a superuser`;
       if (cached?.pid === pid && performance.now() - cached.at < settingsMaxAgeMs) return cached.settings;
 
-      // The argument `true` makes a missing file yield null instead of an error.
+      // At most 256 KiB are read. The argument `true` makes a missing file yield null instead of an error.
       const rows = await client
         .query<{ text: string | null }>('select pg_read_file($1, 0, 262144, true) as text', [path])
         .catch((error: unknown) => {
@@ -149,7 +154,10 @@ function toAddress({ conninfo }: NodeRow): { readonly host: string; readonly por
   return { host, port };
 }
 
-/** `local` is undefined if repmgrd has not run since PostgreSQL started. A string in `settings` says why they are unknown. */
+/**
+ * Decides whether the `local` node would take over by itself. `local` is undefined if repmgrd has not run since
+ * PostgreSQL started. A string in `settings` says why they are unknown.
+ */
 export function toStatus(
   nodes: readonly NodeRow[],
   local: NodeRow | undefined,
@@ -164,10 +172,11 @@ export function toStatus(
   const stopped = blocked('repmgrd is not running', 'Start repmgrd on this server');
   if (local === undefined || settings === null) return { ...common, failover: null, ...stopped };
 
+  const areSettingsKnown = typeof settings !== 'string';
   // A manual failover and a priority of 0 are deliberate (repmgr manual, "repmgrd configuration").
-  if (typeof settings !== 'string' && !settings.isAutomatic) return { ...common, failover: null };
+  if (areSettingsKnown && !settings.isAutomatic) return { ...common, failover: null };
   if (local.priority === 0) {
-    const isExcluded = local.type === 'standby' && typeof settings !== 'string';
+    const isExcluded = local.type === 'standby' && areSettingsKnown;
     return { ...common, failover: null, ...(isExcluded && { exclusion: 'priority is 0' }) };
   }
 
@@ -177,17 +186,18 @@ export function toStatus(
 
   const voters = nodes.filter((node) => node.active && node.type !== 'primary' && !isCascaded(node));
   // A standby that sees no node in the primary's location, itself included, assumes a network split (do_election).
-  const { location } = nodes.find(({ id }) => id === local.upstream) ?? local;
+  const primary = nodes.find(({ id }) => id === local.upstream) ?? local;
+  const { location } = primary;
   const nearbyVoters = voters.filter((node) => node.location === location).map(toAddress);
   const votes = { voters: voters.length, ...(nearbyVoters.length < voters.length && { nearbyVoters }) };
-  const isPrimaryAlone = local.type === 'standby' && typeof settings !== 'string' && nearbyVoters.length === 0;
+  const isPrimaryAlone = local.type === 'standby' && areSettingsKnown && nearbyVoters.length === 0;
   return {
     ...common,
-    ...(typeof settings === 'string'
-      ? { failover: null, unchecked: settings }
-      : { failover: { ...votes, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }),
+    ...(areSettingsKnown
+      ? { failover: { ...votes, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }
+      : { failover: null, unchecked: settings }),
     address: { setting: 'conninfo', host: parseConnectionString(local.conninfo).host },
-    // The last obstacle that applies is the one reported.
+    // Each of these spreads sets `obstacle`, so the last one that applies is reported.
     ...(isPrimaryAlone && {
       obstacle: {
         text: `the primary's location ${location} has no standby or witness`,
