@@ -17,7 +17,10 @@ export type ExecTarget = Pick<ExecRequest, 'pod' | 'container'>;
 
 const maxOutputBytes = 2 ** 20;
 
-/** @throws StackError `rejected` if no command can run there, so that discovery goes on without it */
+/**
+ * Returns the pod and the container in which to run a command for the container `id`.
+ * @throws StackError `rejected` if no command can run there, so that discovery goes on without it
+ */
 export async function requireExecTarget(namespace: Namespace, id: string): Promise<ExecTarget> {
   const instance = requireInstance(namespace, id);
   const { pod, spec, name } = instance;
@@ -73,9 +76,13 @@ function quoteOnOneLine(value: string): string {
   return `'${escaped}'`;
 }
 
-/** Begins a command that loads variables with `script`. The caller appends `$0`, and then the program to run. */
+/**
+ * Returns the start of a command line: a shell that loads variables with `script`, and then runs a program. The caller
+ * appends the shell's `$0`, and then the program with its arguments.
+ */
 const withVariables = (script: string): readonly string[] => ['sh', '-c', `newline='\n'; ${script}; exec "$@"`];
 
+/** Starts a program, and returns a stream of its stdin and stdout. The first line of stdin, sent here, sets its variables. */
 export async function execInContainer(
   namespace: Namespace,
   id: string,
@@ -94,7 +101,10 @@ export async function execInContainer(
 const storeLineScript = `trap '' PIPE; umask 077; IFS= read -r line; printf '%s\\n' "$line" >"$0" || exit; echo stored
 n=0; while [ -e "$0" ] && [ $((n += 1)) -le 20 ]; do sleep 1; done; rm -f "$0"`;
 
-/** Resolves as soon as the file is written. The script stays in the foreground, or PID 1 would inherit it. */
+/**
+ * Writes the variables to a file in the container. Resolves with true as soon as the file is written, and with false if
+ * that fails. The script stays in the foreground, because PID 1 would inherit a background process.
+ */
 function storeVariables(namespace: Namespace, target: ExecTarget, file: string, env: Labels): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const request = { ...target, argv: ['sh', '-c', storeLineScript, file] };
@@ -146,8 +156,8 @@ export async function runInTerminal(
   const sendInput = (data: Buffer | string): void => void stream.write(data);
   const abort = (): void => ended.resolve(0);
 
-  // A connection to a lost node is never closed, and Ctrl+C would go to it.
-  const onChange = (): void => {
+  // The connection to a lost node never closes, and Ctrl+C is only sent into it, so the user could not leave the terminal.
+  const endIfNodeIsLost = (): void => {
     const node = namespace.pods.items.get(target.pod)?.spec.nodeName ?? '';
     if (namespace.isNodeUnreachable(node)) ended.reject(new StackError('unreachable', 'its node does not answer'));
   };
@@ -156,7 +166,7 @@ export async function runInTerminal(
     .on('data', (data) => stdout.write(data))
     .on('error', ended.reject)
     .on('end', () => ended.resolve(exitCode));
-  namespace.notifications.on('change', onChange).on('lost', ended.reject);
+  namespace.notifications.on('change', endIfNodeIsLost).on('lost', ended.reject);
   signal.addEventListener('abort', abort);
   if (signal.aborted) abort();
   stdout.on('resize', sendSize);
@@ -169,7 +179,7 @@ export async function runInTerminal(
     if (!input.destroyed) input.setRawMode(false).destroy();
     stdout.off('resize', sendSize);
     signal.removeEventListener('abort', abort);
-    namespace.notifications.off('change', onChange).off('lost', ended.reject);
+    namespace.notifications.off('change', endIfNodeIsLost).off('lost', ended.reject);
     stream.destroy();
   }
 }

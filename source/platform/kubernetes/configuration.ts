@@ -6,6 +6,7 @@ import { sourceOf } from './storage.ts';
 export function describePodConfiguration(pod: Pod, spec: PodContainer): ContainerConfiguration {
   const { volumes = [], initContainers = [] } = pod.spec;
   const ownIndex = initContainers.findIndex(({ name }) => name === spec.name);
+  // A container waits for the init containers. A sidecar, which is one of them, waits only for those before it.
   const earlier = ownIndex < 0 ? initContainers : initContainers.slice(0, ownIndex);
   return {
     variables: listVariables(spec),

@@ -20,11 +20,12 @@ import { podProblems } from './status/problems.ts';
 
 type Options = Parameters<Deployer['deploy']>[0];
 
+/** The outcome of loading the images into the cluster. */
 type ImageSupply = {
   /** What to do if a pod lacks its image. */
   readonly hint: string;
-  /** The containers that lacked their image before it was loaded. They say so until the kubelet tries again. */
-  readonly excused: readonly string[];
+  /** The IDs of the containers that lacked their image before it was loaded. Until the kubelet retries, that is no failure. */
+  readonly awaitingRetry: readonly string[];
 };
 
 type Manifest = KubernetesObject & { readonly apiVersion: string; readonly kind: string };
@@ -33,6 +34,7 @@ type Manifest = KubernetesObject & { readonly apiVersion: string; readonly kind:
 const rolesFile = 'rbac.yaml';
 /** Names an object that has no manifest, so that it can be fetched or deleted like the others. */
 const stub = (kind: string, name: string): Manifest => ({ apiVersion: 'v1', kind, metadata: { name, uid: '' } });
+/** Holds the stack's passwords, which are generated at the first deployment. */
 const secret = stub('Secret', 'paws');
 const startTimeoutMs = 300_000;
 const supplyHint =
@@ -73,7 +75,7 @@ const secretKeysIn = (manifests: readonly Manifest[]): readonly string[] =>
 const lacksImage = ({ status }: Instance): boolean =>
   /^(ErrImageNeverPull|ImagePullBackOff|InvalidImageName)$/.test(status?.state?.waiting?.reason ?? '');
 
-/** Loads the images that are never pulled into kind or minikube. A failure is not fatal: the user may have loaded them. */
+/** Loads into kind or minikube the images that no registry provides. A failure is not fatal: the user may have loaded them. */
 async function supplyImages(
   namespace: Namespace,
   manifests: readonly Manifest[],
@@ -84,7 +86,8 @@ async function supplyImages(
   const loader = findImageLoader(api.target);
   const used = [...findObjectsWith<Image>('imagePullPolicy', manifests), toolsImage(env)];
   const images = new Set(used.filter(({ imagePullPolicy }) => imagePullPolicy === 'Never').map(({ image }) => image));
-  if (loader === null || withBuiltImages === undefined || images.size === 0) return { hint: supplyHint, excused: [] };
+  if (loader === null || withBuiltImages === undefined || images.size === 0)
+    return { hint: supplyHint, awaitingRetry: [] };
 
   try {
     await loadImages(loader, [...images], { env, progress, signal, withBuiltImages });
@@ -93,10 +96,10 @@ async function supplyImages(
     const failure = `cannot load the images: ${error.message}`;
     progress.note(failure);
     progress.done('failed; going on with the images that the cluster has');
-    return { hint: `${failure}\nfix that, or ${supplyHint}`, excused: [] };
+    return { hint: `${failure}\nfix that, or ${supplyHint}`, awaitingRetry: [] };
   }
   const waiting = namespace.instances().filter(lacksImage);
-  return { hint: `${loader.program} did not load it; ${supplyHint}`, excused: waiting.map(({ id }) => id) };
+  return { hint: `${loader.program} did not load it; ${supplyHint}`, awaitingRetry: waiting.map(({ id }) => id) };
 }
 
 const pathOf = (api: Api, { apiVersion, kind, metadata }: Manifest): string =>
@@ -108,6 +111,7 @@ const fetchObject = (api: Api, manifest: Manifest) =>
 /** Lists the objects that the stack would take over if they existed: its volume claims, and Patroni's Endpoints. */
 function listAdoptedObjects(manifests: readonly Manifest[]): readonly Manifest[] {
   const statefulSets = manifests.filter(({ kind }) => kind === 'StatefulSet');
+  // A StatefulSet names its claims `data-NAME-ORDINAL`, and those of the included stack have three pods.
   const claims = statefulSets.flatMap(({ metadata }) =>
     [0, 1, 2].map((ordinal) => stub('PersistentVolumeClaim', `data-${metadata.name}-${ordinal}`)),
   );
@@ -168,14 +172,14 @@ export async function deployStack(namespace: Namespace, options: Options): Promi
 async function waitUntilStarted(
   namespace: Namespace,
   workloadCount: number,
-  { hint, excused }: ImageSupply,
+  { hint, awaitingRetry }: ImageSupply,
   { signal, progress }: DeployOptions,
 ): Promise<void> {
   let problem = '';
 
   const haveStarted = (): boolean => {
     const shipped = namespace.instances().filter(({ pod }) => isShipped(pod));
-    const stuck = shipped.find((instance) => lacksImage(instance) && !excused.includes(instance.id));
+    const stuck = shipped.find((instance) => lacksImage(instance) && !awaitingRetry.includes(instance.id));
     if (stuck !== undefined) {
       const message = `node ${stuck.pod.spec.nodeName} cannot get the image ${stuck.spec.image}; ${hint}; then run up again`;
       throw new StackError('precondition.missing-image', message);
@@ -231,7 +235,7 @@ export async function removeStack(
   let count = await removeShipped(manifests.filter(isWorkload));
   await removeLabelled('pods', helperLabel);
 
-  // Patroni needs its role and its Endpoints to shut down cleanly.
+  // Wait for the pods before removing the other objects, because Patroni needs its role and its Endpoints to shut down.
   const areGone = await waitUntil(() => !valuesOf(namespace.pods).some(isShipped), {
     intervalMs: 250,
     timeoutMs: 120_000,

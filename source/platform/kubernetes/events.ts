@@ -24,7 +24,7 @@ function exitChanges(instance: Instance): readonly Change[] {
   return exit.reason === 'OOMKilled' ? [{ type: 'out-of-memory' }, exited] : [exited];
 }
 
-/** Ignores annotations, which Patroni rewrites with every new WAL position. */
+/** Summarises the fields whose change is an event. It omits annotations, which Patroni rewrites with every new WAL position. */
 const fingerprintOf = ({ pod: { metadata, spec, status }, cluster }: Instance): string =>
   JSON.stringify([metadata.labels, metadata.deletionTimestamp, spec.nodeName, status, cluster?.spec]);
 
@@ -53,7 +53,10 @@ function changesBetween(previous: Instance | undefined, current: Instance): read
   return changes.length === 0 ? [{ type: 'updated' }] : changes;
 }
 
-/** The events get the time of their arrival, because the API's own times are in whole seconds, by other clocks. */
+/**
+ * Lists the events that lead from one list of instances to the next. They get the time of their arrival, because the API's
+ * own times are in whole seconds, and come from other clocks.
+ */
 export function eventsBetween(
   before: readonly Instance[],
   after: readonly Instance[],
@@ -80,7 +83,7 @@ export function derivePastEvents(instance: Instance, project: string): readonly 
   return startedAt === null ? exits : [...exits, { ...eventAbout(instance, project, startedAt), type: 'started' }];
 }
 
-/** Normal events mostly repeat what the containers' states show. */
+/** Whether to show a Kubernetes event. Most events of the type Normal only repeat what the containers' states show. */
 export const isNoteworthy = ({ type, reason = '' }: Event): boolean =>
   type === 'Warning' || ['Scheduled', 'Killing', 'Preempted', 'TaintManagerEviction'].includes(reason);
 

@@ -26,7 +26,7 @@ import { Tunnels } from './tunnels.ts';
 import { createUsageSampler } from './usage.ts';
 
 type Connection = { readonly namespace: Namespace; readonly tunnels: Tunnels };
-type SharedConnection = { readonly opening: Promise<Connection>; users: number; idle?: NodeJS.Timeout };
+type SharedConnection = { readonly opening: Promise<Connection>; users: number; closeTimer?: NodeJS.Timeout };
 
 /**
  * All platforms for the same address share one set of watches and tunnels. `users` counts those that are still open.
@@ -58,7 +58,7 @@ export async function connectKubernetes(address: string, env: Env): Promise<Plat
   const { namespace, tunnels } = connection;
   let isReleased = false;
   shared.users++;
-  clearTimeout(shared.idle);
+  clearTimeout(shared.closeTimer);
 
   function release(): void {
     if (isReleased) return;
@@ -67,7 +67,7 @@ export async function connectKubernetes(address: string, env: Env): Promise<Plat
     shared.users--;
     if (shared.users > 0) return;
 
-    shared.idle = setTimeout(() => {
+    shared.closeTimer = setTimeout(() => {
       connections.delete(address);
       tunnels.close();
       namespace.close();
@@ -86,11 +86,12 @@ export async function connectKubernetes(address: string, env: Env): Promise<Plat
 
 function createPlatform(
   { namespace, tunnels }: Connection,
-  couldForward: boolean,
+  canForwardAtStart: boolean,
 ): Omit<Platform, 'address' | 'version' | 'close'> {
   const { api, permissions } = namespace;
   const { namespace: project, context } = api.target;
-  let canForward = couldForward;
+  // Whether the user may forward ports. Each `ping` asks again, because roles can change.
+  let canForward = canForwardAtStart;
 
   const status = (): OrchestratorStatus => readStatus(namespace, canForward);
   const faults: PlatformFaults = {
@@ -98,11 +99,13 @@ function createPlatform(
     open: async () => (await import('./faults/faults.ts')).createPodFaultInjector(namespace),
   };
 
+  /** Returns why an operation on a container is not possible; null if it is. */
   function refusal(id: string, operation: string): string | null {
     const instance = findInstance(namespace, id);
     return operation === 'restart' && instance !== undefined ? explainRestartRefusal(instance) : null;
   }
 
+  /** Summarises the state that has no container events, so that `followEvents` can notice when it changes. */
   const fingerprint = (): string =>
     JSON.stringify([status(), faults.offer(), valuesOf(namespace.services).map(({ spec }) => spec)]);
 
@@ -118,7 +121,7 @@ function createPlatform(
     listStacks: async () => (await import('./stacks.ts')).listStacks(namespace),
     selection: { kubernetes: { context, namespace: project } },
     hasChangingAddresses: true,
-    // Events carry the local time of their arrival.
+    // There is no difference between clocks to correct, because events carry the local time of their arrival.
     skew: async () => ({ ms: 0, halfTripMs: 0 }),
     async ping() {
       await namespace.ping();
@@ -202,6 +205,7 @@ function createContainerAccess(namespace: Namespace): ContainerAccess {
     exec: (id, argv, options) => execInContainer(namespace, id, argv, options),
     terminal: (id, terminalCommand, signal) => runInTerminal(namespace, id, terminalCommand, signal),
     async readFile(id, path) {
+      // A file from a ConfigMap or a Secret is read through the API, which needs no permission to run commands.
       const mountedFiles = await settings.readMountedFiles(requireInstance(namespace, id), path);
       const mounted = mountedFiles.get(path);
       if (mounted !== undefined) return mounted;

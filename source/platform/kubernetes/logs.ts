@@ -1,3 +1,4 @@
+/** Streams a container's log from the API server. A run is the time from one start of the container to its exit. */
 import { Readable } from 'node:stream';
 import type { LogRange, LogStream } from '../platform.ts';
 import { nullIfStatus, type Query } from './client/api.ts';
@@ -56,6 +57,7 @@ function findLine(chunk: Buffer, passes: (time: bigint) => boolean): number {
 const findLineAfter = (chunk: Buffer, last: bigint | null): number =>
   last === null ? chunk.length : findLine(chunk, (time) => time > last);
 
+/** The search starts at -2 to skip the newline that ends the chunk. */
 const timeOfLastLine = (chunk: Buffer): bigint | null => timeOfLine(chunk, chunk.lastIndexOf(newline, -2) + 1);
 
 /**
@@ -143,7 +145,10 @@ async function* readLinesInRange(runs: Runs, { since, until }: LogRange): AsyncG
   }
 }
 
-/** Readable.from would delay its end until the next line arrives, and keep the connection open until then. */
+/**
+ * Wraps the lines in a stream that closes both requests as soon as it is destroyed. Readable.from would wait for the next
+ * line first, and keep the connection open until then.
+ */
 function toStream(source: AsyncGenerator<Buffer>, runs: Runs): Readable {
   return new Readable({
     read() {

@@ -1,4 +1,7 @@
-/** The watched state of one namespace. All platforms of a process share it, so each collection is watched once. */
+/**
+ * The watched state of one namespace. All platforms of a process share it, so each collection is watched once. It also
+ * checks whether a node's kubelet answers, because Kubernetes may still report a lost node as ready.
+ */
 import { EventEmitter } from 'node:events';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { latencyMultiplier, recordRoundTrip } from '../../base/timeout-multiplier.ts';
@@ -33,6 +36,7 @@ import {
 } from './pods.ts';
 import { createSettingsReader, type SettingsReader } from './settings.ts';
 
+/** `change`: some watched state may have changed. `lost`: the API server is unreachable, or the pods cannot be watched. */
 type Notifications = { container: [ContainerEvent]; change: []; lost: [StackError] };
 
 export const cnpgGroup = 'postgresql.cnpg.io/v1';
@@ -106,6 +110,7 @@ export class Namespace {
 
   /** Starts watching Kubernetes events on the first call, because a one-time report does not need them. */
   async events(): Promise<Collection<Event>> {
+    // The pods of a StatefulSet or a Cluster are named after it, so this also matches a pod that is missing.
     const isAboutStack = ({ involvedObject: { name = '' } }: Event): boolean => {
       if (this.pods.items.has(name)) return true;
       const owners = [...this.sets.items.keys(), ...(this.#postgresClusters?.items.keys() ?? [])];
@@ -124,7 +129,7 @@ export class Namespace {
   /** Resolves when every watch is current or has failed. @throws StackError unless the pods are known */
   async settle(): Promise<void> {
     await Promise.all(this.#collections.map((collection) => collection.settle()));
-    await this.#postgresClusters?.settle();
+    await this.#postgresClusters?.settle(); // this watch may have been started by the pods that have just arrived
     if (this.pods.problem !== null) throw podsError(this.pods.problem);
   }
 
@@ -133,11 +138,13 @@ export class Namespace {
     this.api.close();
   }
 
+  /** Reports that the connection to the API server has failed. The watches reconnect, because theirs may be dead too. */
   reportLost(error: StackError): void {
     for (const collection of this.#collections) collection.interrupt(error);
     this.notifications.emit('lost', error);
   }
 
+  /** Checks that the API server answers, and returns its version, such as `Kubernetes 1.31.2`. @throws StackError */
   async ping(): Promise<string> {
     const startedAt = performance.now();
     const { gitVersion } = await this.api
@@ -165,7 +172,7 @@ export class Namespace {
     return this.#silentNodes.has(name) || this.isNodeDown(name);
   }
 
-  /** Finds out whether a failed connection to a pod is the fault of its node, and if so, checks until the node is back. */
+  /** Checks whether a node's kubelet answers, which `isNodeUnreachable` then reports. A silent node is checked until it is back. */
   checkNode(node: string): Promise<void> {
     const running = this.#nodeChecks.get(node) ?? this.#runNodeCheck(node);
     this.#nodeChecks.set(node, running);
@@ -241,6 +248,7 @@ export class Namespace {
     this.notifications.emit('change');
   }
 
+  /** Rebuilds the list of instances from the pods that exist and those that should, and emits the differences as events. */
   #updateInstances(): void {
     const present = [...this.pods.items.values()];
     // CloudNativePG's Cluster objects are watched only once one of its pods has appeared.
@@ -267,7 +275,7 @@ export class Namespace {
     this.#notify();
   }
 
-  /** Announces each event once. A repetition only raises the count of its object. */
+  /** Emits each Kubernetes event once. When an event recurs, Kubernetes updates the same object, which is not emitted again. */
   #announceEvents(): void {
     for (const name of this.#announced) if (!this.#events?.items.has(name)) this.#announced.delete(name);
     for (const [name, event] of this.#events?.items ?? []) {
@@ -294,7 +302,7 @@ function podsError(error: StackError): StackError {
 export const findInstance = (namespace: Namespace, id: string): Instance | undefined =>
   namespace.instances().find((instance) => instance.id === id || instance.name === id);
 
-/** @throws StackError `rejected`, which also counts as "not found" */
+/** Finds a container whose pod exists. @throws StackError `rejected`, with the status 404 that the API server would give */
 export function requireInstance(namespace: Namespace, id: string): Instance {
   const instance = findInstance(namespace, id);
   if (instance !== undefined && stateOf(instance) !== 'missing') return instance;

@@ -1,4 +1,7 @@
-/** Recognizes the pods of known operators and charts. Each entry cites its source; the manual says which were tested. */
+/**
+ * Recognizes the pods of known operators and charts, and decides which pods of a namespace belong to the stack. Each
+ * layout cites its source; the manual says which were tested.
+ */
 
 import { debug } from '../../base/debug.ts';
 import { systemLabel } from '../../base/topology.ts';
@@ -24,6 +27,7 @@ type Layout = {
   clusterOf(labels: Labels): string | undefined | false;
   /** Maps container names to the systems that they run, the main container first. Any others are sidecars. */
   readonly systems: Readonly<Record<string, string>>;
+  /** The name of the operator that manages PostgreSQL's failover, if Patroni does not. */
   readonly manager?: string;
   /** The container's user may log in as `postgres` without a password, on the Unix socket given by PGHOST and PGPORT. */
   readonly hasPeerLogin?: true;
@@ -45,6 +49,7 @@ function loginVariables(prefix: string, secretName: string, userKey: string): Re
 }
 
 const layouts: readonly Layout[] = [
+  // The included stack
   {
     clusterOf: (labels) => labels['app.kubernetes.io/part-of'] === 'paws-top' && (labels['cluster-name'] ?? labels.app),
     systems: { etcd: 'etcd', patroni: 'patroni', redis: 'redis', sentinel: 'sentinel', backend: 'backend' },

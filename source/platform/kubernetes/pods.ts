@@ -67,6 +67,7 @@ export function attachCluster(instance: Instance, clusters: readonly PostgresClu
   return cluster === undefined ? instance : { ...instance, cluster };
 }
 
+/** Stands for a pod that should exist, so that its members are shown as missing while it does not. */
 const placeholder = (name: string, labels: Pod['metadata']['labels'], spec: Pod['spec'], owner: string): Pod => ({
   metadata: {
     name,
@@ -94,7 +95,8 @@ export function listExpectedSetPods({ metadata, spec }: StatefulSet): readonly P
 
 /** Lists the pods that a CloudNativePG cluster should have. */
 export function listExpectedClusterPods(cluster: PostgresCluster): readonly Pod[] {
-  // `instanceNames` follows the volume claims (cloudnative-pg, pkg/reconciler/persistentvolumeclaim/status.go).
+  // A hibernated cluster has no pods, but still lists them, because `instanceNames` follows the volume claims
+  // (cloudnative-pg, pkg/reconciler/persistentvolumeclaim/status.go).
   if (isHibernated(cluster)) return [];
 
   const { metadata, spec, status } = cluster;
@@ -162,6 +164,7 @@ function declaredSystemOf({ pod, spec, name }: Instance): string | undefined {
   return mayBeMember(spec) ? undefined : 'none';
 }
 
+/** What a container was started with: its command line and its environment. */
 export type Launch = Pick<ContainerDetails, 'argv' | 'env' | 'secretValues'>;
 
 export function toContainerDetails(

@@ -7,17 +7,21 @@ import type { Instance, Launch } from './pods.ts';
 
 type Kind = 'secrets' | 'configmaps';
 
-/** The members of a cluster share their Secrets, and start within moments of each other. */
+/** How long a Secret or ConfigMap is cached. The members of a cluster share them, and start within moments of each other. */
 const objectMaxAgeMs = 5_000;
 /** An environment that lacks a value is read again after this long, as the Secret or permission may exist by then. */
 const incompleteMaxAgeMs = 60_000;
 
+/** Whether the path `inner` is `outer`, or lies below it. */
 const isWithin = (inner: string, outer: string): boolean => `${inner}/`.startsWith(outer.replace(/\/?$/, '/'));
 
 /** A container's variables, as far as they have been resolved. */
 type Variables = {
   readonly env: Record<string, string>;
-  /** A reference to one of these must not stay as it is, because `$(NAME)` would be tried as a password. */
+  /**
+   * The variables whose value could not be read. A text that refers to one of them is unknown too. If `$(NAME)` were left
+   * in it, that would be tried as a password.
+   */
   readonly unreadable: Set<string>;
 };
 
@@ -37,7 +41,10 @@ export class SettingsReader {
     this.#api = api;
   }
 
-  /** The result is kept until the container restarts, because a process keeps its environment when a Secret changes. */
+  /**
+   * Returns a container's command line and environment. The result is cached until the container restarts, because a
+   * process keeps its environment when a Secret changes.
+   */
   async readLaunch(instance: Instance): Promise<Launch> {
     const key = `${instance.status?.containerID} ${instance.pod.status?.podIP}`;
     const cached = this.#launches.get(instance.id);
@@ -61,7 +68,7 @@ export class SettingsReader {
     const files = new Map<string, string>();
 
     for (const mount of mounts) {
-      if (mount.subPathExpr !== undefined) continue;
+      if (mount.subPathExpr !== undefined) continue; // its path depends on variables, which are not expanded here
       const isRelevant = mount === mountOf(path) || isWithin(mount.mountPath, path);
       if (!isRelevant) continue;
 
@@ -107,16 +114,19 @@ export class SettingsReader {
     const operatorLogin = await this.#readOperatorLogin(pod, spec.name, env);
 
     // Spilo turns this variable into Patroni's `kubernetes` section (zalando/spilo, configure_spilo.py).
-    const dcs = env.DCS_ENABLE_KUBERNETES_API ? { PATRONI_KUBERNETES_NAMESPACE: this.#api.target.namespace } : {};
+    const dcsVariables = env.DCS_ENABLE_KUBERNETES_API
+      ? { PATRONI_KUBERNETES_NAMESPACE: this.#api.target.namespace }
+      : {};
     const argv = [...(spec.command ?? []), ...(spec.args ?? [])].map((argument) => expand(argument, variables) ?? '');
     return {
       argv,
-      env: { ...dcs, ...operatorLogin, ...env },
+      env: { ...dcsVariables, ...operatorLogin, ...env },
       secretValues: await this.#listSecretValues(spec, env),
       isComplete: isComplete && variables.unreadable.size === 0 && operatorLogin !== null,
     };
   }
 
+  /** Lists the values of the variables that come from Secrets. */
   async #listSecretValues(spec: Instance['spec'], env: Labels): Promise<readonly string[]> {
     const envFrom = spec.envFrom?.filter(({ secretRef }) => secretRef !== undefined) ?? [];
     const imported = await this.#readEnvFrom({ ...spec, envFrom });
@@ -148,6 +158,7 @@ export class SettingsReader {
         ? expand(value, variables)
         : (stored ?? readPodField(pod, this.#api.target.namespace, fieldRef?.fieldPath));
 
+      // A field of the pod that `readPodField` does not know is left out, but does not count as unreadable.
       if (resolved !== undefined) env[name] = resolved;
       else if (isLiteral || reference !== undefined) unreadable.add(name);
     }

@@ -22,10 +22,12 @@ type Destination = { readonly pod: string; readonly port: number; readonly isHtt
 /** PostgreSQL's Unix socket in a container. */
 type SocketDestination = { readonly pod: string; readonly container: string };
 type Listener = { readonly pod: string; readonly opening: Promise<PrivateListener> };
-type Route = Destination & { readonly health: TunnelHealthTracker };
+/** A TCP port of a pod, with the record of the failures of its tunnel. */
+type TrackedPort = Destination & { readonly health: TunnelHealthTracker };
 
 /** How long to wait for the API server's proxy before using a port-forward. A firewall or a partition may block the proxy. */
 const proxyWaitMs = 300;
+/** After the proxy has failed or was slow for a pod, port-forwards are used for this long. */
 const proxyPauseMs = 30_000;
 /** With these HTTP statuses, the API server or a gateway reports its own refusal or failure, and not the pod's. */
 const apiFailureStatuses = [403, 429, 502, 504];
@@ -43,6 +45,7 @@ export class Tunnels {
     this.#namespace = namespace;
   }
 
+  /** Returns the local port that leads to a destination. The first call for it opens the listener. */
   async localPortOf(destination: Destination | SocketDestination): Promise<number> {
     const key = `${destination.pod}:${'port' in destination ? destination.port : destination.container}`;
     const opening = this.#listeners.get(key)?.opening ?? this.#listen(destination);
@@ -69,10 +72,10 @@ export class Tunnels {
   async #listen(destination: Destination | SocketDestination): Promise<PrivateListener> {
     if ('container' in destination) return openPrivateListener((socket) => void this.#serve(socket, destination));
 
-    const listener = await openPrivateListener((socket) => void this.#serve(socket, route));
-    const check = (): Promise<boolean> => this.#checkForward(route);
+    const listener = await openPrivateListener((socket) => void this.#serve(socket, tunnel));
+    const check = (): Promise<boolean> => this.#checkForward(tunnel);
     const health = new TunnelHealthTracker({ port: listener.port, name: 'the port-forward', check });
-    const route: Route = { ...destination, health };
+    const tunnel: TrackedPort = { ...destination, health };
     listener.server.once('close', () => health.close());
     return listener;
   }
@@ -85,7 +88,7 @@ export class Tunnels {
     this.#listeners.delete(key);
   }
 
-  async #serve(socket: Socket, destination: Route | SocketDestination): Promise<void> {
+  async #serve(socket: Socket, destination: TrackedPort | SocketDestination): Promise<void> {
     const closed = new AbortController();
     const { signal } = closed;
     this.#sockets.add(socket);
@@ -96,7 +99,8 @@ export class Tunnels {
     // Reading from the socket is the only way to notice that the client has left.
     const fromClient = socket.pipe(new PassThrough());
 
-    // During a drill, several clients retry 20 times a second, and each port-forward costs the API server a TLS handshake.
+    // Refuse at once if the pod cannot be running. During a drill, several clients retry 20 times a second, and each
+    // port-forward would cost the API server a TLS handshake.
     if (this.#isUnscheduled(destination.pod)) return void socket.destroy();
     if ('container' in destination) return this.#relay(socket, fromClient, destination, signal);
     if (!destination.isHttp) return this.#forward(socket, fromClient, destination, signal);
@@ -107,16 +111,22 @@ export class Tunnels {
    * Sends a plain GET through `pods/proxy`, which reuses a connection and needs only the role paws-top-view. Any other
    * request is forwarded, because the API server would take its Authorization header for its own.
    */
-  async #serveHttp(socket: Socket, fromClient: PassThrough, destination: Route, signal: AbortSignal): Promise<void> {
+  async #serveHttp(
+    socket: Socket,
+    fromClient: PassThrough,
+    destination: TrackedPort,
+    signal: AbortSignal,
+  ): Promise<void> {
     const request = await new Promise<string>((resolve) =>
       socket.once('data', (data) => resolve(data.toString('latin1'))),
     );
     const path = plainGetPattern.exec(request)?.[1];
     const canForward = await this.#namespace.permissions.can(portForwardPermission).catch(fallbackOnStackError(false));
-    const isPaused = canForward && performance.now() < (this.#proxyPausedUntil.get(destination.pod) ?? 0);
+    const isProxyPaused = canForward && performance.now() < (this.#proxyPausedUntil.get(destination.pod) ?? 0);
 
-    if (path !== undefined && !isPaused) {
+    if (path !== undefined && !isProxyPaused) {
       const getting = this.#getThroughProxy(destination, path, signal);
+      // Without the permission to forward ports, there is no other route, so the proxy gets all the time that it needs.
       const response = await (canForward
         ? withTimeout(getting, proxyWaitMs * latencyMultiplier(), () => null)
         : getting);
@@ -133,7 +143,7 @@ export class Tunnels {
   }
 
   /** Checks the pod's node or the API server, so that their failure is reported before the member is blamed. */
-  async #diagnose(pod: string): Promise<void> {
+  async #checkNodeOrApi(pod: string): Promise<void> {
     const node = this.#namespace.pods.items.get(pod)?.spec.nodeName;
     if (node === undefined) await this.#namespace.ping().catch(fallbackOnStackError(''));
     else await this.#namespace.checkNode(node);
@@ -147,43 +157,49 @@ export class Tunnels {
     );
   }
 
-  /** A kubelet answers 500 for a pod whose sandbox is gone or not there yet, which is no failure of the platform. */
+  /**
+   * Whether a pod runs and is not being deleted. Only then is a failed connection blamed on the platform, because a
+   * kubelet also answers 500 for a pod whose sandbox is gone or not there yet.
+   */
   #isRunning(name: string): boolean {
     const instances = this.#namespace.instances().filter(({ pod }) => pod.metadata.name === name);
     return instances.some((instance) => stateOf(instance) === 'running' && !instance.pod.metadata.deletionTimestamp);
   }
 
   /** Notes an error in the tunnel's health, unless it is about the pod itself. Returns whether it was noted. */
-  async #noteFailedOpen({ pod, health }: Route, error: StackError): Promise<boolean> {
+  async #noteFailedOpen({ pod, health }: TrackedPort, error: StackError): Promise<boolean> {
     const status = statusCodeOf(error) ?? 0;
-    if (status === 400 || status === 404) return false;
+    const isAboutPod = status === 400 || status === 404;
+    if (isAboutPod) return false;
     if (!isApiFailure(error)) {
-      await this.#diagnose(pod);
+      await this.#checkNodeOrApi(pod);
       if (!this.#isRunning(pod)) return false;
     }
     health.failToOpen(error);
     return true;
   }
 
-  async #checkForward(route: Route): Promise<boolean> {
+  /** Tests a failing tunnel with a port-forward that has no client. Returns false if the platform still fails. */
+  async #checkForward(tunnel: TrackedPort): Promise<boolean> {
     try {
-      const stream = await openPortForward(this.#namespace.api, route, async () => {});
+      const stream = await openPortForward(this.#namespace.api, tunnel, async () => {});
       stream.destroy();
       return true;
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
-      return !(await this.#noteFailedOpen(route, error));
+      return !(await this.#noteFailedOpen(tunnel, error));
     }
   }
 
-  async #forward(socket: Socket, fromClient: PassThrough, route: Route, signal: AbortSignal): Promise<void> {
-    const { pod, port, health } = route;
+  /** Connects a client to the pod through a new port-forward. */
+  async #forward(socket: Socket, fromClient: PassThrough, tunnel: TrackedPort, signal: AbortSignal): Promise<void> {
+    const { pod, port, health } = tunnel;
     const onBroken = async (): Promise<void> => {
-      await this.#diagnose(pod);
+      await this.#checkNodeOrApi(pod);
       if (this.#isRunning(pod)) health.breakOff();
     };
 
-    const slowOpenTimer = setTimeout(() => void this.#diagnose(pod), slowOpenMs * latencyMultiplier());
+    const slowOpenTimer = setTimeout(() => void this.#checkNodeOrApi(pod), slowOpenMs * latencyMultiplier());
     health.beginWait(socket);
     try {
       const stream = await openPortForward(this.#namespace.api, { pod, port, signal }, onBroken);
@@ -192,7 +208,7 @@ export class Tunnels {
       if (!(error instanceof StackError)) throw error;
       if (signal.aborted) return;
 
-      await this.#noteFailedOpen(route, error);
+      await this.#noteFailedOpen(tunnel, error);
       if (apiFailureStatuses.includes(statusCodeOf(error) ?? 0))
         this.#namespace.reportLost(new StackError('no-engine.kubernetes', `cannot forward a port: ${error.message}`));
       // If the API server or the node is failing, leave the socket open, so that the client does not retry at once.
@@ -216,7 +232,7 @@ export class Tunnels {
   /** Returns the pod's response, which is empty if the pod is down; null if the API server could not find out. */
   async #getThroughProxy({ pod, port }: Destination, path: string, signal: AbortSignal): Promise<Buffer | null> {
     const call = { path: this.#namespace.api.pathOf(`pods/${pod}:${port}/proxy${path}`), signal };
-    const slowOpenTimer = setTimeout(() => void this.#diagnose(pod), slowOpenMs * latencyMultiplier());
+    const slowOpenTimer = setTimeout(() => void this.#checkNodeOrApi(pod), slowOpenMs * latencyMultiplier());
     try {
       // The second argument accepts error responses too, if their status may be the pod's own.
       const response = await this.#namespace.api.open(
@@ -225,6 +241,7 @@ export class Tunnels {
       );
       const body = await readBody(response, call);
       const head = `HTTP/1.0 ${response.statusCode} \r\nContent-Length: ${body.length}\r\n\r\n`;
+      // A Status object is the API server's own report that it could not get an answer from the pod.
       const isFromApiServer = /^\{\s*"kind":\s*"Status"/.test(body.toString('latin1', 0, 40));
       if (!isFromApiServer) return Buffer.concat([Buffer.from(head), body]);
 
@@ -232,7 +249,7 @@ export class Tunnels {
         response.statusCode === 404 || body.toString().includes(`:${port}: connect: connection refused`);
       if (isPodDown) return Buffer.alloc(0);
 
-      void this.#diagnose(pod);
+      void this.#checkNodeOrApi(pod);
       return null;
     } catch (error) {
       return fallbackOnStackError(null)(error);

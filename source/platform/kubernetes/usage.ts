@@ -35,6 +35,7 @@ export function createUsageSampler(namespace: Namespace): UsageSampler {
     async sample(containers) {
       const apiCheck = requireMetricsApi();
       apiCheck.catch(() => {}); // reported for each container
+      // One request covers all containers of a pod.
       const metricsByPod = new Map<string, Promise<PodMetrics | null>>();
 
       async function sampleOne(id: string): Promise<ResourceUsageSample> {

@@ -21,6 +21,7 @@ import { addressOf, type Env, invalidKubeconfigError, type Target, targetAt, tex
 import { createAgent, findProxy, trustOptions } from './transport.ts';
 
 export type Query = Readonly<Record<string, string | number | boolean | readonly string[]>>;
+/** One request to the API server. */
 export type Call = {
   readonly path: string;
   readonly method?: 'POST' | 'PATCH' | 'DELETE';
@@ -63,7 +64,7 @@ export const nullIfStatus =
 export const isConnectionError = (error: unknown): boolean =>
   error instanceof StackError && ['no-engine', 'not-permitted', 'usage'].includes(error.kind);
 
-/** Kept by address, so that a plugin that used the terminal at startup is not run again. */
+/** Credentials by the target's address. All clients share them, so that a plugin which asked the user at startup is not run again. */
 const credentialCache = new Map<string, CacheEntry>();
 /** `endedAt` is when the loading succeeded or failed, in epoch ms; 0 until then. */
 type CacheEntry = { readonly loading: Promise<Credentials>; endedAt: number };
@@ -77,6 +78,7 @@ function cacheCredentials(address: string, loading: Promise<Credentials>): Promi
   return entry.loading;
 }
 
+/** Loads the credentials into the cache while a credential plugin may still use the terminal. */
 export async function logInInteractively(target: Target, env: Env): Promise<void> {
   await cacheCredentials(addressOf(target), loadCredentials(target, env, true));
 }
@@ -88,15 +90,15 @@ export async function createApi(target: Target, env: Env, onLost: LostListener =
   const agent = await createAgent(server, proxy);
   const trust = trustOptions(await readPem(cluster, 'certificate-authority'), env);
 
-  const name = textIn(cluster, 'tls-server-name') ?? server.hostname.replace(/^\[|\]$/g, '');
+  const serverName = textIn(cluster, 'tls-server-name') ?? server.hostname.replace(/^\[|\]$/g, '');
   const verification = {
     rejectUnauthorized: cluster.values['insecure-skip-tls-verify'] !== true,
-    servername: isIP(name) === 0 ? name : '',
+    servername: isIP(serverName) === 0 ? serverName : '',
   };
   // An IP address cannot be a `servername`, and behind a proxy Node.js would check for "localhost" in its place. The
   // check is set on the agent, because a request with its own check does not reuse connections.
   Object.assign((agent as HttpsAgent).options, {
-    checkServerIdentity: (_: string, peer: PeerCertificate) => checkServerIdentity(name, peer),
+    checkServerIdentity: (_: string, peer: PeerCertificate) => checkServerIdentity(serverName, peer),
   });
 
   debug?.writeIfNew('platform', describeTarget(target, proxy));
@@ -109,7 +111,7 @@ export class Api {
   readonly #env: Env;
   readonly #transport: Transport;
   readonly #onLost: LostListener;
-  readonly #contexts = new WeakMap<Credentials, SecureContext>();
+  readonly #secureContexts = new WeakMap<Credentials, SecureContext>();
 
   constructor(target: Target, env: Env, transport: Transport, onLost: LostListener) {
     this.target = target;
@@ -162,7 +164,10 @@ export class Api {
     throw new StackError('garbage.not-json', `${this.target.server.host} did not answer like a Kubernetes API server`);
   }
 
-  /** Runs one attempt, and a second one if the credentials were rejected and new ones exist. */
+  /**
+   * Calls `attempt` with the request options that carry the credentials. If the server rejects those, and renewing them
+   * gives new ones, it calls `attempt` once more. It also reports connection errors to `onLost`.
+   */
   async authenticated<T>(call: Call, attempt: (options: RequestOptions) => Promise<T>): Promise<T> {
     // The value is wrapped, so that null can only mean "401 Unauthorized".
     const sendWith = (credentials: Credentials): Promise<{ value: T } | null> => {
@@ -216,8 +221,9 @@ export class Api {
   #optionsWith(credentials: Credentials): RequestOptions & { secureContext: SecureContext } {
     const { agent, trust, verification } = this.#transport;
     const { cert, key, headers } = credentials;
-    const secureContext = this.#contexts.get(credentials) ?? toSecureContext({ ...trust, cert, key }, this.target);
-    this.#contexts.set(credentials, secureContext);
+    const secureContext =
+      this.#secureContexts.get(credentials) ?? toSecureContext({ ...trust, cert, key }, this.target);
+    this.#secureContexts.set(credentials, secureContext);
     // The agent pools connections by `cert`, so a renewed certificate gets new ones.
     return { agent, secureContext, cert, ...verification, headers: { ...headers, 'user-agent': 'paws-top' } };
   }
@@ -236,6 +242,7 @@ export class Api {
       const outgoing = request(this.urlOf(call), requestOptions);
       let isPending = true;
 
+      // Runs only the first outcome. A later one could otherwise send the request again.
       const settle = (outcome: () => void): void => {
         stopTimeout();
         signal?.removeEventListener('abort', cancel);
@@ -296,7 +303,7 @@ async function repeatWhileBusy<T>(call: Call, attempt: () => Promise<T>): Promis
   }
 }
 
-/** Returns a function that stops the timer, and tells whether it was still running. */
+/** Calls `onTimeout` when the call's time is up. Returns a function that stops the timer, and tells whether it was still running. */
 export function startApiTimeout(
   { timeoutMs = defaultTimeoutMs, path }: Call,
   onTimeout: (error: StackError) => void,

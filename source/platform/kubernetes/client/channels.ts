@@ -89,6 +89,7 @@ export async function openPortForward(
     done();
   });
 
+  // Channel 0 carries the port's data, and channel 1 an error, such as a refused connection.
   const startedChannels = new Set<number>();
   let hasReportedError = false;
   socket.on('message', (message: Buffer) => {
@@ -99,14 +100,14 @@ export async function openPortForward(
     startedChannels.add(channel);
     if (data.length === 0) return;
 
-    // Channel 1 reports errors, such as a refused connection.
     if (channel !== 0) {
       hasReportedError = true;
       socket.close();
     } else if (!stream.push(data)) socket.pause();
   });
   socket.once('close', async (code) => {
-    if (code === abnormalClosure && !hasReportedError && !stream.destroyed && !stream.writableEnded) await onBroken();
+    const wasClosedByUs = hasReportedError || stream.destroyed || stream.writableEnded;
+    if (code === abnormalClosure && !wasClosedByUs) await onBroken();
     stream.push(null);
   });
   return stream;

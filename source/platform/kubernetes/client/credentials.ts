@@ -21,7 +21,7 @@ export type Credentials = {
   readonly renewAt: number;
 };
 
-/** The kubelet replaces a service account's token file long before the token expires. */
+/** How often credentials from files are read again. The kubelet replaces a service account's token long before it expires. */
 const rereadAfterMs = 60_000;
 const pluginTimeoutMs = 30_000;
 /** A login in a browser takes time. */
@@ -60,6 +60,7 @@ export async function loadCredentials(target: Target, env: Env, isInteractive: b
   const username = textIn(effectiveUser, 'username');
   const cert = await readPem(effectiveUser, 'client-certificate');
 
+  // The `exec` plugin runs only if the kubeconfig gives no credentials itself.
   const hasOwnCredentials = configuredToken !== undefined || username !== undefined || cert !== undefined;
   const usesPlugin = !hasOwnCredentials && isRecord(effectiveUser.values.exec);
   const fromPlugin = usesPlugin ? await runPlugin(target, env, isInteractive) : { values: {} };
@@ -122,6 +123,7 @@ function impersonationHeaders(user: KubeconfigEntry): Credentials['headers'] {
     group: user.values['as-groups'],
   };
   for (const [key, values] of extras) {
+    // A header's name cannot contain parentheses, which encodeURIComponent leaves as they are.
     const escapedKey = encodeURIComponent(key).replace(/[()]/g, escapeByte);
     fields[`extra-${escapedKey}`] = values;
   }
@@ -191,6 +193,7 @@ async function runPlugin(target: Target, env: Env, isInteractive: boolean): Prom
     const readStdout = keepLastOutput([child.stdout], maxPluginOutputLength);
     const readStderr = keepLastOutput([child.stderr], maxPluginOutputLength);
 
+    // After the plugin has exited, wait for the rest of its output: until its pipes close, or for `outputGraceMs`.
     const closed = new AbortController();
     child.once('close', () => closed.abort());
     await once(child, 'exit', { signal });

@@ -14,28 +14,30 @@ import { parseYamlMapping } from '../../../config/yaml.ts';
 import { type Env, type KubeconfigEntry, maxKubeconfigBytes, textIn } from './kubeconfig.ts';
 import { createAgent, findProxy, trustOptions } from './transport.ts';
 
-type Renewal = {
+/** What is needed to ask the provider for a new token. */
+type TokenRequest = {
   readonly user: KubeconfigEntry;
   /** The provider's `config` section. */
   readonly settings: Pick<KubeconfigEntry, 'values'>;
   readonly ca: string | undefined;
   readonly env: Env;
 };
-type Answer = Pick<KubeconfigEntry, 'values'> & { readonly status: number };
+/** The provider's HTTP status, and its JSON body in the form that `textIn` reads. */
+type ProviderResponse = Pick<KubeconfigEntry, 'values'> & { readonly status: number };
 
 const timeoutMs = 10_000;
 
 /**
- * Returns a new ID token. A provider may invalidate the refresh token that it has just accepted, so the new one is saved
- * in the kubeconfig, and nothing is requested unless that is possible. No message quotes a token.
+ * Returns a new ID token. A provider may invalidate the refresh token that it has just accepted, so the new refresh token
+ * must be saved in the kubeconfig. Nothing is requested unless that file can be written. No error message quotes a token.
  */
-export async function renewOidcToken(renewal: Renewal): Promise<string> {
-  const { file, name } = renewal.user;
+export async function renewOidcToken(tokenRequest: TokenRequest): Promise<string> {
+  const { file, name } = tokenRequest.user;
   await access(file, constants.W_OK);
   // kubectl takes the same lock (client-go, tools/clientcmd/loader.go, lockFile).
   const lockPath = `${file}.lock`;
-  const target = await realpath(file);
-  const temporaryPath = `${target}.paws-top`;
+  const realFile = await realpath(file);
+  const temporaryPath = `${realFile}.paws-top`;
   const lock = await open(lockPath, 'wx');
   await lock.close();
 
@@ -51,14 +53,14 @@ export async function renewOidcToken(renewal: Renewal): Promise<string> {
     const config = isMap(entry) ? entry.getIn(['user', 'auth-provider', 'config']) : null;
     if (document.errors.length > 0 || !isMap(config)) throw new Error(`its settings in ${file} cannot be updated`);
 
-    // Another process may have replaced the refresh token before the lock was taken.
-    const tokens = await requestTokens({ ...renewal, settings: { values: config.toJSON() } });
+    // Use the settings just read, because another process may have replaced the refresh token before the lock was taken.
+    const tokens = await requestTokens({ ...tokenRequest, settings: { values: config.toJSON() } });
     const idToken = textIn(tokens, 'id_token');
     const refreshToken = textIn(tokens, 'refresh_token');
     if (idToken !== undefined) config.set('id-token', idToken);
     if (refreshToken !== undefined) config.set('refresh-token', refreshToken);
     await writeFile(temporaryPath, document.toString({ lineWidth: 0 }), { mode: 0o600, flush: true });
-    await rename(temporaryPath, target);
+    await rename(temporaryPath, realFile);
     if (idToken === undefined) throw new Error('the provider sent no ID token');
     return idToken;
   } finally {
@@ -67,10 +69,10 @@ export async function renewOidcToken(renewal: Renewal): Promise<string> {
   }
 }
 
-async function requestTokens(renewal: Renewal): Promise<Answer> {
-  const setting = (name: string): string => textIn(renewal.settings, name) ?? '';
+async function requestTokens(tokenRequest: TokenRequest): Promise<ProviderResponse> {
+  const setting = (name: string): string => textIn(tokenRequest.settings, name) ?? '';
   const issuer = setting('idp-issuer-url').replace(/\/$/, '');
-  const metadata = await send(renewal, `${issuer}/.well-known/openid-configuration`);
+  const metadata = await send(tokenRequest, `${issuer}/.well-known/openid-configuration`);
   const endpoint = textIn(metadata, 'token_endpoint');
   if (endpoint === undefined) throw new Error(`the provider names no token endpoint (HTTP ${metadata.status})`);
 
@@ -78,8 +80,8 @@ async function requestTokens(renewal: Renewal): Promise<Answer> {
   const client = { client_id: setting('client-id'), client_secret: setting('client-secret') };
   const grant = { grant_type: 'refresh_token', refresh_token: setting('refresh-token') };
   const login = Object.values(client).map(encodeURIComponent).join(':');
-  const first = await send(renewal, endpoint, grant, login);
-  const answer = first.status === 200 ? first : await send(renewal, endpoint, { ...grant, ...client });
+  const first = await send(tokenRequest, endpoint, grant, login);
+  const answer = first.status === 200 ? first : await send(tokenRequest, endpoint, { ...grant, ...client });
   if (answer.status === 200) return answer;
 
   const errorCode = /^\w{1,40}$/.exec(textIn(answer, 'error') ?? '')?.[0];
@@ -88,11 +90,11 @@ async function requestTokens(renewal: Renewal): Promise<Answer> {
 }
 
 async function send(
-  { ca, env }: Renewal,
+  { ca, env }: TokenRequest,
   address: string,
   form?: Record<string, string>,
   login?: string,
-): Promise<Answer> {
+): Promise<ProviderResponse> {
   const url = URL.parse(address);
   if (url?.protocol !== 'https:') throw new Error("the provider's address is not an https URL");
 

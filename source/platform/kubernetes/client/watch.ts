@@ -1,4 +1,8 @@
-/** Keeps a copy of a collection with one list and a watch (kubernetes.io, "Efficient detection of changes"). */
+/**
+ * Keeps a local copy of a collection, such as the pods of a namespace. It lists the collection once, and then applies the
+ * events of one watch request after another (kubernetes.io, "Efficient detection of changes"). A connection can die
+ * unnoticed, so much of this file decides whether the copy is still current, and sets `problem` if it may not be.
+ */
 
 import type { IncomingMessage } from 'node:http';
 import { ignoreError } from '../../../base/debug.ts';
@@ -14,7 +18,7 @@ export type Collection<T> = {
   readonly items: ReadonlyMap<string, T>;
   /** Why the copy is not current; null if it is. */
   readonly problem: StackError | null;
-  /** Retries early if there is a problem, and resolves when that attempt or the first one has ended. */
+  /** Resolves once the copy is current, or `problem` says why it is not. If there is a problem, it first retries at once. */
   settle(): Promise<void>;
   /** Drops the connection, which may be dead without having been closed, and resumes. */
   interrupt(reason: StackError): void;
@@ -39,14 +43,15 @@ const pageSize = 250;
  * ending proves that a quiet watch was alive. After a broken watch, a short timeout gives this proof sooner.
  */
 const watchSeconds = { normal: 20, afterFailure: 1 };
+/** A watch counts as silent if nothing arrives for its timeout plus this time. */
 const endGraceMs = 5_000;
 const minRetryMs = 250;
 const maxRetryMs = { unavailable: 2_000, refused: 60_000 };
 /** The resource version is too old to resume from. */
 const httpGone = 410;
-/** Also the answer to a resource version that is too new, as after a restore of etcd. */
+/** The server also gives this status if the resource version is too new, as after a restore of etcd. */
 const httpGatewayTimeout = 504;
-/** `settle` accepts a refusal for this long, because a role may deny a collection for good. */
+/** After a refusal, `settle` does not retry for this long, because a role may deny a collection permanently. */
 const refusalValidMs = 5_000;
 
 /** The role denies the collection, or the cluster does not have it. */
@@ -76,9 +81,11 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #attempt = Promise.withResolvers<void>();
   /** The early retry that callers of `settle` are waiting for. */
   #retry: Promise<void> | null = null;
+  /** Aborted by `interrupt`, to end the current attempt. */
   #connection = new AbortController();
   /** Aborted by `settle`, to shorten the wait before the next attempt. */
   #backoff = new AbortController();
+  /** When the last failure was reported, in epoch ms. */
   #failedAt = 0;
   /** The last attempt failed because its version was too old. Only a second such failure in a row is reported. */
   #hasJustExpired = false;
@@ -86,8 +93,9 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #brokenCount = 0;
   /** A watch stayed silent past its timeout. The next may too, so `problem` stays set until a watch delivers data or ends. */
   #hasBeenSilent = false;
-  /** The server has not ended the last watch, which may therefore have been silent for a while. */
+  /** The last watch was not ended by the server, so it may have been dead for a while. The next one gets the short timeout. */
   #wasCutShort = false;
+  /** Whether a watch's response is being read now. */
   #isOpen = false;
   #isFirstAttempt = true;
 
@@ -134,17 +142,19 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
       this.#connection = new AbortController();
       const attemptSignal = AbortSignal.any([this.#signal, this.#connection.signal]);
       const startedAt = performance.now();
-      const error = await this.#follow(attemptSignal).catch(toWatchError);
+      // `error` is undefined if the watch opened, and then ended or broke off.
+      const error = await this.#watchOnce(attemptSignal).catch(toWatchError);
 
       this.#backoff = new AbortController();
       if (error === undefined && this.#brokenCount > 1) {
-        // The next watch may open and break off as well, so only a list can bring the changes.
+        // Watches keep breaking off before they deliver anything, so fetch the changes with a new list.
         retryMs = maxRetryMs.unavailable;
         this.#version = null;
       } else if (error === undefined) {
         retryMs = minRetryMs;
         this.#hasJustExpired = false;
       } else if (attemptSignal.aborted) {
+        // The collection was closed, or `interrupt` ended the attempt and has set `problem` itself.
         retryMs = minRetryMs;
       } else if (statusCodeOf(error) === httpGone && !this.#hasJustExpired) {
         // Versions expire routinely, and a new list resolves that.
@@ -206,7 +216,8 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     }
   }
 
-  async #follow(signal: AbortSignal): Promise<undefined> {
+  /** Makes one attempt: lists the collection if there is no version to resume from, and reads one watch to its end. */
+  async #watchOnce(signal: AbortSignal): Promise<undefined> {
     this.#version ??= await this.#list(signal);
     const timeoutSeconds = this.#wasCutShort ? watchSeconds.afterFailure : watchSeconds.normal;
     const query = {
@@ -217,45 +228,47 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
     };
     const response = await this.#api.open({ path: this.#path, query, signal });
     this.#isOpen = true;
-    this.#wasCutShort = true;
+    this.#wasCutShort = true; // until `#readEvents` sees the server end the watch
     if (!this.#hasBeenSilent) this.#markCurrent();
     await this.#readEvents(response, timeoutSeconds, signal);
   }
 
   async #readEvents(response: IncomingMessage, timeoutSeconds: number, signal: AbortSignal): Promise<void> {
     // A NAT, a proxy or a load balancer may drop a connection without closing it.
-    const silence = setTimeout(
+    const silenceTimer = setTimeout(
       () => {
         this.#hasBeenSilent = true;
         response.destroy();
       },
       timeoutSeconds * 1_000 + endGraceMs,
     ).unref();
-    let rest = '';
+    let partialLine = '';
     const chunks = response.setEncoding('utf8')[Symbol.asyncIterator]();
     try {
       for (;;) {
         // A broken connection ends the watch like its timeout does. The next request tells whether the server is gone.
         const next = await chunks.next().catch(ignoreError('continue a watch', null));
-        if (this.#hasBeenSilent) this.#endSilence(next !== null);
-        if (next === null || next.done) {
-          this.#wasCutShort = next === null;
-          this.#brokenCount = next === null && !signal.aborted ? this.#brokenCount + 1 : 0;
+        const isBroken = next === null;
+        if (this.#hasBeenSilent) this.#endSilence(!isBroken);
+        if (isBroken || next.done) {
+          this.#wasCutShort = isBroken;
+          this.#brokenCount = isBroken && !signal.aborted ? this.#brokenCount + 1 : 0;
           return;
         }
 
-        silence.refresh();
-        const lines = (rest + next.value).split('\n');
-        rest = lines.pop() ?? '';
+        silenceTimer.refresh();
+        const lines = (partialLine + next.value).split('\n');
+        partialLine = lines.pop() ?? '';
         for (const line of lines) if (line !== '') this.#apply(parseEvent(line));
       }
     } finally {
       this.#isOpen = false;
-      clearTimeout(silence);
+      clearTimeout(silenceTimer);
       response.destroy();
     }
   }
 
+  /** After a silent watch, data or a regular end proves that the copy is current again. A broken connection is a failure. */
   #endSilence(hasAnswered: boolean): void {
     if (!hasAnswered) throw new StackError('timeout', `the watch has fallen silent (${this.#path})`);
     this.#markCurrent();
@@ -288,6 +301,7 @@ function toWatchError(error: unknown): StackError {
   return new StackError('internal', reportInternalError("watch the cluster's objects", error));
 }
 
+/** Drops `managedFields`, which paws-top never reads, so that it takes no memory. */
 const withoutManagedFields = <T extends KubernetesObject>(item: T): T => ({
   ...item,
   metadata: { ...item.metadata, managedFields: undefined },

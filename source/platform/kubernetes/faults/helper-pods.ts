@@ -46,9 +46,11 @@ export type HelperOptions = {
   readonly beside: Pod;
   readonly image: Image;
   readonly command: readonly string[];
+  /** Kubernetes ends the pod after this time. */
   readonly seconds: number;
   /** Replaces the default, which meets the Pod Security level `restricted`. */
   readonly securityContext?: object;
+  /** Adds to the pod's spec, or overrides its fields. */
   readonly spec?: object;
 };
 
@@ -59,6 +61,7 @@ export type HelperOptions = {
 const admittedUserOf = ({ spec }: Pod): number =>
   [...spec.containers, spec].map(({ securityContext }) => securityContext?.runAsUser).find(Boolean) ?? nobodyUserId;
 
+/** Builds the manifest of a helper pod. */
 export function helperPod({ name, beside, image, command, seconds, securityContext, spec }: HelperOptions): object {
   const restricted = {
     runAsNonRoot: true,
@@ -111,7 +114,10 @@ export const rethrowAsRefusal =
     throw new StackError('precondition.refused', `${what}, which the cluster refuses: ${error.message}`);
   };
 
-/** `purpose` is a clause such as `a drain needs a helper pod`. @throws StackError `precondition` */
+/**
+ * Checks with a dry run that the cluster would accept a helper pod. `purpose` begins the error message, and is a clause
+ * such as `a drain needs a helper pod`. @throws StackError `precondition`
+ */
 export async function checkHelperPod({ api, permissions }: Namespace, body: object, purpose: string): Promise<void> {
   const missing = await permissions.describeMissing(helperPodPermissions);
   if (missing !== null) throw new StackError('precondition.not-permitted', `${purpose}, but ${missing}`);
@@ -120,7 +126,7 @@ export async function checkHelperPod({ api, permissions }: Namespace, body: obje
     .catch(rethrowAsRefusal(purpose));
 }
 
-/** Reads a pod from the API server, past the watch; null if it does not exist. */
+/** Reads a pod from the API server, and not from the watch's copy; null if it does not exist. */
 export const fetchPod = ({ api }: Namespace, name: string): Promise<Pod | null> =>
   api.json<Pod>({ path: api.pathOf(`pods/${name}`) }).catch(nullIfStatus(404));
 
@@ -142,7 +148,7 @@ export function hasStarted(name: string, status: ContainerStatus | undefined): b
 
 export async function startHelperPod(namespace: Namespace, name: string, body: object): Promise<void> {
   const { api } = namespace;
-  // Helpers that ended after paws-top had died remain as objects.
+  // First remove the helpers of earlier drills. One that ended after paws-top had died is still listed.
   const query = { labelSelector: helperLabel, fieldSelector: 'status.phase!=Running,status.phase!=Pending' };
   const ended = await api.json<{ items: readonly Pod[] }>({ path: api.pathOf('pods'), query });
   await Promise.all(ended.items.map(({ metadata }) => removeHelperPod(namespace, metadata.name)));

@@ -17,6 +17,8 @@ import type { Instance } from '../pods.ts';
 import { createHelperName, fetchPod, hasStarted, rethrowAsRefusal, shellCommand, toolsImage } from './helper-pods.ts';
 import type { PreparedPodFault } from './kinds.ts';
 
+// The ephemeral container is called the timer. It runs `timerScript`, which learns from these two files that rules have
+// been installed, and that they are to be removed before the time is up.
 const installedFile = '/tmp/installed';
 const endFile = '/tmp/undo';
 const secondsNow = '$(date +%s)';
@@ -31,6 +33,7 @@ while [ ! -e ${endFile} ] && [ ${secondsNow} -lt $end ]; do sleep 0.1; done
 [ -e ${installedFile} ] || exit 0
 ${clearNetworkRulesScript}`;
 
+/** Adds an ephemeral container that may change the pod's firewall. */
 function addContainer(
   { api, env }: Namespace,
   pod: Pod,
@@ -58,7 +61,7 @@ function addContainer(
 const statusIn = (pod: Pod | null, name: string) =>
   pod?.status?.ephemeralContainerStatuses?.find((status) => status.name === name);
 
-/** Adds the Services of the peers, because a pod's own rules see a packet before its Service address is translated. */
+/** Adds the addresses of the peers' Services, because a pod's firewall sees a packet before its Service address is translated. */
 function withServiceAddresses(namespace: Namespace, peers: readonly string[]): readonly string[] {
   const pods = valuesOf(namespace.pods).filter((pod) => addressesOf(pod).some((address) => peers.includes(address)));
   const services = valuesOf(namespace.services).filter((service) =>
@@ -67,7 +70,10 @@ function withServiceAddresses(namespace: Namespace, peers: readonly string[]): r
   return [...peers, ...services.flatMap(clusterAddressesOf)];
 }
 
-/** Returns the API's Service address and its own, which is what a pod's rules see if eBPF replaces kube-proxy. */
+/**
+ * Returns the addresses at which a pod reaches the API server: that of its Service, and the server's own. A pod's firewall
+ * sees the latter if eBPF replaces kube-proxy.
+ */
 async function readApiAddresses(namespace: Namespace, pod: string, container: string): Promise<readonly string[]> {
   type Versions = { readonly serverAddressByClientCIDRs?: readonly { readonly serverAddress: string }[] };
   const [{ output }, versions] = await Promise.all([
@@ -131,7 +137,7 @@ export async function preparePartition(
       };
       await pollUntilTrue(isRunning, { intervalMs: 200, timeoutMs: 30_000, what: `${container} runs` });
 
-      // A member may keep its state in the API server, as Patroni does.
+      // A full partition also blocks the API server, because a member may keep its state there, as Patroni does.
       const apiAddresses = fault.from === 'all' ? await readApiAddresses(namespace, podName, container) : [];
       const addresses = [...withServiceAddresses(namespace, peers), ...apiAddresses].filter(
         (address) => !addressesOf(pod).includes(address),
@@ -192,6 +198,7 @@ export async function undoPartition(namespace: Namespace, undo: PartitionUndo): 
 type Timer = {
   readonly container: string;
   readonly command: readonly string[];
+  /** It is the second container, which was added because the first one had failed. */
   readonly isSuccessor: boolean;
   readonly isRunning: boolean;
   readonly hasFailed: boolean;
@@ -209,7 +216,9 @@ function findUnfinishedTimer(pod: Pod, firstName: string): Timer | null {
   const container = isSuccessor ? successorName(firstName) : firstName;
   const { running, terminated } = statusIn(pod, container)?.state ?? {};
   if (terminated?.exitCode === 0) return null;
-  if (!isSuccessor && (running ?? terminated) === undefined) return null;
+
+  const hasEverRun = (running ?? terminated) !== undefined;
+  if (!isSuccessor && !hasEverRun) return null;
 
   return {
     container,

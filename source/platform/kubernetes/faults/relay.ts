@@ -83,6 +83,7 @@ for (my $children = 0; ; ) {
 
 /** The relay runs in the member's own image. Patroni's has Python, and most others have Perl. */
 export const relayPrograms = { python3: ['-c', python], perl: ['-e', perl] } as const;
+/** Runs whichever of the two programs the image supports. Its arguments are both programs, and then the relay's own. */
 const launcher = `python=$1 perl=$2; shift 2
 command -v python3 >/dev/null && exec python3 -c "$python" "$@"
 command -v perl >/dev/null && exec perl -e "$perl" "$@"

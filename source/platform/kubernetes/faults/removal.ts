@@ -25,7 +25,7 @@ import type { PreparedPodFault } from './kinds.ts';
 
 type Removal = 'delete' | 'evict';
 
-/** The UID keeps a late request from removing the pod's replacement. */
+/** Builds the request that removes a pod. It names the pod's UID, so that a late request cannot remove its replacement. */
 function removalCall({ api }: Namespace, kind: Removal, pod: Pod, { isDryRun = false } = {}): Call {
   const { name, uid } = pod.metadata;
   const options = { preconditions: { uid }, ...(isDryRun && { dryRun: ['All'] }) };
@@ -66,6 +66,7 @@ async function waitUntilGone({ pods }: Namespace, { metadata: { name, uid }, spe
   );
 }
 
+/** Resolves once the removals are accepted. `at` is when they were requested, and `confirmed` resolves when the pods are gone. */
 async function remove(namespace: Namespace, kind: Removal, pods: readonly Pod[]) {
   const at = Date.now();
   await Promise.all(pods.map((pod) => namespace.api.json(removalCall(namespace, kind, pod))));
@@ -201,20 +202,22 @@ export async function undoDrain(namespace: Namespace, undo: DrainUndo): Promise<
   const { api } = namespace;
   const { helper, node } = undo;
   const { metadata, status } = (await fetchPod(namespace, helper)) ?? {};
-  // A helper that has ended may be days old, and the pods may have moved for other reasons since.
+  // Pods are moved back only if the helper still runs. One that has ended may be days old, and the pods may have moved
+  // for other reasons since.
   const drainedAt = status?.phase === 'Running' ? metadata?.creationTimestamp : undefined;
   const hadHelper = await removeHelperPod(namespace, helper);
 
-  // The helper repelled every pod of the namespace, and the watch has only the members.
+  // Ask the API server, because the helper repelled every pod of the namespace, and the watch has only the members.
   const query = { fieldSelector: 'status.phase=Pending' };
   const { items } = await api.json<{ items: readonly Pod[] }>({ path: api.pathOf('pods'), query });
   const repelled = items.filter(isRepelled);
   const replaceable = repelled.filter(isReplacedOnDeletion);
+  // 404 and 409 mean that the pod is already gone, or has been replaced.
   await Promise.all(
     replaceable.map((pod) => api.json(removalCall(namespace, 'delete', pod)).catch(nullIfStatus(404, 409))),
   );
 
-  // An eviction honours disruption budgets. If one refuses, the pod stays, and the verdict reports the shared node.
+  // An eviction honours disruption budgets. If one refuses (429), the pod stays, and the verdict reports the shared node.
   const displaced = drainedAt === undefined ? [] : findDisplacedPods(valuesOf(namespace.pods), undo, drainedAt);
   for (const pod of displaced) await api.json(removalCall(namespace, 'evict', pod)).catch(nullIfStatus(404, 409, 429));
 
@@ -254,11 +257,15 @@ function replicaSetOf(pod: Pod): string | null {
   return controller?.kind === 'ReplicaSet' ? controller.name : null;
 }
 
+/** Whether the scheduler has found no node for a pod because of another pod's anti-affinity, such as the helper's. */
 const isRepelled = (pod: Pod): boolean =>
   pod.spec.nodeName === undefined &&
   /existing pods anti-affinity/.test(conditionOf(pod, 'PodScheduled')?.message ?? '');
 
-/** A Job counts a deleted pod as a failure (kubernetes.io, "Jobs"), and an unknown controller might too. */
+/**
+ * Whether a pod can be deleted safely, because its controller simply replaces it. A Job counts a deleted pod as a failure
+ * (kubernetes.io, "Jobs"), and an unknown controller might too.
+ */
 function isReplacedOnDeletion(pod: Pod): boolean {
   const kind = controllerOf(pod)?.kind;
   if (kind === undefined) return false;

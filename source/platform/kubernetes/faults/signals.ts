@@ -1,6 +1,9 @@
 /**
  * Freezes or crashes a container with signals. The kubelet restarts a killed container within seconds, before any
  * failover, so a crash keeps the container's top processes stopped and kills them only when it is undone.
+ *
+ * The signals come from shell scripts, which normally run in the member's own container. If that has no shell, or its
+ * server is process 1, they run in a helper pod that sees the processes of the whole node.
  */
 
 import { StackError } from '../../../base/errors.ts';
@@ -57,7 +60,7 @@ scan() {
   for pair in $pairs; do if has "$all" \${pair#*:}; then nested="$nested \${pair%:*}"; fi; done
 }`;
 
-/** $2 is the signal that undoes the fault, $3 the timer's seconds. */
+/** The timer: it sleeps for $3 seconds, and then sends the signal $2, which undoes the fault, to the stopped processes. */
 const timerScript = `: ${timerMark}\n${prelude}\nsleep $3; scan; kill -$2 $stopped`;
 
 /**
@@ -85,7 +88,10 @@ while scan; [ -n "$stopped" ]; do tries=$((tries + 1)); [ $tries -lt 200 ] || ex
 [ -z "$timers" ] || kill -KILL $timers 2>/dev/null
 exit 0`;
 
-/** The container may end at once, so the script reports before it kills. A permitted SIGKILL cannot fail. */
+/**
+ * Kills every process except process 1. The container may end at once, so the script prints `began` before it kills. That
+ * is safe, because it has checked that it may signal each process, and a permitted SIGKILL cannot fail.
+ */
 const killScript = `${prelude}
 scan; [ -n "$all" ] || { echo 'it has no process besides process 1'; exit 1; }
 for pid in $all; do kill -0 $pid 2>/dev/null || [ ! -e /proc/$pid ] || { echo "process $pid belongs to another user"; exit 1; }; done
@@ -101,12 +107,15 @@ cgroup_of $$; own=$cgroup; cgroup_of 1; [ "$cgroup" = "$own" ] || exit 0
 for file in /proc/1/fd/*; do [ ! -S "$file" ] || exit 1; done
 [ -e /proc/1/fd/1 ]`;
 
-/** Undoes the fault when the helper ends, for whatever reason, because its timer ends with it. */
+/** The helper pod's main process. It undoes the fault when the pod ends for any reason, because the timer ends with the pod. */
 const helperScript = `${prelude}
 trap : TERM; sleep $3 & wait $!
 scan; [ -z "$stopped" ] || kill -$2 $stopped`;
 
-/** A helper that sees the processes of the member's node, and may signal them. */
+/**
+ * Builds a helper pod that sees the processes of the member's node, and may signal them. `seconds` is the fault's longest
+ * duration. The helper's script and its pod get more time than that, so that the timer can act first.
+ */
 const buildNodeHelper = (
   { helper, runtimeId, signal, image, imagePullPolicy }: SignalUndo,
   pod: Pod,
@@ -157,21 +166,21 @@ export async function prepareSignals(
   // Any code other than 0 and 1 means that the member's image has no shell, so the helper cannot use that image.
   const needsHelper = exitCode !== 0;
   const isServerFirstProcess = exitCode === 1;
-  const helper = needsHelper ? createHelperName('signal') : '';
+  const helper = needsHelper ? createHelperName('signal') : ''; // the journal stores '' for no helper
   const image = isServerFirstProcess ? imageOf(instance) : toolsImage(namespace.env);
   const runtimeId = runtimeIdOf(instance);
   const undo: SignalUndo = { action: 'signal', ...memberContainer, name, runtimeId, signal, helper, ...image };
-  const body = buildNodeHelper(undo, pod, seconds);
+  const helperManifest = buildNodeHelper(undo, pod, seconds);
 
   const remedy = findLayout(pod)?.howToShareProcesses ?? 'set shareProcessNamespace';
   const why = isServerFirstProcess ? `runs its server as process 1 (${remedy} to change that)` : 'has no shell';
   if (needsHelper)
-    await checkHelperPod(namespace, body, `${name} ${why}, so this fault needs a helper pod with hostPID`);
+    await checkHelperPod(namespace, helperManifest, `${name} ${why}, so this fault needs a helper pod with hostPID`);
 
   return {
     undo,
     async inject() {
-      if (needsHelper) await startHelperPod(namespace, helper, body);
+      if (needsHelper) await startHelperPod(namespace, helper, helperManifest);
       if ((await fetchPodIfSameRun(namespace, undo)) === null)
         throw new StackError(
           'precondition.stack-changed',
@@ -245,7 +254,8 @@ export async function undoSignals(namespace: Namespace, step: SignalUndo): Promi
   const memberContainer = { pod: step.pod, container: step.container };
 
   let wasStopped = false;
-  // Killing the container's last process ends the script too, so a failure counts only if the container lives on.
+  // Returns true once no process is stopped. Killing the container's last process ends the script too, so after a
+  // failure, the next attempt first checks whether the container still runs.
   async function attempt(): Promise<boolean> {
     const pod = await fetchPodIfSameRun(namespace, step);
     if (pod === null) return true;

@@ -1,3 +1,7 @@
+/**
+ * Lists the ways in which Kubernetes sends clients to a leader: Services that are meant for it, and labels that mark it.
+ * A route's `targets` are the members that it leads to now, and `among` are those that it could lead to.
+ */
 import type { LeaderRoute } from '../../orchestrator.ts';
 import {
   addressesOf,

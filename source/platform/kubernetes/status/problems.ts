@@ -67,7 +67,7 @@ export function unwatchedNotes(pod: Pod): readonly OrchestratorProblem[] {
   return [{ code: 'containers.not-watched', level: 'ok', text: `${pod.metadata.name} is not checked: ${why}` }];
 }
 
-/** During the back-off, the kubelet reports the container as waiting or as terminated. */
+/** Whether a container keeps crashing. Between the restarts, the kubelet may report it as waiting or as terminated. */
 function isCrashLooping({ status }: Instance): boolean {
   const { state, lastState, restartCount = 0 } = status ?? {};
   if (state?.waiting !== undefined) return restartCount > 0 && state.waiting.reason === 'CrashLoopBackOff';
@@ -105,7 +105,10 @@ export function containerProblems(instance: Instance, now: number): readonly Orc
   return [degraded('crash-loop', `${name} is in a crash loop (${detail}); see paws-top logs ${name}`)];
 }
 
-/** Counts the pods that will join the covered ones: those that are missing, or not ready and so without a role label. */
+/**
+ * Counts the pods that a budget will cover once they are healthy, besides the `covered` ones of the same cluster: those
+ * that are missing, and those that are not ready and so have no role label yet.
+ */
 function countAbsentPeers(covered: readonly Pod[], pods: readonly Pod[]): number {
   const groups = new Set(covered.map(groupOf));
   const isAbsent = (pod: Pod): boolean =>

@@ -1,3 +1,4 @@
+/** Collects what Kubernetes itself says about the stack: its problems, its routes to the leader, and its nodes and zones. */
 import { formatList } from '../../../base/format.ts';
 import type { OrchestratorProblem, OrchestratorStatus } from '../../orchestrator.ts';
 import { statusCodeOf } from '../client/api.ts';
