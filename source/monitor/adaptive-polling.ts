@@ -1,3 +1,8 @@
+/**
+ * Decides when the monitor polls. During a failure it adds quick polls between the normal ones, so that the recovery is
+ * timed accurately. `createAdaptivePolling` decides whether to poll fast, `createPollScheduler` runs the timer, and the
+ * `triggerOf…` functions pick the events that start fast polling.
+ */
 import type { EventInput, StackComponent } from '../base/events.ts';
 import type { SystemName, Topology } from '../base/topology.ts';
 import type { Report } from '../model/report.ts';
@@ -15,29 +20,29 @@ const fastIntervalMs = 150;
 const fastPollingMs = 60_000;
 /** Fast polling ends once the stack has been healthy for this long. */
 const healthyForMs = 2_000;
-/** A stack that keeps failing is polled fast for two minutes, and after that for a tenth of the time. */
+/** Fast polling has a time budget: a stack that keeps failing gets two minutes, and then a tenth of the time. */
 const maxBudgetMs = 120_000;
 const refillRate = 0.1;
+/** Fast polling starts only if this much of the budget is left. */
 const minBudgetMs = 5_000;
 /** After an election, fast polling runs for `forMs` even if the budget is spent, but at most once per `everyMs`. */
-const election = { forMs: 1_500, everyMs: 7_500 };
+const afterElection = { forMs: 1_500, everyMs: 7_500 };
 
-/**
- * Polls the systems involved in a failure faster for a while, so that the recovery is timed accurately. Times are
- * monotonic ms.
- */
+/** Tracks whether to poll fast, and which systems. Times are monotonic ms. */
 export function createAdaptivePolling() {
   let fastUntil = Number.NEGATIVE_INFINITY;
   /** The time left for fast polling. Fast polling uses it up, and it always refills at `refillRate`. */
   let budgetMs = maxBudgetMs;
   let budgetUpdatedAt: number | null = null;
-  let verdicts: string | null = null;
+  /** The verdicts of the stack and of each system in the last report, joined for comparison. */
+  let lastVerdicts: string | null = null;
   let healthySince: number | null = null;
   let electedAt = Number.NEGATIVE_INFINITY;
   /** The components that have shown a problem since fast polling began. */
   const affected = new Set<StackComponent | null>();
 
-  const isPollingFast = (at: number): boolean => (at < fastUntil && budgetMs > 0) || at - electedAt < election.forMs;
+  const isPollingFast = (at: number): boolean =>
+    (at < fastUntil && budgetMs > 0) || at - electedAt < afterElection.forMs;
 
   function updateBudget(at: number): void {
     const since = budgetUpdatedAt ?? at;
@@ -53,7 +58,7 @@ export function createAdaptivePolling() {
     updateBudget(at);
     if (!isPollingFast(at)) affected.clear();
     for (const component of components) affected.add(component);
-    if (isElected && at - electedAt >= election.everyMs) electedAt = at;
+    if (isElected && at - electedAt >= afterElection.everyMs) electedAt = at;
     healthySince = null;
     if (budgetMs >= minBudgetMs) fastUntil = at + fastPollingMs;
   }
@@ -64,8 +69,8 @@ export function createAdaptivePolling() {
     onReport(report: Report, at: number): void {
       updateBudget(at);
       const current = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
-      const hasChanged = verdicts !== null && verdicts !== current;
-      verdicts = current;
+      const hasChanged = lastVerdicts !== null && lastVerdicts !== current;
+      lastVerdicts = current;
       if (hasChanged) startFastPolling(at);
 
       for (const system of systemNames) {
@@ -134,6 +139,7 @@ const slackMs = 50;
  */
 export function createPollScheduler(intervalMs: number, poll: (isQuick: boolean) => void, mayPollFast = true) {
   const adaptivePolling = createAdaptivePolling();
+  /** Null while the scheduler is stopped. */
   let timer: NodeJS.Timeout | null = null;
   let dueAt = 0;
   let lastFullPollAt = Number.NEGATIVE_INFINITY;

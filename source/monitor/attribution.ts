@@ -43,7 +43,10 @@ export function createMonitorEventAttributor({
       const change = engineEventToChangeEvent(container, event);
       return change && attributor.attributeContainerEvent({ ...change, at: event.at }, [event]);
     },
-    /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
+    /**
+     * Gives a container's timeline event the engine's more accurate time, and its initiator if known. Both come from
+     * the last of the engine's `events` that concerns the same container.
+     */
     attributeContainerEvent(input: EventInput, events: readonly ContainerEvent[]): EventInput {
       // All container events arrive with the source `docker`. On Kubernetes, it is corrected below.
       if (input.source !== 'docker') return input;

@@ -11,7 +11,7 @@ import type { MonitorOptions } from './types.ts';
 
 const fileCheckIntervalMs = 1_000;
 /** A healthy, unchanged stack is discovered again after this long, which is at every third ping of the engine. */
-const settledDiscoveryMs = 14_000;
+const unchangedRediscoveryMs = 14_000;
 
 type Options = Pick<MonitorOptions, 'discover' | 'followsProject' | 'now'>;
 
@@ -46,13 +46,16 @@ export class DiscoveryFollower {
   readonly #listener: DiscoveryListener;
   readonly #retry = createDeferredCall(() => this.rediscover());
   readonly #fileCheck = createDeferredCall(() => this.#checkFiles());
+  /** The containers and the engine's status when discovery was last requested, and the time of that request. */
   #lastInput: (Pick<PlatformWatcher, 'details' | 'view'> & { readonly at: number }) | null = null;
   /** False while only a project that is down has been seen. It may yet start under another name. */
   #isStackChosen = false;
   /** The events that the queued discovery will handle; null if no discovery is queued. */
-  #undiscoveredEvents: ContainerEvent[] | null = null;
+  #queuedEvents: ContainerEvent[] | null = null;
+  /** The comparison with the Compose files that `comparing` already waits for. */
   #awaitedComparison: Promise<void> | undefined;
-  #lastKey: string | undefined;
+  /** The last result in serialized form. `onChange` is called only if the next one differs. */
+  #lastResultKey: string | undefined;
 
   constructor(options: Options, supervisor: Supervisor, listener: DiscoveryListener) {
     this.#options = options;
@@ -70,15 +73,15 @@ export class DiscoveryFollower {
     const watch = this.#listener.readWatch();
     this.#lastInput = watch && { details: watch.details, view: watch.view, at: this.#options.now() };
     this.#applyContainerStates(events);
-    if (this.#undiscoveredEvents !== null) {
-      this.#undiscoveredEvents.push(...events);
+    if (this.#queuedEvents !== null) {
+      this.#queuedEvents.push(...events);
       return;
     }
 
     const waiting = [...events];
-    this.#undiscoveredEvents = waiting;
+    this.#queuedEvents = waiting;
     this.running = this.running.then(() => {
-      this.#undiscoveredEvents = null;
+      this.#queuedEvents = null;
       return this.#supervisor.runAsync('follow the members', () => this.#run(waiting));
     });
   }
@@ -89,8 +92,8 @@ export class DiscoveryFollower {
   }
 
   /**
-   * Whether to run discovery. Each engine ping calls this without events, which a healthy, unchanged stack mostly
-   * skips.
+   * Whether to run discovery. Each ping of the engine calls this without events. Discovery then runs only if the stack
+   * is unhealthy, the containers or the engine's status have changed, or `unchangedRediscoveryMs` has passed.
    */
   #needsDiscovery(events: readonly ContainerEvent[]): boolean {
     if (events.length > 0) return !events.every((event) => this.#isOfOtherProject(event));
@@ -101,11 +104,12 @@ export class DiscoveryFollower {
     const { details, uninspected } = watch;
     if (uninspected.length > 0) return true;
     const isSame = details.length === last.details.length && details.every((entry, at) => entry === last.details[at]);
-    return !isSame || this.#options.now() - last.at >= settledDiscoveryMs;
+    return !isSame || this.#options.now() - last.at >= unchangedRediscoveryMs;
   }
 
   /**
-   * Whether an event belongs to another project. What matters there, such as dashboards, is left to periodic discovery.
+   * Whether an event belongs to another project than the stack. Such a project can still matter, for example if it runs
+   * the stack's dashboards, but the periodic discovery finds that soon enough.
    */
   #isOfOtherProject({ containerId, project }: ContainerEvent): boolean {
     const { stack, containers = [] } = this.stack?.topology ?? {};
@@ -126,13 +130,14 @@ export class DiscoveryFollower {
     this.#listener.onContainerStates(events);
   }
 
+  /** Runs discovery if the engine is connected, and tells the listener if the result or the engine's status is new. */
   async #run(events: readonly ContainerEvent[]): Promise<void> {
     const watch = this.#listener.readWatch();
     if (watch?.platform && watch.view.state === 'connected') {
       try {
-        const name = this.#isStackChosen ? this.stack?.topology.stack || null : null;
+        const stackName = this.#isStackChosen ? this.stack?.topology.stack || null : null;
         const neverInspected = watch.uninspected.filter(({ detailsAt }) => detailsAt === null);
-        const discovering = this.#options.discover(watch.platform, watch.details, name, neverInspected);
+        const discovering = this.#options.discover(watch.platform, watch.details, stackName, neverInspected);
         const discovered = await failIfHung(discovering, 'discovery');
         await this.#listener.prepare(discovered);
         this.#apply(discovered);
@@ -144,8 +149,8 @@ export class DiscoveryFollower {
     }
 
     const key = discoveryKeyOf(this.stack, this.#listener.readWatch()?.view, this.error);
-    if (key === this.#lastKey) return; // only unrelated containers changed
-    this.#lastKey = key;
+    if (key === this.#lastResultKey) return; // only unrelated containers changed
+    this.#lastResultKey = key;
     this.#listener.onChange(events);
   }
 
@@ -170,6 +175,7 @@ export class DiscoveryFollower {
     this.#retry.schedule(discovered.rediscoverAfterMs);
   }
 
+  /** Runs discovery again when the project's files change, and when their comparison with the containers has ended. */
   #followFiles({ isOutdated, comparing }: DiscoveredStack): void {
     if (isOutdated !== undefined && this.#options.followsProject) this.#fileCheck.schedule(fileCheckIntervalMs);
     if (comparing === undefined || comparing === this.#awaitedComparison) return;

@@ -1,3 +1,7 @@
+/**
+ * Draws conclusions from the engine's container events that an inspection gives too late or not at all: when a
+ * container's shutdown began, and what state the container has now.
+ */
 import type { ContainerDetails, ContainerEvent, ContainerEventType } from '../platform/container.ts';
 
 /** Signals that terminate a process unless it handles them: INT, QUIT, ABRT, KILL, TERM (signal(7)). */
@@ -19,8 +23,10 @@ const maxSeriesGapMs = 5_000;
  * `onStopRequest` receives the name of each container that gets SIGTERM.
  */
 export function createShutdownTracker(onStopRequest: (container: string) => void = () => {}) {
+  /** By container ID: when the container got the first terminating signal of its shutdown, and when it exited. */
   const signalledAt = new Map<string, number>();
   const exitedAt = new Map<string, number>();
+  /** A series is several containers of one project that are stopped one after another, as by `compose down`. */
   const seriesByProject = new Map<string | null, { readonly since: number; readonly lastAt: number }>();
 
   function recordSeries({ containerId, project, type, at }: ContainerEvent): void {
@@ -29,7 +35,6 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
 
     for (const [name, { lastAt }] of seriesByProject) if (at - lastAt > maxShutdownMs) seriesByProject.delete(name);
     const series = seriesByProject.get(project);
-    // A series is several containers of one project that are stopped one after another.
     const continues = series !== undefined && since - series.lastAt <= maxSeriesGapMs;
     seriesByProject.set(project, { since: continues ? series.since : since, lastAt: at });
   }
@@ -46,8 +51,9 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
     if (type === 'exited') exitedAt.set(containerId, at);
     if (type !== 'signalled' || (signal !== undefined && !terminatingSignals.has(signal))) return;
 
-    const before = signalledAt.get(containerId);
-    if (before === undefined || at - before > maxShutdownMs) signalledAt.set(containerId, at);
+    // The SIGKILL that follows an ignored SIGTERM belongs to the same shutdown.
+    const firstSignalAt = signalledAt.get(containerId);
+    if (firstSignalAt === undefined || at - firstSignalAt > maxShutdownMs) signalledAt.set(containerId, at);
     if (signal === sigterm) onStopRequest(name);
   }
 

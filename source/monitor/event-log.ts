@@ -14,15 +14,18 @@ type RequestTimeLookup = (source: StackEvent['source']) => number;
 export type PastIncidentLookup = (events: readonly StackEvent[]) => readonly Incident[];
 
 /**
- * A bounded event log. The arrays are replaced on every change, so they can be compared by identity. A change may be
- * reported twice: pushed by a subscription, and found by a poll. An event therefore states a fact, which is a topic and
- * a value (`redis.writable` is `no`), and is normally logged only if the value has changed.
+ * Keeps the timeline's latest events, and the incidents that they form. The arrays are replaced on every change, so
+ * they can be compared by identity.
+ *
+ * A change may be reported twice: pushed by a subscription, and found by a poll. An event therefore states a fact,
+ * which is a topic and a value (`redis.writable` is `no`), and is normally logged only if the value has changed. A poll
+ * that began before a push may still report the old value. Such an event is stale, and must not undo the push.
  */
 export function createEventLog(limit = 2_000) {
   let events: readonly StackEvent[] = [];
   let incidents: readonly Incident[] = [];
   let nextId = 1;
-  /** The last logged value per topic, and its arrival time if it was pushed. */
+  /** The last logged value per topic, and its arrival time if it was pushed; -Infinity if it was polled. */
   const lastByTopic = new Map<string, { readonly value: string | null; readonly pushedAt: number }>();
   /** Events from polls that began before the topic's last push. They are logged only if a later poll confirms them. */
   const deferred = new Map<string, EventInput>();
@@ -33,7 +36,10 @@ export function createEventLog(limit = 2_000) {
     return pushedAt <= now && requestedAt(source) < pushedAt;
   }
 
-  /** Removes and returns the deferred events that are now confirmed. A new event on the same topic replaces a deferred one. */
+  /**
+   * Removes and returns the deferred events that are now confirmed: a poll that began after the push has brought no
+   * other event on their topic. If it has, the deferred event is dropped.
+   */
   function takeConfirmed(incoming: readonly EventInput[], now: number, requestedAt: RequestTimeLookup) {
     for (const { fact } of incoming) if (fact != null) deferred.delete(fact.topic);
     const confirmed = [...deferred.values()].filter((event) => !isStale(event, now, requestedAt));
@@ -51,7 +57,8 @@ export function createEventLog(limit = 2_000) {
     }
     if (isUnchanged && !isRepeatable) return false;
 
-    const pushedAt = requestedAt === undefined ? now : Number.NEGATIVE_INFINITY;
+    const isPushed = requestedAt === undefined;
+    const pushedAt = isPushed ? now : Number.NEGATIVE_INFINITY;
     for (const { topic, value } of factsOf(event)) lastByTopic.set(topic, { value, pushedAt });
     return true;
   }
@@ -68,7 +75,7 @@ export function createEventLog(limit = 2_000) {
       // Past events have negative IDs.
       if (events[0] !== undefined && events[0].id < 0) return;
 
-      const pastEvents = toHistoricalEvents(incoming, events, { now, maxEvents: limit - events.length });
+      const pastEvents = toPastEvents(incoming, events, { now, maxEvents: limit - events.length });
       events = [...pastEvents, ...events];
       incidents = [...incidentsAmong(pastEvents), ...incidents];
     },
@@ -91,29 +98,29 @@ export function createEventLog(limit = 2_000) {
 }
 
 /** Two events with the same fact are duplicates if they are this close in time. Polls and Patroni's history lag. */
-const factWithinMs = 30_000;
+const sameFactWithinMs = 30_000;
 /** The same limit for two events with the same code and subject, whose times are exact. */
-const codeWithinMs = 1_000;
+const sameCodeWithinMs = 1_000;
 
-/** Returns the newest `maxEvents` of `history` that are not in `events`, oldest first and with negative IDs. */
-function toHistoricalEvents(
-  history: readonly EventInput[],
+/** Returns the newest `maxEvents` of `past` that are not in `events`, oldest first and with negative IDs. */
+function toPastEvents(
+  past: readonly EventInput[],
   events: readonly StackEvent[],
   { now, maxEvents }: Readonly<{ now: number; maxEvents: number }>,
 ): readonly StackEvent[] {
-  const unlogged = history.filter((event) => !events.some((observed) => isDuplicate(event, observed)));
+  const unlogged = past.filter((event) => !events.some((observed) => isDuplicate(event, observed)));
   const excess = Math.max(0, unlogged.length - maxEvents);
   const kept = unlogged.toSorted((a, b) => a.at - b.at).slice(excess);
   return kept.map((event, index) => ({ by: null, fact: null, seenAt: now, ...event, id: index - kept.length }));
 }
 
-function isDuplicate(historical: EventInput, observed: StackEvent): boolean {
-  if (historical.source !== observed.source) return false;
-  const apartMs = Math.abs(historical.at - observed.at);
-  const { fact } = historical;
+function isDuplicate(past: EventInput, observed: StackEvent): boolean {
+  if (past.source !== observed.source) return false;
+  const apartMs = Math.abs(past.at - observed.at);
+  const { fact } = past;
   if (fact != null && fact.topic === observed.fact?.topic && fact.value === observed.fact.value)
-    return apartMs <= factWithinMs;
-  return historical.subject === observed.subject && historical.code === observed.code && apartMs <= codeWithinMs;
+    return apartMs <= sameFactWithinMs;
+  return past.subject === observed.subject && past.code === observed.code && apartMs <= sameCodeWithinMs;
 }
 
 /** `isSuperseded` is true if a later event on the same topic is already logged, so this one does not change the known state. */
@@ -122,12 +129,16 @@ type UnloggedEvent = { readonly isSuperseded: boolean; readonly event: EventInpu
 const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
 
 /**
- * Deduplicates events that arrived late, e.g. after a subscription was down. Polling has already logged some of them,
- * in the same order. A missed event that precedes a logged one is given the time of that logged event.
+ * Returns the incoming events, without the late ones that are already logged. A subscription that was down delivers its
+ * missed events late, and polling has meanwhile logged some of them, in the same order.
+ *
+ * Suppose the leader went from A to B to C, and polling saw only C. The late "C" matches the logged one, and is
+ * dropped. The late "B" is kept, but is superseded, and takes the time of the logged "C".
  */
 function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEvent[]): UnloggedEvent[] {
   const late = incoming.filter(({ lateSince }) => lateSince !== undefined);
   const loggedByTopic = new Map<string, StackEvent[]>();
+  /** For each late event, the logged event that reports the same change; null if polling missed it. */
   const matches = new Map(late.map((event) => [event, takeMatch(event)]));
 
   /** Consumes and returns the next logged event on the same topic, if it has the same value. */
@@ -162,22 +173,23 @@ function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEv
   });
 }
 
-/** An inspect result may predate the latest engine event, but the container is inspected again within this time. */
-const settleMs = 2_000;
+/** A container's details may predate its latest engine event, but it is inspected again within this time. */
+const inspectionLagMs = 2_000;
 
 /** A request time that is later than every pushed event, so that the event log never takes the data to be stale. */
 const neverStale = Number.POSITIVE_INFINITY;
 
 /**
- * Creates a lookup that returns when the oldest data from a source was requested, in epoch ms. Inspected container state
- * counts as `settleMs` old, so that recent engine events override it, except while or just after the engine reconnects.
+ * Creates a lookup that returns when the snapshot's oldest data from a source was requested, in epoch ms. Container
+ * details count as `inspectionLagMs` old, so that recent engine events override them. That does not apply while the
+ * engine is disconnected or has just reconnected, because its events may then have been missed.
  */
 export function createRequestTimeLookup(snapshot: Snapshot): RequestTimeLookup {
   const { engine } = snapshot;
-  const isStreamSettled = engine.state === 'connected' && snapshot.at - engine.since > settleMs;
+  const hasAllEngineEvents = engine.state === 'connected' && snapshot.at - engine.since > inspectionLagMs;
 
   return (source) => {
-    if (source === 'docker' || source === 'k8s') return isStreamSettled ? snapshot.at - settleMs : neverStale;
+    if (source === 'docker' || source === 'k8s') return hasAllEngineEvents ? snapshot.at - inspectionLagMs : neverStale;
     if (source === 'paws-top') return neverStale;
     return findOldestRequestTime(snapshot, source);
   };

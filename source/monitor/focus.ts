@@ -1,3 +1,4 @@
+/** Implements `--cluster`, which restricts the monitor to one of a stack's clusters. */
 import { formatList } from '../base/format.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
@@ -9,10 +10,11 @@ import { buildRecordBySystem, systemOfMember } from '../systems/by-system.ts';
 
 /** Restricts a snapshot to one cluster. An unknown name yields a usage problem that lists the existing clusters. */
 export function selectClusterInSnapshot(cluster: string | null | undefined, snapshot: Snapshot): Snapshot {
+  // The stack's name is empty until a stack has been found.
   if (cluster == null || snapshot.stack === '') return snapshot;
 
-  const database = selectPlainDatabase(snapshot, cluster);
-  const narrowed = narrowSnapshotToCluster(database ?? snapshot, cluster) ?? database;
+  const aroundServer = narrowToPlainServer(snapshot, cluster);
+  const narrowed = narrowSnapshotToCluster(aroundServer ?? snapshot, cluster) ?? aroundServer;
   if (narrowed !== null) return narrowed;
 
   const { clusters = [] } = assessSnapshot(snapshot);
@@ -24,8 +26,11 @@ export function selectClusterInSnapshot(cluster: string | null | undefined, snap
   return { ...snapshot, engine: { ...snapshot.engine, problem }, containers: [], ...noMembers };
 }
 
-/** In a stack without a project, omits the servers of `name`'s system that are not linked to it. Else returns null. */
-function selectPlainDatabase(snapshot: Snapshot, name: string): Snapshot | null {
+/**
+ * Among plain containers, `--cluster` may name a server. This omits the other servers of its system that are not linked
+ * to it. Returns null if the stack is a project, or has no member of that name.
+ */
+function narrowToPlainServer(snapshot: Snapshot, name: string): Snapshot | null {
   const system = isPlainStack(snapshot) ? systemOfMember(snapshot, name) : null;
   if (system === null) return null;
 

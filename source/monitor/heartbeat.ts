@@ -19,7 +19,10 @@ export type HeartbeatOptions = {
   readonly writesToAnyStack: boolean;
 };
 
-/** Keeps the heartbeat writer, which sends one test write a second, pointed at the current members. */
+/**
+ * Manages both kinds of test write. `updateTargets` keeps the heartbeat writer, which writes once a second, pointed at
+ * the current members. `sendTestWrites` writes just once to each leader, for callers that have no heartbeat.
+ */
 export function createHeartbeatController(
   options: HeartbeatOptions | null,
   emit: (result: EventInput) => void,
@@ -28,6 +31,7 @@ export function createHeartbeatController(
   let opening: Promise<Heartbeat | null> | null = null;
   /** Why the writer could not be opened. Each report tries again. */
   let openFailure: { readonly error: unknown } | null = null;
+  /** The writer, once `opening` has produced it. */
   let opened: Heartbeat | null = null;
   /** The members that may be written to. */
   let access: readonly MemberAccess[] = [];
@@ -40,6 +44,7 @@ export function createHeartbeatController(
   let isClosed = false;
   /** The results of the single writes of `sendTestWrites`. They are reported only while there is no writer. */
   const testWrites = new Map<string, NonNullable<Snapshot['testWrites']>[number]>();
+  /** The single writes for which paws-top lacks permission, on servers that the heartbeat would not write to. */
   const forbiddenWrites = new Map<string, HeartbeatState>();
 
   const hasTunnelProblem = (target: MemberAccess): boolean => tunnelProblemOf(target) !== null;
@@ -64,6 +69,7 @@ export function createHeartbeatController(
 
   function startOpening(load: NonNullable<HeartbeatOptions['open']>): void {
     opening ??= open(load).catch((error: unknown) => {
+      // The writer did open, and its `setMembers` threw. Opening it again would create a second writer.
       if (opened !== null) throw error;
       openFailure = { error };
       opening = null;
@@ -72,6 +78,7 @@ export function createHeartbeatController(
   }
 
   return {
+    /** Takes each discovery result. `selected` is `stack` restricted to the cluster that `--cluster` names. */
     follow(stack: DiscoveredStack, selected: DiscoveredStack): void {
       if (options === null || isClosed) return;
       const mayWrite = options.writesToAnyStack || stack.shipped === true;
@@ -82,6 +89,7 @@ export function createHeartbeatController(
     updateTargets(report: Report, snapshot: Snapshot): void {
       if (options === null || isClosed) return;
 
+      // Try again, and throw the last failure, which keeps the verdict from being ok until the writer has opened.
       if (openFailure !== null && options.open !== null) {
         startOpening(options.open);
         throw openFailure.error;
@@ -118,7 +126,7 @@ export function createHeartbeatController(
       );
       if (options === null || targets.length === 0) return;
 
-      const mainTargets = selectedAccess.filter(({ member }) => member.name === findFirstLeader(report, member.system));
+      const heartbeatLeaders = selectedAccess.filter(({ member }) => leadsFirstCluster(member, report));
       const sendWrite = await options.loadTestWrite();
       async function writeTo(target: MemberAccess): Promise<void> {
         const { system, name } = target.member;
@@ -130,7 +138,7 @@ export function createHeartbeatController(
         testWrites.delete(key);
         forbiddenWrites.delete(key);
         // A denied write is a failure only on a leader that the heartbeat uses. Elsewhere it is reported separately.
-        if (state.isForbidden && !mainTargets.includes(target)) forbiddenWrites.set(key, state);
+        if (state.isForbidden && !heartbeatLeaders.includes(target)) forbiddenWrites.set(key, state);
         else testWrites.set(key, { ...state, system });
       }
       await Promise.all(targets.map(writeTo));
@@ -157,17 +165,20 @@ function listWriteTargets(report: Report, system: SystemName, selected?: string 
   return [...leaders, ...standalone.filter((name) => selected == null || name === selected)];
 }
 
-function findFirstLeader(report: Report, system: SystemName): string | null {
+const leadsFirstCluster = ({ system, name }: Member, report: Report): boolean =>
+  name === findFirstClusterLeader(report, system);
+
+function findFirstClusterLeader(report: Report, system: SystemName): string | null {
   const { leader }: System = systems[system];
-  const first = report[system];
-  return (first && leader?.(first)) ?? null;
+  const firstCluster = report[system];
+  return (firstCluster && leader?.(firstCluster)) ?? null;
 }
 
 /** Whether the heartbeat, which has one leader for each system, reaches every server that gets a single test write. */
 export function isCoveredByHeartbeat(report: Report, cluster?: string | null): boolean {
   if (report.clusters !== undefined) return false;
   return systemNames.every((system) =>
-    listWriteTargets(report, system, cluster).every((name) => name === findFirstLeader(report, system)),
+    listWriteTargets(report, system, cluster).every((name) => name === findFirstClusterLeader(report, system)),
   );
 }
 

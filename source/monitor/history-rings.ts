@@ -1,3 +1,9 @@
+/**
+ * Stores the history of metrics at three resolutions, called tiers. A tier divides time into slots of equal length,
+ * which are numbered from the epoch, and keeps the latest ones in a ring buffer. Samples are written to the finest
+ * tier, and each coarser tier holds the means of the tier below it.
+ */
+
 /** Resolution and retention: 1 s slots for ten minutes, 10 s slots for two hours, and 1 min slots for a day. */
 const tiers = [
   // This keeps slightly more than ten minutes, because graphs end at the last complete five-second period.
@@ -64,8 +70,9 @@ export function createTimeGrid() {
   /** The current second; null before the first poll. */
   let currentSecond: number | null = null;
   let firstSecond = 0;
-  /** Per tier: the slot stored at ring index 0, and the oldest slot still retained. */
+  /** Per tier: the slot stored at ring index 0. */
   let origins = [0, 0, 0];
+  /** Per tier: the oldest slot still retained. */
   let oldest = [0, 0, 0];
 
   function indexOf(tier: HistoryTier, slot: number): number {
@@ -79,6 +86,7 @@ export function createTimeGrid() {
     const index = indexOf(tier, slot);
     let ring = series.rings[tier] ?? emptyRing;
     if (index >= ring.length) {
+      // `read` returns NaN beyond the ring's end, so a ring need not grow to store NaN.
       if (Number.isNaN(value)) return;
       ring = growRing(ring, tier, index);
       series.rings[tier] = ring;
@@ -92,17 +100,18 @@ export function createTimeGrid() {
   /** Writes the mean of the finer tier's slots into one slot of a coarser tier. */
   function aggregate(series: MetricSeries, tier: 1 | 2, slot: number): void {
     const finer = tier === 1 ? 0 : 1;
-    const size = tiers[tier].seconds / tiers[finer].seconds;
-    // This slot was already aggregated before the clock was set back.
-    if ((slot + 1) * size <= (oldest[finer] ?? 0)) return;
+    const finerPerSlot = tiers[tier].seconds / tiers[finer].seconds;
+    const to = (slot + 1) * finerPerSlot;
+    // The finer slots are gone, so this slot was already aggregated before the clock was set back.
+    if (to <= (oldest[finer] ?? 0)) return;
 
-    const from = Math.max(slot * size, oldest[finer] ?? 0);
-    const mean = meanOfSlots(from, (slot + 1) * size, (at) => read(series, finer, at));
+    const from = Math.max(slot * finerPerSlot, oldest[finer] ?? 0);
+    const mean = meanOfSlots(from, to, (at) => read(series, finer, at));
     write(series, tier, slot, mean);
   }
 
   /** Writes one second. At a 10 s or 1 min boundary, it first averages the period that has ended into its tier. */
-  function step(series: MetricSeries, second: number, value: number): void {
+  function putSecond(series: MetricSeries, second: number, value: number): void {
     if (second % 10 === 0) aggregate(series, 1, second / 10 - 1);
     if (second % 60 === 0) aggregate(series, 2, second / 60 - 1);
     write(series, 0, second, value);
@@ -113,8 +122,9 @@ export function createTimeGrid() {
     // Skip over a long suspend instead of stepping through it, but first finish the open slot of each tier.
     const nextMinute = before + 60 - (before % 60);
     const stepUntil = second - before <= tiers[0].kept ? second : Math.min(second, nextMinute);
-    for (let at = before + 1; at <= stepUntil; at += 1) step(series, at, at === second ? series.polled : between);
+    for (let at = before + 1; at <= stepUntil; at += 1) putSecond(series, at, at === second ? series.polled : between);
     if (stepUntil < second) {
+      // Erase the skipped slots, whose places in the rings still hold older values.
       for (const tier of allTiers) {
         const to = slotOf(tier, second);
         const from = Math.max(slotOf(tier, stepUntil), to - tiers[tier].kept);
@@ -128,7 +138,7 @@ export function createTimeGrid() {
   }
 
   /** Adds another sample within the same second and stores the mean. */
-  function add(series: MetricSeries, second: number): void {
+  function addSample(series: MetricSeries, second: number): void {
     if (Number.isNaN(series.polled)) return;
     series.sum += series.polled;
     series.count += 1;
@@ -157,14 +167,15 @@ export function createTimeGrid() {
       return currentSecond;
     },
 
-    /** Stores each series' polled value at second `at`, and backfills a gap of up to `fill` seconds before it. */
-    record(allSeries: Iterable<MetricSeries>, at: number, fill: number): void {
+    /** Stores each series' polled value at second `at`, and also in a gap of up to `fillSeconds` before it. */
+    record(allSeries: Iterable<MetricSeries>, at: number, fillSeconds: number): void {
       const isClockSetBack = currentSecond !== null && at < currentSecond - clockToleranceSeconds;
       const before = currentSecond === null || isClockSetBack ? begin(at) : currentSecond;
+      // After a minor correction of the clock, samples count towards the current second until the clock is past it.
       const second = Math.max(at, before);
-      const isShortGap = second - before - 1 <= fill;
+      const isShortGap = second - before - 1 <= fillSeconds;
       for (const series of allSeries) {
-        if (second === before) add(series, second);
+        if (second === before) addSample(series, second);
         else advance(series, before, second, isShortGap ? series.polled : Number.NaN);
         series.polled = Number.NaN;
       }

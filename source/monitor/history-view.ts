@@ -3,12 +3,13 @@ import type { MetricGraph } from '../text/graph.ts';
 
 /** The duration of one sparkline point; 60 points cover five minutes. */
 export const sparklinePointMs = 5_000;
-const bucketSeconds = 5;
-const keptBuckets = 120;
+const sparklineStepSeconds = 5;
+const maxSparklinePoints = 120;
 
+/** For each span of a graph: the seconds that one point covers, and the number of points. */
 const stepBySpan = { '10m': 1, '2h': 10, '24h': 60 } as const satisfies Record<GraphSpan, number>;
 const pointCountBySpan: Readonly<Record<GraphSpan, number>> = { '10m': 600, '2h': 720, '24h': 1_440 };
-export type SlotSeconds = (typeof stepBySpan)[GraphSpan] | typeof bucketSeconds;
+export type SlotSeconds = (typeof stepBySpan)[GraphSpan] | typeof sparklineStepSeconds;
 
 type Points = readonly (number | null)[];
 const empty: Points = [];
@@ -44,11 +45,13 @@ export function createHistoryView<Series extends object>(source: MetricSeriesSou
         const lastSecond = getLastSecond();
         if (series === undefined || lastSecond === null) return empty;
 
-        const end = Math.floor(lastSecond / bucketSeconds);
+        const end = Math.floor(lastSecond / sparklineStepSeconds);
         const cached = sparklineCache.get(series);
         if (cached?.end === end) return cached.points;
 
-        const points = pointsBetween(end - keptBuckets, end, (slot) => source.valueAt(series, bucketSeconds, slot));
+        const points = pointsBetween(end - maxSparklinePoints, end, (slot) =>
+          source.valueAt(series, sparklineStepSeconds, slot),
+        );
         sparklineCache.set(series, { end, points });
         return points;
       },
@@ -58,7 +61,8 @@ export function createHistoryView<Series extends object>(source: MetricSeriesSou
         const step = stepBySpan[span];
         if (series === undefined || lastSecond === null) return { stepMs: 1_000 * step, to: 0, points: empty };
 
-        const refreshSeconds = Math.max(step, bucketSeconds);
+        // `end` is the first slot after the graph. It advances only once per `refreshSeconds`.
+        const refreshSeconds = Math.max(step, sparklineStepSeconds);
         const end = (Math.floor(lastSecond / refreshSeconds) * refreshSeconds) / step;
         const to = 1_000 * step * end;
         const cached = graphCache.get(`${span} ${key}`);

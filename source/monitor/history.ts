@@ -3,6 +3,7 @@ import { createMetricSeries, createTimeGrid, type MetricSeries, meanOfSlots, ser
 import { createHistoryView } from './history-view.ts';
 import { forEachMetricRow, type MetricRowKind, metricRowKinds, trackedMetrics } from './tracked-metrics.ts';
 
+/** Maps a slot's length in seconds to the tier of history-rings.ts that stores such slots. */
 const tierByStep = { 1: 0, 10: 1, 60: 2 } as const;
 
 /** A member or container, with one series for each of its metrics. */

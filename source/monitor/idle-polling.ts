@@ -1,7 +1,7 @@
 import type { StackView } from '../model/view.ts';
 
 /** Even while polls are being skipped, a full poll runs once in this many poll intervals. */
-const idleFactor = 5;
+const intervalsPerFullPoll = 5;
 /** Polling stays at full speed for this many normal poll intervals after the last event. */
 const quietIntervals = 15;
 
@@ -14,7 +14,10 @@ export type PollKind = 'full' | 'partial' | 'quick';
 /** `isAllowed` permits partial polls. If `isUnattended` is true as well, whole polls are skipped. */
 export type SlowDownConditions = { isAllowed(): boolean; isUnattended(): boolean };
 
-/** Returns how long polls were skipped after a response at `at` (epoch ms). This time is excluded from its age. */
+/**
+ * Returns for how long polls were skipped on purpose after a response at `at` (epoch ms). Callers subtract that time
+ * from the response's age, so that a member that was not asked does not look overdue.
+ */
 export type SkippedTime = (at: number | null, isSlowProbe?: boolean) => number;
 
 type PollResults = { haveAllAnswered(): boolean; haveAllSucceeded(): boolean };
@@ -40,8 +43,10 @@ function createSkippedPeriod(now: () => number) {
  */
 export function createIdlePolling(intervalMs: number, now: () => number) {
   let conditions: SlowDownConditions | null = null;
+  /** True while the screen is unattended and whole polls are skipped. */
   let isIdle = false;
   let previousEvents: StackView['events'] | null = null;
+  /** For how many intervals in a row the stack has been healthy, with no new event and no missing answer. */
   let quietCount = 0;
   let intervalsSinceFullPoll = 0;
   const slowProbes = createSkippedPeriod(now);
@@ -56,7 +61,7 @@ export function createIdlePolling(intervalMs: number, now: () => number) {
 
     const maySkip = quietCount >= quietIntervals && conditions?.isAllowed() === true;
     isIdle = maySkip && conditions?.isUnattended() === true;
-    if (!maySkip || intervalsSinceFullPoll >= idleFactor - 1) return 'full';
+    if (!maySkip || intervalsSinceFullPoll >= intervalsPerFullPoll - 1) return 'full';
     // When idle mode begins or ends, poll once more to publish the new interval. Otherwise the history shows a gap.
     if (isIdle !== view?.isIdle) return 'full';
     if (isIdle) return null;
@@ -79,6 +84,6 @@ export function createIdlePolling(intervalMs: number, now: () => number) {
       return kind;
     },
     isIdle: (): boolean => isIdle,
-    intervalMs: (): number => (isIdle ? idleFactor * intervalMs : intervalMs),
+    intervalMs: (): number => (isIdle ? intervalsPerFullPoll * intervalMs : intervalMs),
   };
 }

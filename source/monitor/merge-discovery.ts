@@ -29,8 +29,9 @@ export function updateContainerStates(stack: DiscoveredStack, details: readonly 
     const { state, health, exitCode, startedAt } = byId.get(before.id) ?? before;
     if (state === before.state && health === before.health) return before;
     hasChanged = true;
-    const { waitsFor: _, ...started } = before;
-    return { ...started, state, health, exitCode, startedAt };
+    // A container whose state has changed no longer waits for its dependencies.
+    const { waitsFor: _, ...unchanged } = before;
+    return { ...unchanged, state, health, exitCode, startedAt };
   });
   return hasChanged ? { ...stack, topology: { ...stack.topology, containers } } : stack;
 }
@@ -82,16 +83,24 @@ function keepRemovedServers(previous: StateStore | undefined, current: StateStor
 export const isWithoutContainers = ({ project, containers }: Topology): boolean =>
   project !== undefined && containers.every(({ isNotStarted }) => isNotStarted);
 
-/** Lists the members whose container is gone, unless the project is down or no longer enables or declares them. */
+/**
+ * Lists the members whose container is gone, unless the project is down or no longer enables or declares them.
+ * Discovery lists a declared service without a container as not started, but one that has run before is missing.
+ */
 function listVanishedMembers(before: Topology, current: Topology): readonly Container[] {
+  // An orchestrator itself lists the missing containers that it controls.
   const members = before.containers.filter((old) => old.role !== null && !old.hasController && !old.isNotStarted);
   const byKey = new Map(current.containers.map((container) => [containerKey(container), container]));
   const isWithoutRow = (old: Container): boolean => !byKey.has(containerKey(old));
   const isNotStarted = (old: Container): boolean => byKey.get(containerKey(old))?.isNotStarted === true;
   if (isWithoutContainers(current)) return [];
-  if (current.project === undefined || current.project.fileProblem !== undefined)
-    return current.profile === null ? members.filter((old) => isWithoutRow(old) || isNotStarted(old)) : [];
-  return members.filter(isNotStarted);
+
+  // Every service that the Compose files declare has a row, so a member without one was removed on purpose.
+  const hasReadableFiles = current.project !== undefined && current.project.fileProblem === undefined;
+  if (hasReadableFiles) return members.filter(isNotStarted);
+  // A profile defines the members, and discovery has already marked those that are missing.
+  if (current.profile !== null) return [];
+  return members.filter((old) => isWithoutRow(old) || isNotStarted(old));
 }
 
 /** Keeps members whose container has disappeared, marked as missing. */

@@ -1,3 +1,9 @@
+/**
+ * The monitor ties this folder together. It follows the engine's containers, discovers the members among them, polls
+ * those, and publishes each snapshot with its report and the timeline. types.ts documents its public methods.
+ *
+ * The main path is `#pollOnSchedule`, `#pollRound`, `#publish`, and `#assessAndPublish`.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../base/debug.ts';
 import { toProblem } from '../base/errors.ts';
@@ -51,10 +57,12 @@ import { Supervisor } from './supervisor.ts';
 import type { CreateInspector, Inspector, Monitor, MonitorOptions } from './types.ts';
 
 /** A poll round waits at most this long before it publishes, so a slow or hung member cannot hold up the others. */
-const roundMs = 250;
+const roundDeadlineMs = 250;
+/** Responses that miss their round's deadline are collected for this long, and then published together. */
 const latePublishDelayMs = 100;
-/** Time for a process that was starved of CPU to read the answers that have arrived meanwhile. */
-const agingCountdownMs = 400;
+/** Before a member counts as overdue, a process that was starved of CPU gets this long to read waiting answers. */
+const overdueCountdownMs = 400;
+/** The names under which the supervisor tracks the two tasks that `refresh` depends on. */
 const pollTask = 'poll the members';
 const assessTask = 'assess the stack';
 
@@ -109,29 +117,33 @@ class StackMonitor {
   readonly #publishLate = createDeferredCall(() => this.#publish([]));
   readonly #supervisor = new Supervisor(() => this.#publishLate.schedule(latePublishDelayMs));
 
+  /** Keeps a project's ordinary start or stop from becoming an incident. It is loaded only if there is a project. */
   #startAndStop: StartAndStopTracker | null = null;
+  /** The faults that the journal lists as not yet undone. */
   #unhealed: readonly UnhealedFault[] = [];
-  #watchStatus: WatchStatus | null = null;
+  #composeWatchStatus: WatchStatus | null = null;
   /** The containers whose resource usage is read; null for all. */
   #sampledContainers: ReadonlySet<string> | null = null;
+  /** The state with which the next report is compared to find the timeline's events. */
   #diffBaseline: DiffBaseline | null = null;
-  /** The fingerprint of the last published report, which excludes its metrics. */
+  /** The last report without its metrics, to recognize a quick poll that found nothing. Empty unless polling fast. */
   #fingerprint = '';
-  #cancelAging = () => {};
+  #cancelOverdueCheck = () => {};
   #isStarted = false;
-  /** Counts the suspensions whose first poll has not ended yet. Nothing is published while there is one. */
+  /** Counts the suspensions (Ctrl+Z) after which no poll has ended yet. Nothing is published while there is one. */
   #unpolledSuspensions = 0;
   /** Counts the suspensions after which no whole inspection has run yet. */
   #uninspectedSuspensions = 0;
   /** True once every member has been polled. From then on, each state change is logged as an event. */
-  #isSettled = false;
+  #isFirstPollDone = false;
+  /** Follows the engine's containers. Null before the first `start` or `refresh`, and after `stop`. */
   #watch: PlatformWatcher | null = null;
 
   constructor(options: MonitorOptions) {
     const { openProbe, loadSubscriptions = null, intervalMs, timeoutMs, now } = options;
     const emit = (event: EventInput): void => this.addEvent(event);
     this.#options = options;
-    this.#discovery = this.#followDiscovery();
+    this.#discovery = this.#createDiscoveryFollower();
     this.#history = createMetricHistory(intervalMs);
     this.idle = createIdlePolling(intervalMs, now);
     this.#scheduler = createPollScheduler(intervalMs, (isQuick) => this.#pollOnSchedule(isQuick), options.mayPollFast);
@@ -190,7 +202,7 @@ class StackMonitor {
 
     await Promise.all([this.#members.waitForPendingPolls(), this.#pollInFull()]);
     this.#publish([]);
-    this.#settleIfAllPolled();
+    this.#checkFirstPollDone();
     // The caller may be about to change the stack, and must not take an earlier state for the current one.
     this.#supervisor.assertWorking([pollTask, assessTask]);
   }
@@ -223,7 +235,7 @@ class StackMonitor {
   }
 
   setWatchStatus(status: WatchStatus): void {
-    this.#watchStatus = status;
+    this.#composeWatchStatus = status;
     this.#publish([]);
   }
 
@@ -274,7 +286,7 @@ class StackMonitor {
   async stop(): Promise<void> {
     for (const part of [this.#scheduler, this.#discovery, this.#stranded, this.inspector, this.#publishLate])
       part.stop();
-    this.#cancelAging();
+    this.#cancelOverdueCheck();
     this.#watch?.stop();
     this.#watch = null;
     this.#pushes.close();
@@ -290,12 +302,12 @@ class StackMonitor {
         if (this.#watch?.view.state !== 'connected') this.#shutdowns.forgetSignals();
         this.#supervisor.run('follow the containers', () => this.#discovery.follow(events));
       },
-      onEvent: (event) => containError("log a container's event", () => this.#onEvent(event)),
+      onEvent: (event) => containError("log a container's event", () => this.#onContainerEvent(event)),
     });
     return this.#watch;
   }
 
-  #followDiscovery(): DiscoveryFollower {
+  #createDiscoveryFollower(): DiscoveryFollower {
     return new DiscoveryFollower(this.#options, this.#supervisor, {
       readWatch: () => this.#watch,
       isHealthy: () => this.store.get()?.report.verdict.level === 'ok',
@@ -307,8 +319,10 @@ class StackMonitor {
       onContainerStates: (events) => this.#publishStackChange(events),
       onChange: (events) => {
         this.#publishStackChange(events);
-        if (events.some(({ type }) => ['started', 'resumed', 'network-connected'].includes(type)))
-          void this.#pollInFull();
+        const hasContainerReturned = events.some(({ type }) =>
+          ['started', 'resumed', 'network-connected'].includes(type),
+        );
+        if (hasContainerReturned) void this.#pollInFull();
       },
     });
   }
@@ -318,6 +332,7 @@ class StackMonitor {
     this.#publish(events);
   }
 
+  /** Passes a discovery result to the parts that connect to members. Only `current` includes the missing members. */
   #followMembers(discovered: DiscoveredStack, current: DiscoveredStack): void {
     this.#usage.keepOnly(new Set(current.topology.containers.map(({ id }) => id)));
     this.#members.update(current.access);
@@ -340,7 +355,10 @@ class StackMonitor {
     this.#members.seenLinks.archive ??= (await this.#options.loadLinkArchive?.()) ?? null;
   }
 
-  /** Whether every running container was asked to stop. If only one runs, that looks the same as one server's stop. */
+  /**
+   * Whether the whole project is being stopped: every running container has been signalled. A single signalled
+   * container could be one server's stop, so it takes two, unless the last snapshot was already stopping.
+   */
   #isProjectStopping(): boolean {
     const { project, containers = [] } = this.#discovery.stack?.topology ?? {};
     if (this.#startAndStop === null || project === undefined) return false;
@@ -351,7 +369,7 @@ class StackMonitor {
     return hasBegun && running.length > 0 && running.every((container) => signalled.includes(container));
   }
 
-  #readInspectionFailures(): Pick<Snapshot, 'uninspected'> {
+  #readUninspectedContainers(): Pick<Snapshot, 'uninspected'> {
     if (this.#watch?.view.state !== 'connected') return {};
     const uninspected = this.#watch.uninspected
       .filter(({ container }) => this.#discovery.containers.get(container.name)?.id === container.id)
@@ -361,7 +379,7 @@ class StackMonitor {
 
   #takeSnapshot(at: number): Snapshot {
     const topology = this.#discovery.stack?.topology;
-    const expectedMs = this.#options.intervalMs * timeoutMultiplier();
+    const expectedIntervalMs = this.#options.intervalMs * timeoutMultiplier();
     const view = this.#watch?.view ?? { state: 'reconnecting' as const, version: null, since: at, problem: null };
 
     return {
@@ -370,13 +388,13 @@ class StackMonitor {
       intervalMs: this.idle.intervalMs(),
       engine: this.#discovery.error === null ? view : { ...view, problem: toProblem(this.#discovery.error) },
       ...describeDiscoveredStack(this.#discovery.stack),
-      containers: this.#usage.withUsage(topology?.containers ?? [], at, expectedMs).sort(compareByName),
+      containers: this.#usage.withUsage(topology?.containers ?? [], at, expectedIntervalMs).sort(compareByName),
       ...buildRecordBySystem<MembersBySystem>((name) =>
-        this.#members.read(name, topology?.members ?? [], at, expectedMs, this.#discovery.containers),
+        this.#members.read(name, topology?.members ?? [], at, expectedIntervalMs, this.#discovery.containers),
       ),
       ...(this.#isProjectStopping() && { isStopping: true }),
-      ...(this.#watchStatus !== null && { watch: this.#watchStatus }),
-      ...this.#readInspectionFailures(),
+      ...(this.#composeWatchStatus !== null && { watch: this.#composeWatchStatus }),
+      ...this.#readUninspectedContainers(),
       ...this.#heartbeat.read(),
       ...this.#stranded.read(),
       ...this.inspector.read(),
@@ -392,25 +410,26 @@ class StackMonitor {
     if (this.#watch === null) return; // already stopped
     if (this.#unpolledSuspensions > 0) return;
     const at = this.#options.now();
-    if (this.#supervisor.run(assessTask, () => this.#assessAndPublish(events, kind, at)) === null)
-      this.#publishUnassessed(at);
+    const hasFailed = this.#supervisor.run(assessTask, () => this.#assessAndPublish(events, kind, at)) === null;
+    if (hasFailed) this.#publishUnassessed(at);
   }
 
   #assessAndPublish(events: readonly ContainerEvent[], kind: PollKind, at: number): void {
-    // The snapshot omits an earlier failure of this task, which the snapshot's own publication ends.
+    // An earlier failure of this very task is left out, because it is over if this snapshot gets published.
     const observed = { ...this.#takeSnapshot(at), ...this.#supervisor.read(assessTask) };
     const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(observed));
     this.#members.seenLinks.record(current);
     const report = assessSnapshot(current);
     if (kind === 'partial') {
-      // After a change, the skipped probes' older responses could suggest a wrong cause or a false lag.
+      // If a partial poll finds a change, poll in full instead of publishing it. The older responses of the skipped
+      // probes could suggest a wrong cause or a false lag.
       const isStillQuiet = report.verdict.level === 'ok' && this.#members.areSkippedReplicasReported(current);
       if (!isStillQuiet) return void this.#pollInFull();
     }
 
     const previousEvents = this.#log.events;
-    if (this.#isSettled) this.#followChanges({ snapshot: current, report }, events, at);
-    this.#scheduleAging(at);
+    if (this.#isFirstPollDone) this.#followChanges({ snapshot: current, report }, events, at);
+    this.#scheduleOverdueCheck(at);
 
     const previousFingerprint = this.#fingerprint;
     this.#fingerprint = this.#scheduler.isFast() ? reportFingerprint(report) : '';
@@ -433,12 +452,14 @@ class StackMonitor {
     });
   }
 
+  /** After an internal error in the assessment, publishes the last state with every verdict set to unknown. */
   #publishUnassessed(at: number): void {
     const state = toUnassessedState(this.store.get(), this.#supervisor.read().internalErrors ?? [], at);
-    if (this.#isSettled) this.#logChanges(state, [], at);
+    if (this.#isFirstPollDone) this.#logChanges(state, [], at);
     this.store.publish({ ...state, events: this.#log.events, incidents: this.#log.incidents, history: this.#history });
   }
 
+  /** Whether inspections run on a schedule, and none has ended since the start or the last suspension. */
   #awaitsInspection({ evidence }: Snapshot): boolean {
     return (
       this.#options.inspector?.isContinuous === true && (evidence === undefined || this.#uninspectedSuspensions > 0)
@@ -467,21 +488,22 @@ class StackMonitor {
   }
 
   /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
-  #scheduleAging(at: number): void {
-    this.#cancelAging();
-    const change = this.#isStarted
-      ? this.#members.nextChange(at, this.#options.intervalMs * timeoutMultiplier())
+  #scheduleOverdueCheck(at: number): void {
+    this.#cancelOverdueCheck();
+    const overdueAt = this.#isStarted
+      ? this.#members.nextOverdueAt(at, this.#options.intervalMs * timeoutMultiplier())
       : null;
-    if (change === null) return;
+    if (overdueAt === null) return;
 
-    // A countdown wakes the process ten times a second, so it begins only when the next answer is overdue.
-    const countdownMs = Math.min(change - at, agingCountdownMs);
-    this.#cancelAging = setCancellableTimeout(change - at - countdownMs, () => {
-      this.#cancelAging = startCountdown(countdownMs, () => this.#publish([]));
+    // A countdown, unlike a timer, slows down while the process is starved of CPU. But it wakes the process ten times
+    // a second, so it covers only the end of the wait.
+    const countdownMs = Math.min(overdueAt - at, overdueCountdownMs);
+    this.#cancelOverdueCheck = setCancellableTimeout(overdueAt - at - countdownMs, () => {
+      this.#cancelOverdueCheck = startCountdown(countdownMs, () => this.#publish([]));
     });
   }
 
-  /** A quick poll leaves out some members, so its success does not show that polling works. */
+  /** A quick poll bypasses the supervisor: it leaves out some members, so its success must not clear a failure. */
   #pollOnSchedule(isQuick: boolean): void {
     if (isQuick) this.#pollRound('quick').catch((error: unknown) => reportInternalError(pollTask, error));
     else void this.#supervisor.runAsync(pollTask, () => this.#pollUnlessIdle());
@@ -496,7 +518,7 @@ class StackMonitor {
     const kind = this.idle.nextPoll(published, this.#members);
     if (kind === null) {
       // This poll is skipped.
-      this.#scheduleAging(this.#options.now());
+      this.#scheduleOverdueCheck(this.#options.now());
       return;
     }
 
@@ -510,6 +532,7 @@ class StackMonitor {
     // A quick poll asks only the members, so it does not use the platform.
     const platform = isQuick ? null : this.#watch?.platform;
     let isRoundOver = false;
+    // If the engine is what has failed, a ping finds that out before the silent member is blamed.
     if (!isQuick && this.#members.isTunnelSilent()) this.#watch?.pingNow();
 
     const isDue = ({ system, name, container }: Member): boolean => {
@@ -531,14 +554,17 @@ class StackMonitor {
     const stack = this.#discovery.stack?.topology.stack;
     if (platform && stack) await this.#readUnhealed(stack, platform);
 
-    const deadline = sleep(roundMs * latencyMultiplier(), null, { ref: false });
+    const deadline = sleep(roundDeadlineMs * latencyMultiplier(), null, { ref: false });
     await Promise.race([Promise.all([polled, sampled]), deadline]);
     this.#publish([], kind);
     isRoundOver = true;
-    await polled.then(() => this.#settleIfAllPolled());
+    await polled.then(() => this.#checkFirstPollDone());
   }
 
-  /** One answer tells a cut-off member's role. More would hide for how long its clients have been without it. */
+  /**
+   * A member that is cut off from its network is polled only until it has answered once, which tells its role. Further
+   * answers would keep its reading fresh, and so hide for how long its clients have been without it.
+   */
   #hasAnsweredWhileCutOff(system: Member['system'], name: string): boolean {
     const snapshot = this.store.get()?.snapshot;
     const cutOff = snapshot === undefined ? [] : listCutOffMembers(snapshot, system);
@@ -564,16 +590,17 @@ class StackMonitor {
     return sampling.catch((error: unknown) => reportIfBug('read the resource usage', error));
   }
 
-  #settleIfAllPolled(): void {
-    if (this.#isSettled || this.#watch?.view.state !== 'connected' || this.#members.isAnyFirstPollPending()) return;
-    this.#isSettled = true;
+  #checkFirstPollDone(): void {
+    if (this.#isFirstPollDone || this.#watch?.view.state !== 'connected' || this.#members.isAnyFirstPollPending())
+      return;
+    this.#isFirstPollDone = true;
     this.#publish([]);
   }
 
   /** Logs each container event as it arrives, because inspecting would show two exits in quick succession as one. */
-  #onEvent(event: ContainerEvent): void {
+  #onContainerEvent(event: ContainerEvent): void {
     this.#shutdowns.record([event]);
-    const change = this.#isSettled ? this.#attributor.toTimelineEvent(event) : null;
+    const change = this.#isFirstPollDone ? this.#attributor.toTimelineEvent(event) : null;
     if (change !== null) this.#log.add([change], this.#options.now());
   }
 
@@ -594,7 +621,8 @@ class StackMonitor {
 
 function createSuspensionEvent(at: number, durationMs: number): EventInput {
   const text = `paws-top was suspended for ${formatElapsed(durationMs)}; the events of that time may be missing or late`;
-  // The test writes begin anew, so the log must not take their next failure for one that it already has.
+  // The heartbeat starts afresh after a suspension. Resetting its facts keeps the event log from dropping the next
+  // failed write as a duplicate of one from before the suspension.
   const implies = systemNames.map((system) => ({ topic: `${system}.writable`, value: null }));
   return { at, source: 'paws-top', subject: null, level: 'info', code: 'monitor.suspended', text, implies };
 }
@@ -621,7 +649,7 @@ function loadInspectorLazily(
 
   function onLoadError(error: unknown): void {
     loadFailure = { error };
-    if (loaded === null) loading = undefined;
+    if (loaded === null) loading = undefined; // the next call tries again
   }
 
   return {
@@ -629,6 +657,7 @@ function loadInspectorLazily(
       latest = state;
       if (loaded !== null) return loaded.follow(state);
       if (options?.isContinuous) load()?.catch(onLoadError);
+      // The supervisor catches this, and keeps the verdict from being ok until the inspector has loaded.
       if (loadFailure !== null) throw loadFailure.error;
     },
     async inspect() {

@@ -11,6 +11,7 @@ import { applyContainerEvent, sigkillToExitEvent } from './engine-times.ts';
 /** Keeps the list of the engine's containers up to date by following the engine's event stream. */
 export type PlatformWatcher = {
   readonly platform: Platform | null;
+  /** The state of the connection to the engine, as snapshots show it. */
   readonly view: PlatformConnectionStatus;
   /** The result of each container's last successful inspection. */
   readonly details: readonly ContainerDetails[];
@@ -43,7 +44,8 @@ export type PlatformWatcherOptions = {
 const listAll = (platform: Platform): Promise<readonly ListedContainer[]> => platform.listAll?.() ?? platform.list();
 
 const batchMs = 5; // a kill produces several events within a millisecond
-const retryMs = [250, 500, 1_000, 2_000];
+/** The delays before successive attempts to reconnect. The last one repeats. */
+const reconnectDelaysMs = [250, 500, 1_000, 2_000];
 const pingIntervalMs = 5_000;
 const pingsPerMissedChangeCheck = 6;
 
@@ -51,6 +53,10 @@ export function watchPlatform(options: PlatformWatcherOptions): PlatformWatcher 
   return new ReconnectingWatcher(options);
 }
 
+/**
+ * Connects to the engine, and reconnects whenever the connection is lost. Each connection is a session, which lists the
+ * containers once and then follows their events. To inspect a container here means `docker inspect`.
+ */
 class ReconnectingWatcher implements PlatformWatcher {
   // These four are fields, not getters, because the monitor copies them with a spread.
   platform: Platform | null = null;
@@ -60,26 +66,28 @@ class ReconnectingWatcher implements PlatformWatcher {
 
   readonly #options: PlatformWatcherOptions;
   readonly #stopping = new AbortController();
-  readonly #firstDone = Promise.withResolvers<void>();
+  readonly #firstListing = Promise.withResolvers<void>();
   readonly #detailsById = new Map<string, ContainerDetails>();
   readonly #inspectedAtById = new Map<string, number>();
   readonly #failedById = new Map<string, FailedInspection>();
   /** The containers that still need inspecting, each with a token that identifies its latest inspect request. */
   readonly #pendingInspections = new Map<string, symbol>();
   /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
-  readonly #dying = new Set<string>();
+  readonly #dyingIds = new Set<string>();
+  /** The listing that `#inspectOrList` has in progress, which concurrent calls share. */
   #listing: Promise<readonly ListedContainer[]> | null = null;
-  #failures = 0;
+  #reconnectAttempts = 0;
+  /** Pings the current session's platform. Does nothing between sessions. */
   #pingNow = () => {};
 
   constructor(options: PlatformWatcherOptions) {
     this.#options = options;
     this.view = { state: 'reconnecting', version: null, since: options.now(), problem: null };
-    void restartOnError('follow the engine', () => this.#follow(), this.#stopping.signal);
+    void restartOnError('follow the engine', () => this.#stayConnected(), this.#stopping.signal);
   }
 
   get firstListing(): Promise<void> {
-    return this.#firstDone.promise;
+    return this.#firstListing.promise;
   }
 
   pingNow(): void {
@@ -106,9 +114,10 @@ class ReconnectingWatcher implements PlatformWatcher {
     if (this.view.state === 'connected' && this.platform !== null) this.#refreshView(this.platform);
 
     this.#options.onChange(events);
-    this.#firstDone.resolve();
+    this.#firstListing.resolve();
   }
 
+  /** Copies into `view` what a platform can change during a session: its hosts, its own status and its faults. */
   #refreshView(platform: Platform): void {
     if (platform.hosts !== undefined) this.view = { ...this.view, hosts: platform.hosts.statuses() };
     if (platform.status !== undefined) this.view = { ...this.view, orchestrator: platform.status() };
@@ -117,7 +126,7 @@ class ReconnectingWatcher implements PlatformWatcher {
     if (faults !== undefined && faults !== this.view.faults) this.view = { ...this.view, faults };
   }
 
-  async #follow(): Promise<void> {
+  async #stayConnected(): Promise<void> {
     while (!this.#stopping.signal.aborted) {
       try {
         this.platform = await this.#options.connect();
@@ -131,8 +140,8 @@ class ReconnectingWatcher implements PlatformWatcher {
 
       this.platform?.close();
       this.platform = null;
-      const delayMs = retryMs[Math.min(this.#failures, retryMs.length - 1)] ?? 0;
-      this.#failures += 1;
+      const delayMs = reconnectDelaysMs[Math.min(this.#reconnectAttempts, reconnectDelaysMs.length - 1)] ?? 0;
+      this.#reconnectAttempts += 1;
       await pause(delayMs, this.#stopping.signal);
     }
   }
@@ -144,15 +153,18 @@ class ReconnectingWatcher implements PlatformWatcher {
     }
     for (const listed of list) this.#record(listed);
 
-    const lacks = [...userCapabilities.filter((name) => platform[name] === undefined), ...(platform.lacks ?? [])];
+    const missingCapabilities = [
+      ...userCapabilities.filter((name) => platform[name] === undefined),
+      ...(platform.lacks ?? []),
+    ];
     this.view = {
       state: 'connected',
       version,
       since: this.#options.now(),
       problem: null,
-      ...(lacks.length > 0 && { lacks }),
+      ...(missingCapabilities.length > 0 && { lacks: missingCapabilities }),
     };
-    this.#failures = 0;
+    this.#reconnectAttempts = 0;
   }
 
   /**
@@ -183,6 +195,7 @@ class ReconnectingWatcher implements PlatformWatcher {
 
   #markDisconnected(error: unknown): void {
     const since = this.view.state === 'reconnecting' ? this.view.since : this.#options.now();
+    // What the orchestrator last reported about its problems and routes may no longer be true.
     const orchestrator = this.view.orchestrator && { ...this.view.orchestrator, problems: [], leaderRoutes: [] };
     this.view = {
       state: 'reconnecting',
@@ -200,7 +213,7 @@ class ReconnectingWatcher implements PlatformWatcher {
    */
   async #runSession(platform: Platform): Promise<void> {
     this.#pendingInspections.clear();
-    this.#dying.clear();
+    this.#dyingIds.clear();
     const ended = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
@@ -209,7 +222,7 @@ class ReconnectingWatcher implements PlatformWatcher {
     const skew = platform.skew();
     skew.catch(() => {}); // reported where it is awaited below
 
-    // A failed ping or catch-up rejects this promise, which ends the session.
+    // A failed ping or `#reinspectAll` rejects this promise, which ends the session.
     const lost = Promise.withResolvers<never>();
     lost.promise.catch(() => {}); // reported by the race below
     this.#pingNow = oneAtATime(() => platform.ping().catch(lost.reject));
@@ -218,7 +231,7 @@ class ReconnectingWatcher implements PlatformWatcher {
     let hasOpened = false;
     const onStreamOpen = (): void => {
       if (hasOpened) {
-        void this.#catchUp(platform).catch(lost.reject);
+        void this.#reinspectAll(platform).catch(lost.reject);
       } else {
         hasOpened = true;
         opened.resolve();
@@ -250,14 +263,17 @@ class ReconnectingWatcher implements PlatformWatcher {
   }
 
   /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
-  async #catchUp(platform: Platform): Promise<void> {
+  async #reinspectAll(platform: Platform): Promise<void> {
     if (this.view.state === 'connected') this.#publish([]);
     const listed = await listAll(platform);
     for (const { container } of [...listed, ...this.#detailsById.values()]) this.#markForInspection(container.id);
     await this.resync();
   }
 
-  /** Batches events briefly, then inspects each affected container once. */
+  /**
+   * Returns the handler for the engine's events. It batches them briefly, publishes what they show by themselves, then
+   * inspects each affected container once, and publishes again.
+   */
   #createEventBatcher(platform: Platform, signal: AbortSignal): (event: ContainerEvent) => void {
     let pending: ContainerEvent[] = [];
     let idsToInspect = new Set<string>();
@@ -268,16 +284,16 @@ class ReconnectingWatcher implements PlatformWatcher {
       pending = [];
       idsToInspect = new Set();
 
-      const isCurrent = () => !signal.aborted && this.view.state === 'connected';
+      const isSessionLive = () => !signal.aborted && this.view.state === 'connected';
       let hasChanged = false;
       for (const event of events) {
         if (this.#applyEventOptimistically(event)) hasChanged = true;
       }
-      if (hasChanged && isCurrent()) this.#publish(events);
+      if (hasChanged && isSessionLive()) this.#publish(events);
 
       if (ids.length === 0) return;
       await Promise.all(ids.map((id) => this.#reinspect(platform, id)));
-      if (isCurrent()) this.#publish(events);
+      if (isSessionLive()) this.#publish(events);
     };
 
     return (event) => {
@@ -286,10 +302,10 @@ class ReconnectingWatcher implements PlatformWatcher {
       this.#options.onEvent?.(impliedExit ?? event);
       if (impliedExit === null) {
         idsToInspect.add(event.containerId);
-        if (event.type === 'exited') this.#dying.delete(event.containerId);
+        if (event.type === 'exited') this.#dyingIds.delete(event.containerId);
       } else {
         idsToInspect.delete(event.containerId);
-        this.#dying.add(event.containerId);
+        this.#dyingIds.add(event.containerId);
       }
 
       pending.push(impliedExit ?? event);
@@ -308,7 +324,7 @@ class ReconnectingWatcher implements PlatformWatcher {
 
   /** Inspects a container. A response that a newer event has made stale is dropped; a failed request is retried later. */
   async #reinspect(platform: Platform, id: string): Promise<void> {
-    if (this.#dying.has(id)) return;
+    if (this.#dyingIds.has(id)) return;
     const token = this.#markForInspection(id);
     try {
       const listed = await this.#inspectOrList(platform, id);
@@ -348,6 +364,7 @@ class ReconnectingWatcher implements PlatformWatcher {
     }
   }
 
+  /** Returns a new token for the container, which makes any inspection that is still in progress stale. */
   #markForInspection(id: string): symbol {
     const token = Symbol(id);
     this.#pendingInspections.set(id, token);
@@ -365,11 +382,13 @@ class ReconnectingWatcher implements PlatformWatcher {
     for (const id of new Set([...conditions.keys(), ...this.#detailsById.keys()])) {
       const listed = conditions.get(id);
       const known = this.#detailsById.get(id)?.container;
+      // Health is compared only for a running container.
       const isSameHealth = known?.state !== 'running' || listed?.isUnhealthy === (known.health === 'unhealthy');
       if (listed?.state !== known?.state || !isSameHealth) this.#markForInspection(id);
     }
   }
 
+  /** Notices a dead engine, by rejecting, and picks up the changes that no event reports. */
   async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<never> {
     for (let count = 1; !signal.aborted; count += 1) {
       await pause(pingIntervalMs, signal);
@@ -379,7 +398,7 @@ class ReconnectingWatcher implements PlatformWatcher {
       if (count % pingsPerMissedChangeCheck === 0) await this.#markMissedChanges(platform);
       for (const [id, entry] of this.#detailsById) if (mayChangeWithoutEvent(entry)) this.#markForInspection(id);
       await this.resync();
-      this.#dying.clear(); // a container that survived the kill may be inspected again
+      this.#dyingIds.clear(); // a container that survived the kill may be inspected again
       this.#publish([]); // makes discovery retry configuration files that it could not read before
     }
     throw new Error('stopped');
@@ -393,6 +412,7 @@ class ReconnectingWatcher implements PlatformWatcher {
 const mayChangeWithoutEvent = ({ container: { state, health } }: ContainerDetails): boolean =>
   state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');
 
+/** Returns a function that starts `work`, unless it is still running. */
 function oneAtATime(work: () => Promise<void>): () => void {
   let isRunning = false;
   return () => {

@@ -6,7 +6,10 @@ import type { openSystemSubscriptions } from './subscriptions.ts';
 /** Loads the code that opens the systems' event subscriptions. Called once there is a member to watch. */
 export type LoadSubscriptions = () => Promise<typeof openSystemSubscriptions>;
 
-/** Keeps the systems' event subscriptions open on the current members, and converts pushed messages to events. */
+/**
+ * Receives what systems announce by themselves, as through an etcd watch or a Sentinel channel, and converts it to
+ * timeline events. subscriptions.ts holds the connections, and is loaded only when there is a member to watch.
+ */
 export function createPushReceiver(
   load: LoadSubscriptions | null,
   emit: (events: readonly EventInput[]) => void,
@@ -19,7 +22,8 @@ export function createPushReceiver(
 
   /** Batches notifications that arrive together, e.g. after a reconnect, because deduplication relies on their order. */
   function enqueue(push: PushNotification): void {
-    const event = pushToEvent(push, now() - performance.now());
+    const epochOffsetMs = now() - performance.now();
+    const event = pushToEvent(push, epochOffsetMs);
     if (event === null || isClosed) return;
 
     pending.push(event);
@@ -59,9 +63,9 @@ export function createPushReceiver(
   };
 }
 
-/** @param skew the offset to add to a monotonic time to get epoch ms */
-function pushToEvent({ event, at, lateSince }: PushNotification, skew: number): EventInput | null {
+/** A notification's times are monotonic. Adding `epochOffsetMs` converts them to epoch ms. */
+function pushToEvent({ event, at, lateSince }: PushNotification, epochOffsetMs: number): EventInput | null {
   if (event === null) return null;
-  const late = lateSince === undefined ? {} : { lateSince: lateSince + skew };
-  return { ...event, at: event.at ?? at + skew, seenAt: at + skew, ...late };
+  const late = lateSince === undefined ? {} : { lateSince: lateSince + epochOffsetMs };
+  return { ...event, at: event.at ?? at + epochOffsetMs, seenAt: at + epochOffsetMs, ...late };
 }

@@ -12,6 +12,7 @@ export type SamplePurpose = 'reading' | 'baseline';
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createResourceUsageTracker(now: () => number, skippedTime: SkippedTime) {
   const lastResults = new Map<string, LastProbeResult<ResourceUsageSample>>();
+  /** The sampler of the current connection. A reconnect brings a new platform object, and so a new sampler. */
   let active: { platform: Platform; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const samplingIntervalMs = (): number => active?.sampler.intervalMs ?? 0;
@@ -46,7 +47,7 @@ export function createResourceUsageTracker(now: () => number, skippedTime: Skipp
 
       if (active?.platform !== platform) active = { platform, sampler: platform.usage() };
       const running = details.filter(({ container }) => container.state === 'running' && isWanted(container.name));
-      // A poll that comes slightly early still takes its sample.
+      // An expensive sampler has a minimum interval. The 0.9 lets a poll that comes slightly early take its sample.
       const isTooSoon = performance.now() - sampledAt < 0.9 * samplingIntervalMs();
       if (isTooSoon && !running.some(isNew)) return;
 

@@ -33,11 +33,12 @@ import type { PlatformWatcher } from './platform-watch.ts';
 const graceMs = 2_100;
 /** A client must stay connected this long to count as stranded. One that merely tries each member leaves sooner. */
 const minConnectedMs = 1_000;
-/** Sampling intervals: `quickMs` during the first minute if sampling is cheap, otherwise `sampleIntervalMs`. */
-const quickMs = 1_000;
-const quickForMs = 60_000;
-const fewContainers = 40;
 const sampleIntervalMs = 2_000;
+/** If sampling is cheap, the interval is shorter for the first minute after a leader change. */
+const earlyIntervalMs = 1_000;
+const earlyPeriodMs = 60_000;
+/** Sampling counts as cheap on a local engine with at most this many containers. */
+const maxCheapContainers = 40;
 /** The search for stranded clients ends this long after a leader change, unless a client is still stranded. */
 const maxSearchMs = 300_000;
 /** How long a client stays stranded without a connection, since a pool may drop its connection after each error. */
@@ -54,7 +55,8 @@ type TimedLeaderChange = LeaderChange & { readonly at: number };
 type SamplingTask = (finder: StrandedClientFinder, context: ClientLookupContext) => Promise<void>;
 type StrandedClientFinder = ReturnType<typeof createStrandedClientFinder>;
 
-const isAbout = ({ system, from }: LeaderChange, entry: StrandedClient): boolean =>
+/** Whether the client is connected to the member that lost the leadership in this change. */
+const isLeftBehindBy = (entry: StrandedClient, { system, from }: LeaderChange): boolean =>
   entry.system === system && entry.member === from;
 
 const findClient = (entry: StrandedClient, among: readonly StrandedClient[]): StrandedClient | undefined =>
@@ -85,14 +87,15 @@ class StrandedClientTracker {
   #changes: readonly TimedLeaderChange[] = [];
   #strandedNow: readonly StrandedClient[] = [];
   /** Since when each suspect has been in every sample. */
-  #seenSince: ReadonlyMap<string, number> = new Map();
+  #connectedSince: ReadonlyMap<string, number> = new Map();
   /** When each stranded client was last seen at its former leader. */
   readonly #lastSeen = new Map<string, number>();
   /** Counts how often each suspect is seen, to catch clients that connect only briefly. A leader change resets it. */
   #sightings: ReturnType<typeof createIntermittentClientDetector> | null = null;
   /** The short delay before the next sample while a briefly connecting client is about to be confirmed or dismissed. */
-  #rapidMs: number | null = null;
+  #rapidPauseMs: number | null = null;
   #isCheckingWrites = false;
+  /** When the last check for attempts to write ended. Like all times in this class, it is monotonic. */
   #writesCheckedAt = -Infinity;
   #hasLastTaskFailed = false;
   #loadedFinder: StrandedClientFinder | null = null;
@@ -123,7 +126,10 @@ class StrandedClientTracker {
     return this.#sampling;
   }
 
-  /** Returns the stranded clients, and a map from each client container's address to its name. */
+  /**
+   * Returns the stranded clients. Also returns the names of the stack's client containers by address, whether or not
+   * they are stranded, so that a member's connections can be shown by name.
+   */
   read(): Pick<Snapshot, 'stranded' | 'clients'> {
     const { details = [], discovered } = this.#getState();
     // Skip members and proxies: connections from them are better identified by the name that the client reports.
@@ -139,6 +145,7 @@ class StrandedClientTracker {
     };
   }
 
+  /** Remembers a cluster's leader once it accepts writes, and starts the search if it is a different one. */
   #followCluster(
     system: SystemName,
     { name, report: clusterReport }: Cluster,
@@ -166,7 +173,8 @@ class StrandedClientTracker {
   }
 
   #recordLeaderChange(system: SystemName, before: Leader, to: string): void {
-    // A client that missed the previous change is still stranded, unless its member has become the leader again.
+    // Earlier changes are redirected to the new leader, because a client that missed one of them is still stranded.
+    // A change is dropped if its former leader leads again.
     const latest = { system, from: before.name, to, connections: before.connections, at: performance.now() };
     this.#changes = [...this.#changes, latest]
       .map((change) => (change.system === system && change.to === before.name ? { ...change, to } : change))
@@ -194,6 +202,7 @@ class StrandedClientTracker {
     return findClient(entry, this.#strandedNow) !== undefined;
   }
 
+  /** Replaces the stranded clients, and logs each that is new, has begun to write, or has recovered. */
   #setStranded(next: readonly StrandedClient[]): void {
     const before = this.#strandedNow;
     this.#strandedNow = next;
@@ -228,7 +237,7 @@ class StrandedClientTracker {
     const { platform, details = [], view, snapshot, discovered } = this.#getState();
     if (view === undefined) return; // the monitor has stopped
 
-    this.#rapidMs = null;
+    this.#rapidPauseMs = null;
     // Sampling needs the engine; without it, keep the previous result.
     if (platform != null && snapshot !== undefined && view.state === 'connected') {
       try {
@@ -242,18 +251,19 @@ class StrandedClientTracker {
     }
 
     if (this.#changes.length === 0) return;
-    const isCheap = platform?.local === true && (snapshot?.containers.length ?? 0) <= fewContainers;
+    const isCheap = platform?.local === true && (snapshot?.containers.length ?? 0) <= maxCheapContainers;
     this.#nextSample.schedule(this.#chooseSampleDelayMs(isCheap));
   }
 
   #chooseSampleDelayMs(isCheap: boolean): number {
     if (!isCheap) return sampleIntervalMs;
-    if (this.#rapidMs !== null) return this.#rapidMs;
+    if (this.#rapidPauseMs !== null) return this.#rapidPauseMs;
 
-    const hasRecentChange = this.#changes.some(({ at }) => performance.now() - at < quickForMs);
-    return hasRecentChange ? quickMs : sampleIntervalMs;
+    const hasRecentChange = this.#changes.some(({ at }) => performance.now() - at < earlyPeriodMs);
+    return hasRecentChange ? earlyIntervalMs : sampleIntervalMs;
   }
 
+  /** Takes one sample of the clients' connections, and updates the stranded clients from it. */
   async #sample(finder: StrandedClientFinder, context: ClientLookupContext): Promise<void> {
     const { rapidSamplingDurationMs, rapidSamplingPauseMs, createIntermittentClientDetector, isConnectedToLeader } =
       await import('./clients/sightings.ts');
@@ -262,7 +272,9 @@ class StrandedClientTracker {
       (entry) => this.#isStranded(entry) || this.#writableLeaders.has(`${entry.system} ${entry.leader}`),
     );
     const now = performance.now();
-    this.#seenSince = new Map(suspects.map(strandedClientKey).map((key) => [key, this.#seenSince.get(key) ?? now]));
+    this.#connectedSince = new Map(
+      suspects.map(strandedClientKey).map((key) => [key, this.#connectedSince.get(key) ?? now]),
+    );
 
     this.#sightings ??= createIntermittentClientDetector();
     const intermittent = this.#sightings.add({ stranded: suspects, connectedToLeader }, now);
@@ -274,14 +286,17 @@ class StrandedClientTracker {
     for (const entry of present) this.#lastSeen.set(strandedClientKey(entry), now);
 
     const absent = this.#listAbsentClients(present, (entry) => isConnectedToLeader(entry, connectedToLeader), now);
+    // Sample rapidly while a suspect lacks sightings, and before an absent client is dismissed, since normal samples
+    // can miss all of its brief connections.
     const isUndecided =
       absent.some((entry) => this.#absentMs(entry, now) >= maxAbsenceMs - rapidSamplingDurationMs) ||
       this.#sightings.unconfirmed().some((entry) => !this.#isStranded(entry));
-    if (isUndecided) this.#rapidMs = rapidSamplingPauseMs();
+    if (isUndecided) this.#rapidPauseMs = rapidSamplingPauseMs();
 
     // Sort the clients, so that the reason that lists them does not change with every sample.
     this.#setStranded([...present, ...absent].sort((a, b) => strandedClientKey(a).localeCompare(strandedClientKey(b))));
-    const hasStrandedClient = (change: LeaderChange) => this.#strandedNow.some((entry) => isAbout(change, entry));
+    const hasStrandedClient = (change: LeaderChange) =>
+      this.#strandedNow.some((entry) => isLeftBehindBy(entry, change));
     this.#changes = this.#changes.filter((change) => now - change.at < maxSearchMs || hasStrandedClient(change));
 
     const isWriteCheckDue = !this.#isCheckingWrites && now - this.#writesCheckedAt >= sampleIntervalMs;
@@ -290,9 +305,11 @@ class StrandedClientTracker {
 
   /** A suspect is confirmed after the grace period, if it has stayed connected or keeps coming back (`intermittent`). */
   #isConfirmed(suspect: StrandedClient, intermittent: readonly StrandedClient[], now: number): boolean {
-    const connectedMs = now - (this.#seenSince.get(strandedClientKey(suspect)) ?? now);
+    const connectedMs = now - (this.#connectedSince.get(strandedClientKey(suspect)) ?? now);
     const isPersistent = connectedMs >= minConnectedMs || intermittent.includes(suspect);
-    return isPersistent && this.#changes.some((change) => isAbout(change, suspect) && now - change.at >= graceMs);
+    return (
+      isPersistent && this.#changes.some((change) => isLeftBehindBy(suspect, change) && now - change.at >= graceMs)
+    );
   }
 
   /** A disconnected client stays stranded until it is seen at the leader, exits, or is absent for `maxAbsenceMs`. */
@@ -303,7 +320,7 @@ class StrandedClientTracker {
   ): readonly StrandedClient[] {
     const absent: StrandedClient[] = [];
     for (const entry of this.#strandedNow) {
-      const leader = this.#changes.find((change) => isAbout(change, entry))?.to;
+      const leader = this.#changes.find((change) => isLeftBehindBy(entry, change))?.to;
       if (leader === undefined || findClient(entry, present)) continue;
 
       const updated = { ...entry, leader };
@@ -334,7 +351,11 @@ class StrandedClientTracker {
     );
   }
 
-  /** Handles a leader change from before monitoring began. A client counts if it writes or its member was the leader. */
+  /**
+   * Looks for clients that were stranded by a leader change from before monitoring began. The former leader is unknown,
+   * and a client may use a replica on purpose. So a client counts only if it tries to write or its member is known to
+   * have led, and if a second sample still finds it there.
+   */
   async #checkEarlierChange(
     candidates: readonly TimedLeaderChange[],
     finder: StrandedClientFinder,
@@ -342,13 +363,13 @@ class StrandedClientTracker {
   ): Promise<void> {
     const located = await finder.stranded(candidates, context);
     const firstSample = await finder.withWrites(located, context);
-    const evidence = await Promise.all(firstSample.map((entry) => entry.writes ?? finder.hasLed(entry, context)));
-    if (!evidence.includes(true)) return;
+    const misplacedFlags = await Promise.all(firstSample.map((entry) => entry.writes ?? finder.hasLed(entry, context)));
+    if (!misplacedFlags.includes(true)) return;
 
     await sleep(minConnectedMs);
     const secondSample = await finder.stranded(candidates, context);
-    const confirmed = firstSample.filter((entry, index) => evidence[index] && findClient(entry, secondSample));
-    const confirmedChanges = candidates.filter((change) => confirmed.some((entry) => isAbout(change, entry)));
+    const confirmed = firstSample.filter((entry, index) => misplacedFlags[index] && findClient(entry, secondSample));
+    const confirmedChanges = candidates.filter((change) => confirmed.some((entry) => isLeftBehindBy(entry, change)));
     this.#changes = [...this.#changes, ...confirmedChanges];
     this.#setStranded([...this.#strandedNow, ...confirmed]);
   }

@@ -1,3 +1,4 @@
+/** Finds the times to which the user can step in the history, both in a running monitor and in a recording. */
 import type { StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -53,6 +54,7 @@ function adjacentSecond(past: SteppableHistory['past'], at: number, direction: 1
 
   if (wholeSecond === null) return null;
 
+  // Go to the previous whole second, or further back to its snapshot if that is much older.
   const snapshot = past.snapshotAt(wholeSecond);
   return snapshot === null || wholeSecond - snapshot.at < maxSnapshotLagMs ? wholeSecond : snapshot.at;
 }

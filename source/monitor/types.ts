@@ -81,8 +81,11 @@ export type FollowedLog = {
   /** The last lines, oldest first. The engine's clock is `skewMs` ahead of ours. */
   readonly lines: readonly TimedLine[];
   readonly skewMs: number;
+  /** Whether the last read had to skip lines, because there were too many. */
   readonly isSampled: boolean;
+  /** Why the last read failed; null if it succeeded. */
   readonly failure: string | null;
+  /** The caller may set this, to be told of new lines. */
   onLines: ((lines: readonly TimedLine[]) => void) | null;
   /** Catches up with the log. Never rejects. */
   read(): Promise<void>;

@@ -1,3 +1,4 @@
+/** Turns the addresses at both ends of a connection into names: of a container, a member or a local program. */
 import { networkInterfaces } from 'node:os';
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
@@ -25,7 +26,10 @@ export function containerNamesByAddress(containers: readonly ContainerDetails[])
 export const listLocalAddresses = (): ReadonlySet<string> =>
   new Set(Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address)));
 
-/** Finds the member that a peer address refers to, by the member's own address or by a port it publishes on this host. */
+/**
+ * Finds the member that a client connects to, by the member's own address or by a port it publishes on this host.
+ * `peer` is the remote end of the client's socket, as `host:port`.
+ */
 export function accessForPeer(
   accessList: readonly MemberAccess[],
   peer: string,
@@ -37,6 +41,7 @@ export function accessForPeer(
     if (listener === null || peer !== `${host}:${listener.port}`) return false;
     return listener.host === host || (localAddresses.has(host) && localAddresses.has(listener.host));
   });
+  // An address of this host identifies a member only together with its port.
   if (byPort !== undefined || localAddresses.has(host)) return byPort;
 
   const members = accessList.map((access) => access.member);
@@ -54,7 +59,7 @@ const loopbackPattern = /^(127\.|::1$)/;
 export const isLocalSession = ({ address }: Session): boolean => address === null || loopbackPattern.test(address);
 
 /** Tolerance for comparing two kernel clocks that each have a resolution of 10 ms. */
-const slackMs = 20;
+const clockSlackMs = 20;
 
 /**
  * Finds the local program that opened each session on one member, keyed by session ID. Docker's port proxy hides the
@@ -76,6 +81,7 @@ export function programNamesBySession(
     unmatched.delete(port ?? 0);
   }
 
+  // Then count each program's remaining connections, which must belong to the proxied sessions.
   const programs: { name: string; ageMs: number; connections: number }[] = [];
   for (const { name, startedS } of unmatched.values()) {
     const listed = programs.find((program) => program.name === name);
@@ -86,7 +92,7 @@ export function programNamesBySession(
 
   // The oldest session has the fewest candidates, and each certain match narrows the choice for the others.
   for (const { id, ageMs } of proxied.sort((a, b) => b.ageMs - a.ageMs)) {
-    const candidates = programs.filter((program) => program.connections > 0 && program.ageMs + slackMs >= ageMs);
+    const candidates = programs.filter((program) => program.connections > 0 && program.ageMs + clockSlackMs >= ageMs);
     const [first, second] = candidates;
     if (first === undefined) continue;
 

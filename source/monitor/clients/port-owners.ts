@@ -29,6 +29,7 @@ async function listProcesses(): Promise<readonly LocalProcess[]> {
  */
 export async function listPortOwners(host: string, port: number): Promise<readonly (readonly string[])[]> {
   if (!isLoopbackHost(host)) return [];
+  // The tables of our own process list the sockets of this host's network.
   const table = await readTcpSocketTables({ id: '', pid: process.pid }, null);
   const sockets = parseListeningSockets(table).filter((socket) => socket.port === port);
   const processes = await listProcesses();
@@ -36,10 +37,11 @@ export async function listPortOwners(host: string, port: number): Promise<readon
   const owners: LocalProcess[] = [];
   for (const { uid, inode } of sockets) {
     const ofUser = processes.filter((candidate) => candidate.uid === uid);
-    if (ofUser.length === 0) return [];
+    if (ofUser.length === 0) return []; // the owner is hidden from us, so the answer is unknown
     const holders = ofUser.filter(({ pid }) => listSocketInodes(pid).includes(inode));
     const candidates = holders.length > 0 ? holders : ofUser;
-    owners.push(...candidates.filter(({ parent }) => !candidates.some(({ pid }) => pid === parent)));
+    const topLevel = candidates.filter(({ parent }) => !candidates.some(({ pid }) => pid === parent));
+    owners.push(...topLevel);
   }
   return owners.map(({ pid }) => (readTextOrNull(`/proc/${pid}/cmdline`) ?? '').split('\0').filter(Boolean));
 }

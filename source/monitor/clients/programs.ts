@@ -19,20 +19,21 @@ const noInode = '0';
 const maxCachedOwners = 20_000;
 /** Above this many open files, reading a process's file descriptors before every sample is too expensive. */
 const maxOpenFiles = 500;
-const maxServers = 50;
+const maxLikelyOwners = 50;
 const maxNameLength = 40;
 
 /**
  * Finds the local programs that own connections to the given peers. Linux only; other users' programs need root.
+ * /proc/net/tcp names each socket by its inode, and its owner is the process that has this inode among its open files.
  *
- * Searching all processes is too slow for a connection that lasts milliseconds. With `catchesBrief`, the sockets of its
- * likely owners (programs that listen on a port) are listed just before and just after /proc/net/tcp is read in the
- * next call. Finding those programs may take a search of all processes.
+ * Searching all processes is too slow for a connection that lasts milliseconds. A call with `catchesBrief` therefore
+ * remembers the likely owners of such connections, which are the programs that listen on a port, such as a web
+ * application. The next call lists their sockets just before and just after it reads /proc/net/tcp.
  */
 export function createLocalProgramFinder() {
   let cachedOwners: OwnerCache = new Map();
   /** The programs that listened on a port during the last call with `catchesBrief`. */
-  let servers: readonly Owner[] = [];
+  let likelyOwners: readonly Owner[] = [];
 
   /** Adds the owners of new inodes to the cache, and returns it. Only inodes outside `knownOwners` need a search. */
   async function resolveOwners(
@@ -56,20 +57,20 @@ export function createLocalProgramFinder() {
     const user = process.geteuid?.();
     const isVisible = (uid: number): boolean => user === 0 || uid === user;
 
-    const serverSocketsBefore = servers.flatMap(socketsHeldBy);
+    const likelySocketsBefore = likelyOwners.flatMap(socketsHeldBy);
     const table = await readTcpSocketTables({ id: '', pid: process.pid }, null);
-    const serverSockets = new Map([...serverSocketsBefore, ...servers.flatMap(socketsHeldBy)]);
+    const likelySockets = new Map([...likelySocketsBefore, ...likelyOwners.flatMap(socketsHeldBy)]);
     const sockets = parseTcpConnections(table).filter(
       ({ peer, uid, inode }) => inode !== noInode && isVisible(uid) && isRelevantPeer(peer),
     );
     const listening = catchesBrief ? parseListeningSockets(table).filter(({ uid }) => isVisible(uid)) : [];
 
     const inodes = [...sockets, ...listening].map(({ inode }) => inode);
-    const owners = await resolveOwners(inodes, serverSockets);
+    const owners = await resolveOwners(inodes, likelySockets);
 
     const listeners = listening.map(({ inode }) => owners.get(inode)).filter((owner) => owner != null);
     const listenersByPid = new Map(listeners.map((owner) => [owner.pid, owner]));
-    if (catchesBrief) servers = [...listenersByPid.values()].slice(0, maxServers);
+    if (catchesBrief) likelyOwners = [...listenersByPid.values()].slice(0, maxLikelyOwners);
 
     const programSockets: ProgramSocket[] = [];
     for (const socket of sockets) {
@@ -94,7 +95,10 @@ export function parseListeningSockets(table: string): readonly Pick<TcpConnectio
 const socketsHeldBy = (owner: Owner): readonly (readonly [string, Owner])[] =>
   listSocketInodes(owner.pid, maxOpenFiles).map((inode) => [inode, owner]);
 
-/** A file that is not a socket has an empty inode. A process with more than `maxFiles` files is skipped. */
+/**
+ * Returns the inode of each socket that a process has open, and '' for each other file. Returns nothing for a process
+ * with more than `maxFiles` open files.
+ */
 export function listSocketInodes(pid: number, maxFiles = Number.POSITIVE_INFINITY): readonly string[] {
   const folder = `/proc/${pid}/fd`;
   try {
@@ -123,7 +127,7 @@ async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<stri
   const ownersByInode = new Map<string, Owner | null>();
   if (inodes.size === 0) return ownersByInode;
 
-  // Our own probes' connections would be closed before the search reaches us, and it would then read every process.
+  // Rule out our own connections first. They may close during the search, which would then read every process in vain.
   for (const inode of listSocketInodes(process.pid)) if (inodes.has(inode)) ownersByInode.set(inode, null);
   if (ownersByInode.size === inodes.size) return ownersByInode;
 
@@ -169,6 +173,6 @@ function identifyProgram(pid: number): LocalProgram | null {
 
   // The start time is field 22, in hundredths of a second. Field 2, in parentheses, may contain spaces.
   const fieldsFromThird = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const started = fieldsFromThird[19];
-  return { name: `${name} (pid ${pid})`, startedS: Number(started) / 100 };
+  const startTicks = fieldsFromThird[22 - 3];
+  return { name: `${name} (pid ${pid})`, startedS: Number(startTicks) / 100 };
 }

@@ -1,3 +1,7 @@
+/**
+ * Makes the observations from which stranded clients are judged: which clients are connected to a former leader, and
+ * whether they try to write there. Each call is one sample. The callers decide when a client counts as stranded.
+ */
 import { uptime } from 'node:os';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -82,19 +86,20 @@ export function createStrandedClientFinder() {
 
     const memberNameAt = ({ system, connections }: LeaderChange, peer: string): string | undefined => {
       const inSystem = ({ member }: MemberAccess) => member.system === system;
-      const among = (all: readonly MemberAccess[]) => accessForPeer(all.filter(inSystem), peer, localAddresses);
-      return (among(context.access) ?? among(connections))?.member.name;
+      const findIn = (all: readonly MemberAccess[]) => accessForPeer(all.filter(inSystem), peer, localAddresses);
+      return (findIn(context.access) ?? findIn(connections))?.member.name;
     };
 
     const isMember = (peer: string) => changes.some((change) => memberNameAt(change, peer) !== undefined);
     const clients = await listClients(context, () => findProgramSockets(isMember, { catchesBrief }));
     const stranded = changes.flatMap((change) => {
-      // Containers of one service share a name, but each is checked separately.
-      const clientPerConnection = clients.flatMap(({ client, peers }) => {
+      // Lists a client's name once for each of its connections to the former leader, unless it has one to the new
+      // leader. Containers of one service share a name, but each is checked separately.
+      const clientOfEachConnection = clients.flatMap(({ client, peers }) => {
         const members = peers.map((peer) => memberNameAt(change, peer));
         return members.includes(change.to) ? [] : members.filter((name) => name === change.from).map(() => client);
       });
-      const connectionsByClient = Map.groupBy(clientPerConnection.sort(), (client) => client);
+      const connectionsByClient = Map.groupBy(clientOfEachConnection.sort(), (client) => client);
       return [...connectionsByClient].map(([client, connections]) => ({
         client,
         system: change.system,
@@ -130,19 +135,20 @@ export function createStrandedClientFinder() {
         if (connection === undefined || sessions === undefined || writing === undefined) return [];
 
         const probe = sessions(connection, timeoutMs);
-        const all = await probe.query().finally(() => probe.close());
+        const allSessions = await probe.query().finally(() => probe.close());
         const queriedAtUptimeS = uptime();
-        const local = all.filter(({ address }) => localAddresses.has(address ?? ''));
+        const localSessions = allSessions.filter(({ address }) => localAddresses.has(address ?? ''));
         const isFormerLeader = (peer: string): boolean =>
           accessForPeer([connection], peer, localAddresses) !== undefined;
-        const sockets = local.length === 0 ? [] : await findProgramSockets(isFormerLeader);
-        const names = programNamesBySession(local, sockets, queriedAtUptimeS);
-        const writingSessions = await writing(all, connection, log);
+        const sockets = localSessions.length === 0 ? [] : await findProgramSockets(isFormerLeader);
+        const names = programNamesBySession(localSessions, sockets, queriedAtUptimeS);
+        const writingSessions = await writing(allSessions, connection, log);
         return writingSessions.map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
       };
 
       const byMember = [...Map.groupBy(stranded, ({ system, member }) => `${system} ${member}`).values()];
       const checked = byMember.map(async (group): Promise<StrandedClients> => {
+        // One query covers all clients of a member. It is not needed once they are all known to write.
         const unchecked = group.find(({ writes }) => writes === undefined);
         if (unchecked === undefined) return group;
 

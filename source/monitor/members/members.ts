@@ -1,3 +1,8 @@
+/**
+ * Keeps a poller for each probe of each member, and turns their results into a snapshot's readings. A probe is one kind
+ * of status query: a Patroni member has one for Patroni and one for PostgreSQL. `SeenLinks`, at the end, remembers
+ * which members have replicated from which.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
@@ -21,6 +26,7 @@ type Pollers = ReadonlyMap<string, Poller<unknown>>;
 /** `accessJson` shows when a member's connection settings have changed. */
 type Entry = { readonly access: MemberAccess; readonly accessJson: string; readonly pollers: Pollers };
 
+/** The probes that a partial poll skips. */
 const slowProbes: ReadonlySet<string> = new Set(
   Object.values<System>(systems).flatMap((system) => system.slowProbes ?? []),
 );
@@ -31,12 +37,14 @@ type MemberPollerOptions = {
   readonly now: () => number;
   readonly tunnelProblemOf: TunnelProblemCheck;
   readonly skippedTime: SkippedTime;
+  /** False if the monitor polls only on request, as for `status`. */
   readonly pollsOnSchedule: () => boolean;
   readonly hintsFor: (member: Member) => PollHints;
 };
 
 const idOf = (member: { readonly system: string; readonly name: string }): string => `${member.system}:${member.name}`;
 
+/** Returns the IDs of the replicas whose state their primary reports. */
 function findReportedReplicas(snapshot: Snapshot): ReadonlySet<string> {
   const ids = new Set<string>();
   for (const [system, { listReportedReplicas }] of Object.entries<System>(systems)) {
@@ -45,10 +53,10 @@ function findReportedReplicas(snapshot: Snapshot): ReadonlySet<string> {
   return ids;
 }
 
-type Histories = ReadonlyMap<string, Poller<unknown>['history']>;
+type LastResults = ReadonlyMap<string, Poller<unknown>['history']>;
 
 /** Extracts the last poll results for a new entry. Passing the whole old entry would keep its connections in memory. */
-const listHistories = (entry: Entry | undefined): Histories =>
+const lastResultsOf = (entry: Entry | undefined): LastResults =>
   new Map([...(entry?.pollers ?? [])].map(([kind, { history }]) => [kind, history]));
 
 function closePollers({ pollers }: Entry): void {
@@ -80,7 +88,7 @@ export class MemberPollers {
         const previousId = idOf(previous.access.member);
         if (previousId !== id) this.#entries.delete(previousId);
       }
-      this.#entries.set(id, this.#open(access, listHistories(previous)));
+      this.#entries.set(id, this.#open(access, lastResultsOf(previous)));
     }
 
     for (const [id, entry] of this.#entries) {
@@ -111,11 +119,13 @@ export class MemberPollers {
         if (poller.pendingPoll !== null || (kind === 'partial' && this.#isSkippable(access.member, probe))) continue;
         const run = async (): Promise<void> => {
           // Another round may have begun this poll while it waited for its turn.
-          if (await poller.poll(this.#options.hintsFor(access.member))) onResponse();
+          const hasPolled = await poller.poll(this.#options.hintsFor(access.member));
+          if (hasPolled) onResponse();
           else await poller.pendingPoll;
         };
         const { roundTripMs, problem } = poller.history;
-        due.push({ run, isTimed: kind !== 'quick' && roundTripMs !== undefined && problem === null });
+        const isTimed = kind !== 'quick' && roundTripMs !== undefined && problem === null;
+        due.push({ run, isTimed });
       }
     }
     await runPolls(due);
@@ -152,8 +162,8 @@ export class MemberPollers {
       const readings = listProbeKeys(system).map(({ probe, key }): [string, Reading<unknown>] => {
         const poller = entry?.pollers.get(probe);
         if (poller === undefined) return [key, emptyReading];
-        const agedUntil = this.#agedUntil(poller, this.#isSkippable(member, probe), at);
-        return [key, toReading(poller.history, agedUntil, intervalMs, isPresent)];
+        const timeForAge = this.#timeForAge(poller, this.#isSkippable(member, probe), at);
+        return [key, toReading(poller.history, timeForAge, intervalMs, isPresent)];
       });
 
       const seenSources = this.seenLinks.sourcesOf(member);
@@ -180,6 +190,7 @@ export class MemberPollers {
     );
   }
 
+  /** Whether no poll is pending or has timed out. An error counts as an answer. */
   haveAllAnswered(): boolean {
     return this.#allPollers().every(
       ({ history, pendingPoll }) => pendingPoll === null && history.problem?.kind !== 'timeout',
@@ -200,7 +211,7 @@ export class MemberPollers {
   }
 
   /** Returns the next time (epoch ms) at which a reading will become stale or failed through age; null if none will. */
-  nextChange(at: number, intervalMs: number): number | null {
+  nextOverdueAt(at: number, intervalMs: number): number | null {
     const changes: number[] = [];
     for (const { access, pollers } of this.#entries.values()) {
       for (const [probe, { history }] of pollers) {
@@ -226,13 +237,13 @@ export class MemberPollers {
     return [...this.#entries.values()].flatMap(({ pollers }) => [...pollers.values()]);
   }
 
-  #open(access: MemberAccess, histories: Histories): Entry {
+  #open(access: MemberAccess, lastResults: LastResults): Entry {
     const { openProbe, timeoutMs, now, tunnelProblemOf } = this.#options;
 
     const pollerFor = (kind: ProbeKind) => {
       const openDirect = () => openProbe(kind, access, timeoutMs);
       const connect = access.endpoint?.via === 'ssh' ? () => openDirect().then(withDelayedFailure) : openDirect;
-      return createPoller<unknown>(connect, now, histories.get(kind), (hasTimedOut) =>
+      return createPoller<unknown>(connect, now, lastResults.get(kind), (hasTimedOut) =>
         tunnelProblemOf(access, hasTimedOut),
       );
     };
@@ -254,7 +265,7 @@ export class MemberPollers {
    * Returns the time at which to judge the age of the last response: `at`, less the time in which polls were skipped.
    * Without a schedule, as in `status`, a member that has answered every request is never overdue.
    */
-  #agedUntil({ history, pendingPoll }: Poller<unknown>, isSkippable: boolean, at: number): number {
+  #timeForAge({ history, pendingPoll }: Poller<unknown>, isSkippable: boolean, at: number): number {
     const owesNoAnswer = !this.#options.pollsOnSchedule() && pendingPoll === null && history.problem === null;
     if (owesNoAnswer) return history.at ?? at;
     return at - this.#options.skippedTime(history.at, isSkippable);
@@ -288,9 +299,11 @@ export type LinkArchive = {
 
 /** Remembers which members have replicated from which, because two that stop doing so look like independent servers. */
 export class SeenLinks {
+  /** For each member, the names of the members that it has been seen to replicate from. */
   readonly #sources = new Map<string, readonly string[]>();
   archive: LinkArchive | null = null;
 
+  /** Adds the links that earlier runs of paws-top have saved. */
   restore(members: readonly Member[], containers: ReadonlyMap<string, Container>): void {
     for (const link of this.archive?.follow(members, containers) ?? []) this.#add(link);
   }

@@ -17,7 +17,8 @@ export async function runPolls(due: readonly DuePoll[]): Promise<void> {
     while (waiting[0]?.isTimed) await waiting.shift()?.run();
   }
 
-  const inTurn = runTimedPolls();
-  if (due.some(({ isTimed }) => isTimed)) await withTimeout(inTurn, maxDelayMs, () => {});
-  await Promise.all([inTurn, ...waiting.splice(0).map(({ run }) => run())]);
+  const timedPolls = runTimedPolls();
+  if (due.some(({ isTimed }) => isTimed)) await withTimeout(timedPolls, maxDelayMs, () => {});
+  // Emptying `waiting` also ends the loop above, so no poll runs twice.
+  await Promise.all([timedPolls, ...waiting.splice(0).map(({ run }) => run())]);
 }

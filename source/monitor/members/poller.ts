@@ -1,3 +1,7 @@
+/**
+ * Polls one member. The second half of the file checks paws-top's own tunnel to the member, because a member must not
+ * be reported as down when only our way to it has failed.
+ */
 import { type Problem, toProblem } from '../../base/errors.ts';
 import { isBug, reportIfBug } from '../../base/internal-errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
@@ -52,7 +56,7 @@ export function createPoller<T>(
       const polling = probe.query({ ...hints, onRoundTrip: (ms) => roundTrips.push(ms) });
       const value = await failIfHung(polling, 'the poll');
       history = { value, at: now(), tookMs: now() - startedAt, problem: null };
-      // The first request on a connection also waits for its login.
+      // Take the shortest round trip, because the first request on a connection also waits for its login.
       if (roundTrips.length > 0) history = { ...history, roundTripMs: Math.round(Math.min(...roundTrips)) };
     } catch (error) {
       reportIfBug('poll a member', error);
@@ -61,7 +65,7 @@ export function createPoller<T>(
       const mayBeTunnel = problem.kind === 'timeout' && history.problem?.code === tunnelDownCode;
       if (mayBeTunnel && excusedTimeouts < maxExcusedTimeouts) excusedTimeouts += 1;
       else history = { ...history, problem };
-      // The probe's own state is in doubt, so the next poll opens another.
+      // After a bug or a hang, the probe's own state is in doubt, so the next poll opens another.
       if (isBug(error) || problem.code === 'timeout.hung') closeProbe();
     }
   }
@@ -88,6 +92,7 @@ export function createPoller<T>(
     async poll(hints) {
       if (pendingPoll !== null || isClosed) return false;
       // Do not connect to a closed tunnel's port: another process may be using it by now.
+      // This counts as a poll, and `history` gives the tunnel's problem as its result.
       if (tunnelProblem() !== null) return true;
 
       pendingPoll = runProbe(hints);
@@ -132,6 +137,9 @@ function findOwnTunnelProblem(access: MemberAccess, hasTimedOut: boolean): Probl
     : { kind: 'unreachable', code: tunnelFailedCode, message, cause: null, tookMs: null };
 }
 
+/**
+ * A tunnel is down if the engine, or the member's host or node, does not answer, or if the tunnel itself has failed.
+ */
 export const createTunnelProblemCheck =
   (getState: GetState): TunnelProblemCheck =>
   (access, hasTimedOut = false) => {
@@ -139,15 +147,15 @@ export const createTunnelProblemCheck =
     if (!isTunnel(endpoint?.via)) return findOwnTunnelProblem(access, hasTimedOut);
 
     const { view, containers } = getState();
-    const name = containers.get(member.container)?.host ?? '';
-    const host = view?.hosts?.find((candidate) => candidate.name === name);
-    const isNodeLost = unreachableHostsOf(view).includes(name);
-    if (view?.state === 'connected' && host?.problem == null && !isNodeLost)
-      return findOwnTunnelProblem(access, hasTimedOut);
+    const hostName = containers.get(member.container)?.host ?? '';
+    const host = view?.hosts?.find((candidate) => candidate.name === hostName);
+    const isNodeLost = unreachableHostsOf(view).includes(hostName);
+    const isPlatformReachable = view?.state === 'connected' && host?.problem == null && !isNodeLost;
+    if (isPlatformReachable) return findOwnTunnelProblem(access, hasTimedOut);
 
     const platform = platformTitleOf(view, 'its container engine');
-    const hostTitle = host === undefined ? platform : `host ${name}`;
-    const subject = isNodeLost ? `node ${name}` : hostTitle;
+    const hostTitle = host === undefined ? platform : `host ${hostName}`;
+    const subject = isNodeLost ? `node ${hostName}` : hostTitle;
     const message = `${subject} did not answer`;
     return { kind: 'unreachable', code: tunnelDownCode, message, cause: null, tookMs: null };
   };

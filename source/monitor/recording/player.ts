@@ -41,7 +41,7 @@ export const maxPlaybackSpeed = 600;
 /** Minimum time per frame, about what the eye can follow. Faster playback skips the snapshots in between. */
 const frameMs = 100;
 /** Playback skips a gap in the recording, such as a night when the machine was suspended, after at most this long. */
-const gapMs = 1_000;
+const maxGapWaitMs = 1_000;
 /** The same limit as the live event log. */
 const maxEvents = 2_000;
 
@@ -61,12 +61,12 @@ export function createPlayer(options: PlayerOptions): Player {
   let warning = options.warning === undefined ? null : { text: options.warning };
 
   /** Returns the recording time that playback has reached, which runs ahead of `position` between frames. */
-  function at(): number {
+  function playbackTime(): number {
     return playingSince === null ? position : clampToRecording(position + (clock.now() - playingSince) * speed);
   }
 
   function seek(to: number, shouldPlay: boolean): void {
-    attempt(() => {
+    pauseOnError(() => {
       cancelNextFrame();
       position = clampToRecording(to);
       // This is the time of the next snapshot. It is null when paused, or at the end of the recording.
@@ -82,18 +82,18 @@ export function createPlayer(options: PlayerOptions): Player {
     const dueInMs = (next - position) / speed;
     const shown = store.get()?.snapshot;
     const isGap = shown !== undefined && isSnapshotTooOldAt(shown, next);
-    const delayMs = Math.max(frameMs, isGap ? Math.min(gapMs, dueInMs) : dueInMs);
-    // A timer may fire slightly early.
-    cancelNextFrame = clock.after(delayMs, () => seek(isGap ? next : Math.max(at(), next), true));
+    const delayMs = Math.max(frameMs, isGap ? Math.min(maxGapWaitMs, dueInMs) : dueInMs);
+    // A timer may fire slightly early, so go at least as far as the next snapshot.
+    cancelNextFrame = clock.after(delayMs, () => seek(isGap ? next : Math.max(playbackTime(), next), true));
   }
 
   /** Runs a seek. If the recording cannot be read, pauses on the last displayed frame and reports the error. */
-  function attempt(move: () => void): void {
+  function pauseOnError(move: () => void): void {
     const shown = position;
     try {
       move();
     } catch (error) {
-      if (store.get() === null) throw error;
+      if (store.get() === null) throw error; // there is no frame yet to pause on
       cancelNextFrame();
       position = shown;
       playingSince = null;
@@ -115,6 +115,7 @@ export function createPlayer(options: PlayerOptions): Player {
     } satisfies StackView);
   }
 
+  /** Notifies the listeners without changing the frame, so that they pick up a new warning or more history. */
   function republish(): void {
     const shown = store.get();
     if (shown !== null) store.publish({ ...shown });
@@ -122,15 +123,15 @@ export function createPlayer(options: PlayerOptions): Player {
 
   return {
     store,
-    position: () => ({ at: at(), range: past.range, isAdvancing: playingSince !== null }),
+    position: () => ({ at: playbackTime(), range: past.range, isAdvancing: playingSince !== null }),
     step(unit, by) {
-      attempt(() => {
-        const to = adjacentTime({ past, ...log.all() }, at(), unit, by);
+      pauseOnError(() => {
+        const to = adjacentTime({ past, ...log.all() }, playbackTime(), unit, by);
         if (to !== null) seek(to, false);
       });
     },
     goTo: (to) => seek(firstSnapshotTimeFrom(to, past), false),
-    toNow: () => seek(at(), true),
+    toNow: () => seek(playbackTime(), true),
     play: {
       name,
       get speed() {
@@ -141,11 +142,11 @@ export function createPlayer(options: PlayerOptions): Player {
       },
       toggle() {
         const hasEnded = playingSince === null && past.adjacentTime(position, 1) === null;
-        seek(hasEnded ? (past.range?.from ?? position) : at(), playingSince === null);
+        seek(hasEnded ? (past.range?.from ?? position) : playbackTime(), playingSince === null);
       },
       changeSpeed(by) {
         const shouldPlay = playingSince !== null;
-        const to = at();
+        const to = playbackTime();
         speed = clampSpeed(nextSpeed(speed, by));
         seek(to, shouldPlay);
       },

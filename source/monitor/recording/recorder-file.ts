@@ -22,10 +22,11 @@ export function createRecorderFile(
   syncFile: (descriptor: number) => Promise<void> = promisify(fdatasync),
 ) {
   const descriptor = createExclusiveFile(path);
-  const { ino } = fstatSync(descriptor);
+  const inode = fstatSync(descriptor).ino;
   let waiting: Uint8Array[] = [];
   let waitingBytes = 0;
   let bytes = 0;
+  /** True after a failure or `close`. Nothing more is then written or reported. */
   let hasEnded = false;
   let writing: Promise<void> | null = null;
   let syncing: Promise<void> | null = null;
@@ -66,7 +67,7 @@ export function createRecorderFile(
   /** Checks that the file still exists, because writes to a deleted file succeed but are lost. */
   async function checkFileExists(): Promise<void> {
     const stats = await statFile(path).catch(ignoreError('check the recording file', null));
-    if (stats?.ino !== ino) fail('the file was moved or removed');
+    if (stats?.ino !== inode) fail('the file was moved or removed');
   }
 
   /** Syncs to disk, so that a power failure loses at most the last second. Takes about 2 ms, longer on a slow disk. */

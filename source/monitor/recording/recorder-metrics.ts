@@ -12,18 +12,19 @@ export function createMetricsRecorder(emit: (minute: number, metrics: MinuteMetr
   /** The metric keys at the start of the minute, since members may have been removed by its end. */
   let keys: readonly string[] = [];
 
+  /** Emits a minute's five-second points up to `until` (epoch ms). Points without data, at either end, are null. */
   function emitMinute({ history }: StackView, minute: number, until: number): void {
     const from = minute * minuteMs;
-    const count = Math.floor((Math.min(until, from + minuteMs) - from) / sparklinePointMs);
-    const historyUntilEnd = history.until(from + count * sparklinePointMs);
+    const pointCount = Math.floor((Math.min(until, from + minuteMs) - from) / sparklinePointMs);
+    const historyUntilEnd = history.until(from + pointCount * sparklinePointMs);
     const metrics: Record<string, readonly (number | null)[]> = {};
 
     for (const key of keys) {
-      const points = historyUntilEnd.series(key).slice(-count);
-      if (count === 0 || points.every((point) => point === null)) continue;
-      const before = Array<null>(count - points.length).fill(null);
-      const after = Array<null>(minuteMs / sparklinePointMs - count).fill(null);
-      metrics[key] = [...before, ...points.map(rounded), ...after];
+      const points = historyUntilEnd.series(key).slice(-pointCount);
+      if (pointCount === 0 || points.every((point) => point === null)) continue;
+      const leadingNulls = Array<null>(pointCount - points.length).fill(null);
+      const trailingNulls = Array<null>(minuteMs / sparklinePointMs - pointCount).fill(null);
+      metrics[key] = [...leadingNulls, ...points.map(rounded), ...trailingNulls];
     }
     if (Object.keys(metrics).length > 0) emit(minute, metrics);
   }
@@ -31,12 +32,12 @@ export function createMetricsRecorder(emit: (minute: number, metrics: MinuteMetr
   return {
     take(view: StackView): void {
       const minute = minuteOf(view);
-      const before = latest === null ? minute : minuteOf(latest);
-      if (latest === null || minute !== before) {
+      const previousMinute = latest === null ? minute : minuteOf(latest);
+      if (latest === null || minute !== previousMinute) {
         const currentKeys = metricKeysOf(view.report);
         keys = [...new Set([...keys, ...currentKeys])];
         // If the clock was set back, the previous minute has not ended yet.
-        if (minute > before) emitMinute(view, before, view.snapshot.at);
+        if (minute > previousMinute) emitMinute(view, previousMinute, view.snapshot.at);
         keys = currentKeys;
       }
       latest = view;

@@ -43,6 +43,7 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
   const encoder = createSnapshotEncoder();
   const compress = createFrameCompressor();
   let lastSnapshot: StackView['snapshot'] | null = null;
+  /** The stack that the last metadata record names. A new record is written when that name changes. */
   let stack: string | null = null;
   let lastEventId = 0;
   let hasEnded = false;

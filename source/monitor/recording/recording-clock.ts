@@ -14,6 +14,7 @@ const maxTimestamp = 1e14;
  * again when the clock is corrected or the recording has a gap.
  */
 export function createPlaybackClock(onClockSetBack: (from: number, to: number, laterMs: number) => void) {
+  /** The last record's time as it was recorded, and as it is played. */
   let previousAt = Number.NEGATIVE_INFINITY;
   let playbackAt = Number.NEGATIVE_INFINITY;
   let shiftMs = 0;
@@ -27,8 +28,10 @@ export function createPlaybackClock(onClockSetBack: (from: number, to: number, l
     /** Advances to the next record's time. Returns its playback time, which is never before that of an earlier record. */
     advance(at: number): number {
       const isSetBack = at < previousAt - clockToleranceMs;
-      if (isSetBack || at > previousAt + minuteMs) {
+      const isAfterGap = at > previousAt + minuteMs;
+      if (isSetBack || isAfterGap) {
         previousShiftMs = shiftMs;
+        // Choose the smallest shift that puts this record after the previous one.
         const overlapMinutes = Math.floor((playbackAt - at) / minuteMs) + 1;
         shiftMs = Math.max(0, minuteMs * overlapMinutes);
       }
@@ -38,8 +41,9 @@ export function createPlaybackClock(onClockSetBack: (from: number, to: number, l
       return playbackAt;
     },
     /** Shifts an event to playback time. An event observed before the clock was set back gets the previous shift. */
-    event(event: StackEvent): StackEvent {
-      const ms = event.seenAt > previousAt + clockToleranceMs ? previousShiftMs : shiftMs;
+    shiftEvent(event: StackEvent): StackEvent {
+      const isFromBeforeSetBack = event.seenAt > previousAt + clockToleranceMs;
+      const ms = isFromBeforeSetBack ? previousShiftMs : shiftMs;
       return ms === 0 ? event : { ...event, at: event.at + ms, seenAt: event.seenAt + ms };
     },
   };

@@ -28,6 +28,7 @@ const headerBytes = 17;
 const checksumOffset = 4;
 const kindOffset = 8;
 const timeOffset = 9;
+/** The checksum covers the record from this offset on. */
 const checkedFrom = kindOffset;
 /** A record outside these limits is corrupt. Checking them before the checksum speeds up the search for a valid record. */
 const maxPayloadBytes = 64 * 2 ** 20;

@@ -32,8 +32,11 @@ export type RecordedMetricHistory = {
 export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSource): RecordedMetricHistory {
   const { range } = recordedMetrics.past;
   const minutes = createMinuteMetricsCache(recordedMetrics);
-  /** One cache key object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
-  const handles = new Map<string, { readonly key: string }>();
+  /**
+   * The history view caches its graphs by series object. These objects hold only the metric's key, and are discarded
+   * when a minute has been loaded, so that the view builds its graphs anew.
+   */
+  const seriesByKey = new Map<string, { readonly key: string }>();
 
   /** The requested minutes that are not loaded at the required resolution yet. */
   const requestedMinutes = new Map<number, MetricResolution>();
@@ -45,9 +48,9 @@ export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSour
   const historyAsOf = createHistoryView({
     currentSecond: () => range && Math.floor(range.to / 1_000),
     seriesOf(key) {
-      const handle = handles.get(key) ?? { key };
-      handles.set(key, handle);
-      return handle;
+      const series = seriesByKey.get(key) ?? { key };
+      seriesByKey.set(key, series);
+      return series;
     },
     // Slots are `step` seconds long and numbered from the epoch, so `slot * step` is a slot's first second.
     valueAt: ({ key }, step, slot) => minutes.valueAt(key, slot * step, step),
@@ -72,7 +75,7 @@ export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSour
       if (minuteInProgress === null) return true;
       if (minuteInProgress.next().done !== true) continue;
       minuteInProgress = null;
-      handles.clear();
+      seriesByKey.clear();
     }
     return false;
   }
@@ -83,6 +86,7 @@ export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSour
     else timer = setImmediate(continueReading);
   }
 
+  /** Requests the window's minutes, up to `at`, that are not loaded yet, and starts to read them. */
   function requestWindow(at: number, { minutes: count, resolution }: HistoryWindow): void {
     const last = Math.floor(at / minuteMs);
     for (let minute = last - count; minute <= last; minute += 1) {
@@ -110,6 +114,7 @@ export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSour
 
   return {
     at(at, callback) {
+      // What was requested for the previous position is no longer needed.
       requestedMinutes.clear();
       onLoaded = callback;
       return withLazyLoading(historyAsOf(at), at);

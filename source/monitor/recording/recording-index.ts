@@ -35,7 +35,8 @@ export type RecordingIndex = {
   readonly notes: readonly string[];
 };
 
-type Loss = { readonly bytes: number; snapshots: number };
+/** The corrupt bytes since the last readable snapshot, and the snapshots that were skipped because of them. */
+type CorruptStretch = { readonly bytes: number; snapshots: number };
 
 /** Scans the whole file without decoding its snapshots. */
 export function indexRecording(file: RecordingFile): RecordingIndex {
@@ -47,13 +48,14 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
   const notes: string[] = [];
 
   /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
-  let lost: Loss | null = null;
+  let corrupt: CorruptStretch | null = null;
+  /** The playback time of the last readable snapshot; 0 before the first. */
   let previousAt = 0;
   const clock = createPlaybackClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
 
-  const endLoss = (until: string): void => {
-    if (lost !== null) notes.push(describeCorruption(lost, previousAt, until));
-    lost = null;
+  const endCorruptStretch = (until: string): void => {
+    if (corrupt !== null) notes.push(describeCorruption(corrupt, previousAt, until));
+    corrupt = null;
   };
 
   /**
@@ -62,8 +64,8 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
   function addSnapshot({ kind, at, offset, length }: RecordLocation): void {
     const key = kind === recordKinds.key;
     const playbackAt = clock.advance(at);
-    if (key) endLoss(toIsoTime(playbackAt));
-    if (lost !== null) lost.snapshots += 1;
+    if (key) endCorruptStretch(toIsoTime(playbackAt));
+    if (corrupt !== null) corrupt.snapshots += 1;
     else if (key || snapshots.length > 0) {
       previousAt = playbackAt;
       snapshots.push({ at: playbackAt, shiftMs: clock.shiftMs, key, offset, length });
@@ -78,7 +80,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
       meta = JSON.parse(payload.toString('utf8')) as RecordingMeta;
     } else if (kind === recordKinds.events) {
       clock.advance(at);
-      for (const event of decompressJson(payload) as readonly StackEvent[]) events.push(clock.event(event));
+      for (const event of decompressJson(payload) as readonly StackEvent[]) events.push(clock.shiftEvent(event));
     } else if (kind === recordKinds.drill) {
       drills.push(decompressJson(payload));
     } else if (kind === recordKinds.metrics) {
@@ -88,17 +90,17 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
 
   function addCorruptRange(damage: CorruptRange): void {
     if (damage.atEnd) notes.push(describeTruncation(damage.bytes));
-    else lost = { bytes: damage.bytes + (lost?.bytes ?? 0), snapshots: lost?.snapshots ?? 0 };
+    else corrupt = { bytes: damage.bytes + (corrupt?.bytes ?? 0), snapshots: corrupt?.snapshots ?? 0 };
   }
 
   file.scan(addRecord, addCorruptRange);
-  endLoss('the end');
+  endCorruptStretch('the end');
   return { meta, snapshots, events, drills, metrics, notes };
 }
 
 const toIsoTime = (at: number): string => new Date(at).toISOString();
 
-function describeCorruption({ bytes, snapshots }: Loss, previousAt: number, until: string): string {
+function describeCorruption({ bytes, snapshots }: CorruptStretch, previousAt: number, until: string): string {
   const skipped = plural(bytes, 'corrupt byte') + (snapshots === 0 ? '' : ` and ${plural(snapshots, 'snapshot')}`);
   const from = previousAt === 0 ? 'the start' : toIsoTime(previousAt);
   return `Skipped ${skipped}: the recording has no data from ${from} to ${until}.`;

@@ -23,7 +23,7 @@ export function* estimateMinuteMetrics(past: RecordedSnapshotReader, minute: num
 
   // Prefer a keyframe, which can be decoded without any other snapshot.
   // The previous minute's keyframe will do if this minute has none.
-  const keyframeAt = past.keysBetween(from - minuteMs, from + minuteMs - 1).at(-1);
+  const keyframeAt = past.keyframesBetween(from - minuteMs, from + minuteMs - 1).at(-1);
   const snapshot = past.snapshotAt(keyframeAt ?? next);
   // Decoding is slow, so let the caller pause here.
   yield;

@@ -21,7 +21,10 @@ export type RecordedMetricsSource = {
   readonly intervalMs: number;
 };
 
-/** Caches the metrics of each requested minute at the requested resolution. */
+/**
+ * Caches a recording's metrics by minute. The recorded five-second means are cheap, and are loaded on first use.
+ * Anything else must be computed from snapshots, which is slow, and happens only when the caller runs `read`.
+ */
 export function createMinuteMetricsCache({ past, recorded, intervalMs }: RecordedMetricsSource) {
   /** Minutes with 1 or 12 values. Null means that none were recorded, and `read` has yet to compute them. */
   const coarse = new Map<number, CachedMinute | null>();
@@ -52,10 +55,12 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
     /** Returns the mean over `seconds` starting at `second`, within one minute. NaN: no data, or not loaded yet. */
     valueAt(key: string, second: number, seconds: number): number {
       const minute = Math.floor(second / 60);
-      const metrics = (seconds === 1 ? perSecond.get(minute) : undefined) ?? getCoarseMinute(minute)?.metrics;
+      const perSecondMetrics = seconds === 1 ? perSecond.get(minute) : undefined;
+      const metrics = perSecondMetrics ?? getCoarseMinute(minute)?.metrics;
       const values = metrics?.[key];
       return values === undefined ? Number.NaN : meanOf(values, second % 60, seconds);
     },
+    /** Whether the minute is available at this resolution or a finer one, so that `read` is not needed. */
     isKnown: (minute: number, resolution: MetricResolution): boolean =>
       (resolution === 60 && perSecond.has(minute)) || (getCoarseMinute(minute)?.resolution ?? 0) >= resolution,
     /** Computes a minute's metrics, yielding after each snapshot. If a snapshot is unreadable, the cached values are kept. */

@@ -15,7 +15,7 @@ export type RecordedSnapshotReader = SnapshotHistory & {
   /** Yields the snapshots in (from, to], oldest first. */
   between(from: number, to: number): Iterable<Snapshot>;
   /** Returns the times of the keyframes in (from, to]. There is about one per minute. */
-  keysBetween(from: number, to: number): readonly number[];
+  keyframesBetween(from: number, to: number): readonly number[];
 };
 
 /** Reads snapshots from a recording. Each is decoded on demand, starting from the keyframe that precedes it. */
@@ -64,7 +64,7 @@ export function createRecordedSnapshotReader(
     *between(from, to) {
       for (let index = countAt(from); index < countAt(to); index++) yield readSnapshot(index);
     },
-    keysBetween: (from, to) =>
+    keyframesBetween: (from, to) =>
       entries
         .slice(countAt(from), countAt(to))
         .filter(({ key }) => key)

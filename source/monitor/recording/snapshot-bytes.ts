@@ -1,3 +1,4 @@
+/** Writes and reads the numbers and strings that a snapshot's delta is made of, in as few bytes as possible. */
 export type ByteWriter = ReturnType<typeof createByteWriter>;
 export type ByteReader = ReturnType<typeof createByteReader>;
 

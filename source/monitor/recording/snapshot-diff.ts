@@ -92,7 +92,10 @@ export function diffJson(before: unknown, after: unknown): readonly JsonChange[]
   return changes;
 }
 
-/** The node counts of a tree and its subtrees. The object is reused as long as only leaf values change. */
+/**
+ * The node count of a tree, and the shapes of its children (`parts`). A shape is reused as long as only leaf values
+ * change.
+ */
 type TreeShape = { readonly size: number; readonly parts: readonly TreeShape[] };
 const leaf: TreeShape = { size: 1, parts: [] };
 

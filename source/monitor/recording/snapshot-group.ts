@@ -7,11 +7,15 @@ export type SnapshotGroup = ReturnType<typeof createSnapshotGroup>;
 /** Two numbers: the snapshot's time and the offset at which its frame ends. */
 const indexBytesPerSnapshot = 16;
 
-/** Stores a sequence of snapshots, each as a delta from the previous one. */
+/**
+ * Stores a run of snapshots compactly in memory, for snapshot-history.ts. Each snapshot is encoded as a frame: the
+ * first in full, and every other as a delta from the previous one. Closing the group compresses its frames together.
+ */
 export function createSnapshotGroup() {
   let times: number[] = [];
+  /** For each snapshot, the offset at which its frame ends when all frames are joined. */
   let frameEnds: number[] = [];
-  let length = 0;
+  let totalBytes = 0;
   /** Null once the group is closed. The infinite interval turns off periodic keyframes (full snapshots). */
   let encoder: ReturnType<typeof createSnapshotEncoder> | null = createSnapshotEncoder(Number.POSITIVE_INFINITY);
   let content: { frames: Uint8Array[] } | { packed: Buffer } = { frames: [] };
@@ -45,8 +49,8 @@ export function createSnapshotGroup() {
       const { bytes } = encoder.encode(snapshot, times.length === 0);
       // Copy the frame, because it may be a view of a larger buffer.
       content.frames.push(Uint8Array.from(bytes));
-      length += bytes.length;
-      frameEnds.push(length);
+      totalBytes += bytes.length;
+      frameEnds.push(totalBytes);
       times.push(snapshot.at);
     },
     /** Discards the snapshots taken after `at` and closes the group. */

@@ -42,7 +42,7 @@ export function createSnapshotHistory(): SnapshotHistory & {
 
   return {
     get range() {
-      const from = Math.min(...tierStores.map((tier) => tier.first()));
+      const from = Math.min(...tierStores.map((tier) => tier.firstTime()));
       return last === null || from > last.at ? null : { from, to: last.at };
     },
     keep(snapshot, report) {
@@ -50,7 +50,7 @@ export function createSnapshotHistory(): SnapshotHistory & {
 
       if (last !== null && snapshot.at < last.at) {
         // The clock was set back: drop the snapshots now in the future, or they would interleave with new ones.
-        for (const tier of tierStores) tier.cut(snapshot.at);
+        for (const tier of tierStores) tier.truncate(snapshot.at);
         opened = null;
       }
 
@@ -61,14 +61,18 @@ export function createSnapshotHistory(): SnapshotHistory & {
       last = snapshot;
     },
     snapshotAt(at) {
-      const candidates = tierStores.map((tier) => tier.before(at, true)).filter((location) => location !== null);
+      const candidates = tierStores
+        .map((tier) => tier.findLast(at, 'at-or-before'))
+        .filter((location) => location !== null);
       const [latest] = candidates.sort((a, b) => b.at - a.at);
       if (latest === undefined) return null;
       if (opened?.group !== latest.group) opened = { group: latest.group, snapshot: latest.group.open() };
       return opened.snapshot(latest.index);
     },
     adjacentTime(at, by) {
-      const candidates = tierStores.map((tier) => (by === 1 ? tier.after(at) : (tier.before(at, false)?.at ?? null)));
+      const candidates = tierStores.map((tier) =>
+        by === 1 ? tier.timeAfter(at) : (tier.findLast(at, 'before')?.at ?? null),
+      );
       const times = candidates.filter((time) => time !== null);
       if (times.length === 0) return null;
       return by === 1 ? Math.min(...times) : Math.max(...times);
@@ -92,6 +96,7 @@ function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
   let current: { readonly group: SnapshotGroup; readonly number: number; changes: number } | null = null;
   let lastAt = Number.NEGATIVE_INFINITY;
 
+  /** Returns the group for a time. Starting a new one closes the previous group, and drops those that have expired. */
   function groupFor(at: number): NonNullable<typeof current> {
     const number = Math.floor(at / groupMs);
     if (current?.number === number) return current;
@@ -116,22 +121,21 @@ function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
       target.group.add(snapshot);
       lastAt = snapshot.at;
     },
-    /** Finds the last snapshot taken before `at`, or exactly at it if `orAt` is set. */
-    before(at: number, orAt: boolean): SnapshotLocation | null {
+    findLast(at: number, bound: 'before' | 'at-or-before'): SnapshotLocation | null {
       for (let nth = groups.length - 1; nth >= 0; nth -= 1) {
         const group = groups[nth] as SnapshotGroup;
-        const index = group.times.findLastIndex((time) => time < at || (orAt && time === at));
+        const index = group.times.findLastIndex((time) => time < at || (bound === 'at-or-before' && time === at));
         if (index >= 0) return { group, index, at: group.times[index] as number };
       }
       return null;
     },
-    after(at: number): number | null {
+    timeAfter(at: number): number | null {
       const group = groups.find(({ times }) => (times.at(-1) ?? at) > at);
       return group?.times.find((time) => time > at) ?? null;
     },
-    first: (): number => groups[0]?.times[0] ?? Number.POSITIVE_INFINITY,
+    firstTime: (): number => groups[0]?.times[0] ?? Number.POSITIVE_INFINITY,
     /** Discards the snapshots taken after `at`. That closes the group being filled, so the next snapshot starts one. */
-    cut(at: number): void {
+    truncate(at: number): void {
       for (const group of groups) if ((group.times.at(-1) ?? at) > at) group.truncate(at);
       groups = groups.filter(({ times }) => times.length > 0);
       if (lastAt > at) current = null;

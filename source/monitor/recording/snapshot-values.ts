@@ -1,3 +1,7 @@
+/**
+ * Encodes one changed value of a snapshot. Most values change only a little between polls, so a number is stored as its
+ * difference from the previous one, and a string that was written before as its index.
+ */
 import type { ByteReader, ByteWriter } from './snapshot-bytes.ts';
 import type { Json } from './snapshot-diff.ts';
 
@@ -32,7 +36,10 @@ const scales = [
   [kinds.thousandths, 1_000],
 ] as const;
 
-/** Writes values as deltas. Returns each value's kind, which is stored apart from its bytes because it rarely changes. */
+/**
+ * Returns a function that writes a value, given the value `before` it and the time between the two snapshots. The
+ * function returns the value's kind, which is stored apart from its bytes because it rarely changes.
+ */
 export function createValueWriter() {
   const texts = new Map<string, number>();
 
@@ -94,6 +101,7 @@ function writeNumber(before: number, value: number, elapsedMs: number, writer: B
 
 /** Whether the difference is still a safe integer after zigzag encoding doubles it. */
 const isEncodable = (difference: number): boolean => Number.isInteger(difference) && Math.abs(difference) < 2 ** 51;
+/** The base of a difference: the previous value, or 0 if that is unsuitable. Writer and reader must agree on it. */
 const integerOrZero = (before: number): number => (Number.isSafeInteger(before) && isEncodable(before) ? before : 0);
 
 function scaledOrZero(before: number, scale: number): number {
