@@ -31,7 +31,9 @@ const valueCountByColourMode = new Map([
 const sgrPattern = /^(?:\x1b\[|\x9b)([\d;:]*)m$/;
 /** No realistic SGR sequence is longer than this. */
 const maxSequenceLength = 128;
+/** Caches the results of `applySgrSequence` by its two arguments. */
 const transitionCache = new Map<string, string>();
+const maxCachedTransitions = 1000;
 
 /**
  * Applies an escape sequence to the style `sgr` and returns the new style as normalized SGR parameters (relative to a
@@ -44,11 +46,16 @@ export function applySgrSequence(sgr: string, sequence: string): string {
   let after = transitionCache.get(transition);
   if (after === undefined) {
     const parameters = sgrPattern.exec(sequence)?.[1];
-    after = parameters === undefined ? sgr : formatSgr(applySgr(applySgr(unstyled, sgr), parameters));
-    if (transitionCache.size > 1000) transitionCache.clear();
+    after = parameters === undefined ? sgr : combineSgr(sgr, parameters);
+    if (transitionCache.size > maxCachedTransitions) transitionCache.clear();
     transitionCache.set(transition, after);
   }
   return after;
+}
+
+function combineSgr(current: string, added: string): string {
+  const style = applySgr(unstyled, current);
+  return formatSgr(applySgr(style, added));
 }
 
 const formatSgr = (style: Style): string =>
@@ -79,6 +86,7 @@ function applyNextAttribute(style: Style, parts: string[]): Style {
       : { ...style, background: parameters };
   }
 
+  // `4:0` means no underline.
   if (code === underline && subparameters[0] === '0') return removeAttributes(style, [underline]);
   if (code === doubleUnderline) return addAttribute(style, underline);
   if (supportedAttributes.has(code)) return addAttribute(style, code);

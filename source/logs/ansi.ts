@@ -48,6 +48,7 @@ export function parseAnsiSpans(
     if (start === text.length) break;
 
     at = sequenceEnd(text, start);
+    // Only a sequence that ends in `m` can set a style.
     if (!keepsStyles || text[at - 1] !== 'm') continue;
 
     const next = applySgrSequence(sgr, text.slice(start, at));

@@ -9,7 +9,10 @@ export const maxLogLineBytes = 64 * 1024;
 const lineFeed = 10;
 const carriageReturn = 13;
 
-/** Receives one complete container log line. `text` is valid only during the call. */
+/**
+ * Receives one complete container log line. `text` is valid only during the call. `cut` is the number of bytes that
+ * were truncated from its end.
+ */
 export type LogLineCallback = (kind: 'out' | 'err', at: LogTimestamp, text: Uint8Array, cut: number) => void;
 
 export type LineAssembler = {
@@ -37,7 +40,7 @@ type PartialLine = {
   /** Null while no line is in progress; the object is reused. */
   at: LogTimestamp | null;
   /** Number of trailing `\r` bytes so far, whether kept or truncated. */
-  returns: number;
+  trailingReturns: number;
 };
 
 /**
@@ -46,7 +49,7 @@ type PartialLine = {
  * newline is the last output of a process.
  */
 export function createLineAssembler({ framed, timestampsEachPart, onLine, now }: Options): LineAssembler {
-  const stamp = createTimestampReader();
+  const timestampReader = createTimestampReader();
   const partialLines = { out: createPartialLine(), err: createPartialLine() };
   let lastTimestamp: LogTimestamp = { ms: now(), ns: 0 };
   let ttyReader: ReturnType<typeof createTtyStreamReader> | null = framed ? null : createTtyStreamReader(onMessage);
@@ -54,13 +57,15 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
 
   /** Handles one engine message, `bytes[from, to)`. `skipped` bytes were cut from its end, which ends the line. */
   function onMessage(...[kind, bytes, from, to, skipped]: Parameters<LogMessageCallback>): void {
-    // This leaves the time in `stamp`, or returns -1 if the message has no timestamp.
-    const textStart = stamp.read(bytes, from, to);
-    if (textStart >= 0 && !isSameTimestamp(stamp, lastTimestamp)) lastTimestamp = { ms: stamp.ms, ns: stamp.ns };
+    // This leaves the time in `timestampReader`, or returns -1 if the message has no timestamp.
+    const textStart = timestampReader.read(bytes, from, to);
+    if (textStart >= 0 && !isSameTimestamp(timestampReader, lastTimestamp))
+      lastTimestamp = { ms: timestampReader.ms, ns: timestampReader.ns };
 
     const partial = partialLines[kind];
     if (partial.at !== null) {
-      const continues = timestampsEachPart || textStart < 0 || isSameTimestamp(stamp, partial.at);
+      // On Docker, another timestamp means another line. Podman's timestamps cannot tell, since each part has its own.
+      const continues = timestampsEachPart || textStart < 0 || isSameTimestamp(timestampReader, partial.at);
       if (!continues) emitPartialLine(kind);
     }
 
@@ -68,6 +73,7 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
     if (skipped === 0) start = emitCompleteLines(kind, bytes, start, to);
     if (start < 0) return;
 
+    // What remains of the message has no newline, and so begins or continues a partial line.
     partial.at ??= lastTimestamp;
     append(partial, bytes, start, to);
     partial.cut += skipped;
@@ -83,7 +89,7 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
     let newline = bytes.indexOf(lineFeed, start);
     while (newline >= 0 && newline < to) {
       if (partial.at === null) {
-        onLine(kind, lastTimestamp, bytes.subarray(start, withoutReturns(bytes, start, newline)), 0);
+        onLine(kind, lastTimestamp, bytes.subarray(start, endWithoutReturns(bytes, start, newline)), 0);
       } else {
         append(partial, bytes, start, newline);
         emitPartialLine(kind);
@@ -100,15 +106,15 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
     const line = partialLines[kind];
     if (line.at === null) return;
 
-    const { at, bytes, length, cut, returns } = line;
+    const { at, bytes, length, cut, trailingReturns } = line;
     line.at = null;
     line.length = 0;
     line.cut = 0;
-    line.returns = 0;
+    line.trailingReturns = 0;
 
     // Trailing CRs count neither as text nor as truncated bytes.
-    const keptReturns = Math.max(0, returns - cut);
-    const cutTextBytes = Math.max(0, cut - returns);
+    const keptReturns = Math.max(0, trailingReturns - cut);
+    const cutTextBytes = Math.max(0, cut - trailingReturns);
     onLine(kind, at, bytes.subarray(0, length - keptReturns), cutTextBytes);
   }
 
@@ -136,7 +142,7 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
 const isSameTimestamp = (a: LogTimestamp, b: LogTimestamp): boolean => a.ms === b.ms && a.ns === b.ns;
 
 function createPartialLine(): PartialLine {
-  return { bytes: new Uint8Array(0), length: 0, cut: 0, at: null, returns: 0 };
+  return { bytes: new Uint8Array(0), length: 0, cut: 0, at: null, trailingReturns: 0 };
 }
 
 /** Appends bytes to a partial line, truncating at `maxLogLineBytes`. */
@@ -153,8 +159,9 @@ function append(line: PartialLine, bytes: Uint8Array, begin: number, to: number)
   line.bytes.set(bytes.subarray(from, from + taken), line.length);
   line.length += taken;
   line.cut += to - from - taken;
-  const returns = to - withoutReturns(bytes, from, to);
-  line.returns = returns === to - from ? line.returns + returns : returns;
+  const returns = to - endWithoutReturns(bytes, from, to);
+  const isOnlyReturns = returns === to - from;
+  line.trailingReturns = isOnlyReturns ? line.trailingReturns + returns : returns;
 }
 
 /**
@@ -162,15 +169,15 @@ function append(line: PartialLine, bytes: Uint8Array, begin: number, to: number)
  * a terminal would show. Returns the offset where the new text begins.
  */
 function discardOverwritten(line: PartialLine, bytes: Uint8Array, from: number, to: number): number {
-  const text = bytes.subarray(from, withoutReturns(bytes, from, to));
+  const text = bytes.subarray(from, endWithoutReturns(bytes, from, to));
   if (text.length === 0) return from;
 
   const lastReturn = text.lastIndexOf(carriageReturn);
   // A CR in the new text, or just before it, overwrites all that was kept. Otherwise, look for one in the kept text.
-  if (lastReturn >= 0 || line.returns > 0) {
+  if (lastReturn >= 0 || line.trailingReturns > 0) {
     line.length = 0;
     line.cut = 0;
-    line.returns = 0;
+    line.trailingReturns = 0;
   } else if (line.cut === 0) {
     const lastKeptReturn = line.bytes.subarray(0, line.length).lastIndexOf(carriageReturn);
     line.bytes.copyWithin(0, lastKeptReturn + 1, line.length);
@@ -180,7 +187,7 @@ function discardOverwritten(line: PartialLine, bytes: Uint8Array, from: number, 
 }
 
 /** Returns the end offset without trailing CRs. A TTY ends lines with CR LF, or CR CR LF if the program writes CR LF. */
-function withoutReturns(bytes: Uint8Array, from: number, to: number): number {
+function endWithoutReturns(bytes: Uint8Array, from: number, to: number): number {
   let end = to;
   while (end > from && bytes[end - 1] === carriageReturn) end--;
   return end;

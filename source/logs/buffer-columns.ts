@@ -1,6 +1,9 @@
 import type { SharedLogMemory } from './types.ts';
 
-/** Per-line metadata of the log buffer: one typed array per field, indexed by slot. */
+/**
+ * Per-line metadata of the log buffer, with one typed array (a column) for each field of `LogLine`. A slot is a line's
+ * index in all of these arrays. `ms` and `ns` hold `at`, and `entryMs` and `entryNs` hold `entry`.
+ */
 export type LogColumns = Omit<SharedLogMemory, 'chunks'> & {
   readonly ms: Float64Array;
   readonly ns: Int32Array;

@@ -12,11 +12,11 @@ const firstLevelCode = 2;
  * entry is a message of one or more lines, such as a stack trace, of which only the first states the level.
  */
 export type LogLevelCache = {
-  of(slot: number): LogLevel | null;
+  levelOf(slot: number): LogLevel | null;
   /** Call for each evicted line, oldest first. */
-  dropped(slot: number): void;
+  onEvicted(slot: number): void;
   /** Call when eviction is finished, with the oldest remaining line, or null if none remains. */
-  oldest(slot: number | null): void;
+  onEvictionEnd(slot: number | null): void;
 };
 
 /** Creates the cache. `parseOwnLevel` parses the level from a line's text; a continuation line inherits its entry's level. */
@@ -31,6 +31,7 @@ export function createLogLevelCache(
   /** The first slot of `lastEvicted`'s entry that the current eviction removed. */
   let evictedEntryStart = -1;
 
+  const isContinuation = (slot: number) => readColumnValue(continues, slot) === 1;
   const isSameEntry = (a: number, b: number) =>
     readColumnValue(entryMs, a) === readColumnValue(entryMs, b) &&
     readColumnValue(entryNs, a) === readColumnValue(entryNs, b) &&
@@ -40,7 +41,7 @@ export function createLogLevelCache(
   const resolveFirstLineCode = (slot: number) => {
     const cached = readColumnValue(level, slot);
     if (cached !== notComputed) return cached;
-    const parsed = readColumnValue(continues, slot) === 1 ? null : parseOwnLevel(slot);
+    const parsed = isContinuation(slot) ? null : parseOwnLevel(slot);
     const code = parsed === null ? noLevel : logLevels.indexOf(parsed) + firstLevelCode;
     level[slot] = code;
     return code;
@@ -49,7 +50,7 @@ export function createLogLevelCache(
   /** Caches the entry's level on all its lines up to this one, so that a long stack trace is traversed only once. */
   const resolveCode = (slot: number) => {
     let code = readColumnValue(level, slot);
-    if (code !== notComputed || readColumnValue(continues, slot) === 0) return resolveFirstLineCode(slot);
+    if (code !== notComputed || !isContinuation(slot)) return resolveFirstLineCode(slot);
 
     // Walk back through the entry to a line whose level is known, or to its first line.
     const position = order.search((other) => isBefore(other, slot));
@@ -58,8 +59,7 @@ export function createLogLevelCache(
       const previous = walked > 0 ? order.slotAt(walked - 1) : -1;
       if (previous === -1 || !isSameEntry(previous, slot)) break;
       walked -= 1;
-      code =
-        readColumnValue(continues, previous) === 1 ? readColumnValue(level, previous) : resolveFirstLineCode(previous);
+      code = isContinuation(previous) ? readColumnValue(level, previous) : resolveFirstLineCode(previous);
     }
     if (code === notComputed) code = noLevel;
     for (; walked <= position; walked += 1) level[order.slotAt(walked)] = code;
@@ -67,16 +67,14 @@ export function createLogLevelCache(
   };
 
   return {
-    of: (slot) => logLevels[resolveCode(slot) - firstLevelCode] ?? null,
-    dropped(slot) {
-      if (lastEvicted === -1 || readColumnValue(continues, slot) === 0 || !isSameEntry(lastEvicted, slot))
-        evictedEntryStart = slot;
+    levelOf: (slot) => logLevels[resolveCode(slot) - firstLevelCode] ?? null,
+    onEvicted(slot) {
+      if (lastEvicted === -1 || !isContinuation(slot) || !isSameEntry(lastEvicted, slot)) evictedEntryStart = slot;
       lastEvicted = slot;
     },
-    oldest(slot) {
+    onEvictionEnd(slot) {
       // If the eviction cut an entry in two, pass its level on now, while the evicted text can still be read.
-      const isContinuation = slot !== null && readColumnValue(continues, slot) === 1;
-      if (isContinuation && lastEvicted !== -1 && isSameEntry(lastEvicted, slot))
+      if (slot !== null && isContinuation(slot) && lastEvicted !== -1 && isSameEntry(lastEvicted, slot))
         level[slot] = resolveFirstLineCode(evictedEntryStart);
       lastEvicted = -1;
     },

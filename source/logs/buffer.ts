@@ -13,8 +13,11 @@ import { type LogBuffer, type LogBufferBounds, type LogLine, type LogLineId, lin
 
 export const defaultLogBufferBounds: LogBufferBounds = { lines: 100_000, bytes: 64_000_000 };
 
-/** Pending lines are merged automatically at this size, so that a flood of old log lines stays within the bounds. */
-const batch = { lines: 8192, bytes: 8_000_000 };
+/**
+ * New lines are pending until `settle` sorts them in. At this size, that happens without a call, so that a flood of
+ * lines stays within the bounds.
+ */
+const maxPending = { lines: 8192, bytes: 8_000_000 };
 
 const noSlots = new Int32Array(0);
 
@@ -24,7 +27,7 @@ const noSlots = new Int32Array(0);
  */
 export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel): LogBuffer {
   const store = new LogLineStore(bounds, levelOf);
-  const { columns, before, chunks, order, levels } = store;
+  const { columns, isBefore, chunks, order, levels } = store;
   const { ms, ns, entryMs, source, kind, continues, cut, length, seq } = columns;
   const contains = (line: LogLineId) => line.seq > 0 && seq[line.slot] === line.seq;
 
@@ -36,7 +39,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
       return order.size;
     },
     slotAt: order.slotAt,
-    positionOf: (line) => (contains(line) ? order.search((slot) => before(slot, line.slot)) : null),
+    positionOf: (line) => (contains(line) ? order.search((slot) => isBefore(slot, line.slot)) : null),
     positionAt: (moment) => order.search((slot) => readColumnValue(entryMs, slot) < moment),
     idOf: (slot) => ({ slot, seq: readColumnValue(seq, slot) }),
     contains,
@@ -46,7 +49,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     kind: (slot) => lineKinds[readColumnValue(kind, slot)] ?? 'out',
     cut: (slot) => readColumnValue(cut, slot),
     continues: (slot) => readColumnValue(continues, slot) === 1,
-    level: levels.of,
+    level: levels.levelOf,
     bytes: chunks.bytes,
     text: chunks.text,
     get counts() {
@@ -67,19 +70,19 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
  */
 class LogLineStore {
   readonly columns: LogColumns;
-  readonly before: SlotComparator;
+  readonly isBefore: SlotComparator;
   readonly chunks: ChunkedTextStore;
   readonly order: SortedSlots;
   readonly levels: LogLevelCache;
   readonly #bounds: LogBufferBounds;
-  readonly #sortRuns: SlotSorter;
+  readonly #sortSlots: SlotSorter;
 
   /** Free list of slots. Slots from `firstUnusedSlot` on have never been used, so they cost no memory yet. */
   readonly #freeSlots: Int32Array;
   #freeCount = 0;
   #firstUnusedSlot = 0;
   /** Slots that are not merged into the sort order yet, in arrival order. */
-  readonly #pending = new Int32Array(batch.lines);
+  readonly #pending = new Int32Array(maxPending.lines);
   #pendingCount = 0;
   #pendingBytes = 0;
   #lastSeq = 0;
@@ -92,14 +95,16 @@ class LogLineStore {
   #version = 0;
 
   constructor(bounds: LogBufferBounds, levelOf: typeof parseLogLevel) {
-    const capacity = bounds.lines + batch.lines;
+    const capacity = bounds.lines + maxPending.lines;
     this.columns = createLogColumns(capacity);
-    this.before = createSlotComparator(this.columns);
+    this.isBefore = createSlotComparator(this.columns);
     this.chunks = createChunkedTextStore(this.columns);
-    this.order = createSortedSlots(bounds.lines, this.before);
-    this.levels = createLogLevelCache(this.columns, this.order, this.before, (slot) => levelOf(this.chunks.text(slot)));
+    this.order = createSortedSlots(bounds.lines, this.isBefore);
+    this.levels = createLogLevelCache(this.columns, this.order, this.isBefore, (slot) =>
+      levelOf(this.chunks.text(slot)),
+    );
     this.#bounds = bounds;
-    this.#sortRuns = createSlotSorter(batch.lines, this.before);
+    this.#sortSlots = createSlotSorter(maxPending.lines, this.isBefore);
     this.#freeSlots = new Int32Array(capacity);
   }
 
@@ -150,7 +155,7 @@ class LogLineStore {
     this.#pending[this.#pendingCount] = slot;
     this.#pendingCount += 1;
     this.#pendingBytes += text.length;
-    if (this.#pendingCount === batch.lines || this.#pendingBytes >= batch.bytes)
+    if (this.#pendingCount === maxPending.lines || this.#pendingBytes >= maxPending.bytes)
       this.#autoMergedCount += this.#mergePending().length;
   }
 
@@ -179,7 +184,7 @@ class LogLineStore {
 
   /** Merges the pending lines into the sort order and returns the slots that were kept. The array is valid until the next `add`. */
   #mergePending(): Int32Array {
-    this.#sortRuns(this.#pending, this.#pendingCount);
+    this.#sortSlots(this.#pending, this.#pendingCount);
     const evictedCount = this.#evict();
     const kept = this.#pending.subarray(evictedCount, this.#pendingCount);
     this.order.merge(kept);
@@ -198,16 +203,17 @@ class LogLineStore {
     let kept = this.order.size + this.#pendingCount;
     let bytes = this.#keptBytes + this.#pendingBytes;
 
+    // The sorted lines and the pending ones are each in order, so the oldest line is at the front of one of them.
     const isOldestPending = () =>
       evictedPending < this.#pendingCount &&
       (evictedSorted === this.order.size ||
-        this.before(readColumnValue(this.#pending, evictedPending), this.order.slotAt(evictedSorted)));
+        this.isBefore(readColumnValue(this.#pending, evictedPending), this.order.slotAt(evictedSorted)));
 
     while (kept > this.#bounds.lines || bytes > this.#bounds.bytes) {
       const slot = isOldestPending()
         ? readColumnValue(this.#pending, evictedPending++)
         : this.order.slotAt(evictedSorted++);
-      this.levels.dropped(slot);
+      this.levels.onEvicted(slot);
       kept -= 1;
       bytes -= readColumnValue(this.columns.length, slot);
       this.chunks.free(slot);
@@ -216,11 +222,9 @@ class LogLineStore {
     }
 
     // The oldest remaining line may continue an evicted message, whose level it must inherit.
-    if (kept === 0) this.levels.oldest(null);
-    else
-      this.levels.oldest(
-        isOldestPending() ? readColumnValue(this.#pending, evictedPending) : this.order.slotAt(evictedSorted),
-      );
+    if (kept === 0) this.levels.onEvictionEnd(null);
+    else if (isOldestPending()) this.levels.onEvictionEnd(readColumnValue(this.#pending, evictedPending));
+    else this.levels.onEvictionEnd(this.order.slotAt(evictedSorted));
     this.order.drop(evictedSorted);
     this.#evicted += evictedSorted + evictedPending;
     this.#keptBytes = bytes;

@@ -35,10 +35,12 @@ export function createChunkedTextStore({ chunk, offset, length, seq }: LogColumn
   const buffers: Buffer[] = [];
   const linesByChunk: number[] = [];
   const bytesByChunk: number[] = [];
+  /** The indexes of the chunks that hold no text, and can be reused. */
   let unused: number[] = [];
   /** The index of the chunk that new text is appended to, at the offset `filled`; -1 if there is none. */
   let current = -1;
   let filled = 0;
+  /** The total size of the texts that have not been freed. */
   let liveBytes = 0;
   let bytesSinceCompaction = 0;
 
@@ -95,6 +97,7 @@ export function createChunkedTextStore({ chunk, offset, length, seq }: LogColumn
   const isFragmented = () => {
     const usedChunks = all.length - unused.length;
     const isWasteful = (usedChunks - slackChunks) * chunkBytes > maxOverheadRatio * liveBytes;
+    // Compaction visits every slot, so it waits until enough new text has arrived to be worth that cost.
     const isDue = bytesSinceCompaction > liveBytes / 4 + slackChunks * chunkBytes;
     return isWasteful && isDue;
   };

@@ -21,11 +21,8 @@ const closeBracket = 0x5d;
 const openBrace = 0x7b;
 const closeBrace = 0x7d;
 
-/**
- * The kind of stack trace being read, which determines the unindented lines that may continue the entry. `frames` is
- * inside a Python traceback, and `traced` is after its last line.
- */
-type Mode = 'any' | 'frames' | 'traced' | 'go';
+/** The kind of stack trace being read, which determines the unindented lines that may continue the entry. */
+type TraceState = 'none' | 'in-python-traceback' | 'after-python-traceback' | 'go-panic';
 
 /**
  * Groups lines into multi-line log entries. Continuation lines are indented lines, Python, Java, Node and Go stack
@@ -38,8 +35,8 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
   let headLength = 0;
   let entry: LogTimestamp | null = null;
   let lastMs = 0;
-  let lines = 0;
-  let mode: Mode = 'any';
+  let lineCount = 0;
+  let traceState: TraceState = 'none';
   /** Whether the entry already has an exception line. A second exception line starts a new entry. */
   let hasException = false;
 
@@ -47,8 +44,8 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
     headLength = Math.min(text.length, inspectedBytes);
     head.set(headLength === text.length ? text : text.subarray(0, headLength));
     entry = at;
-    lines = 1;
-    mode = detectMode(text);
+    lineCount = 1;
+    traceState = detectTraceState(text);
     hasException = isExceptionLine(text);
     return at;
   };
@@ -58,55 +55,60 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
     return level === 'warning' || level === 'error' || level === 'fatal';
   };
 
-  const continues = (text: Uint8Array): boolean => {
+  const continuesEntry = (text: Uint8Array): boolean => {
     const first = text[0];
     if (first === undefined || first === tab || first === space || first === carriageReturn) return true;
     // A digit usually begins a timestamp and so a new message, but PostgreSQL also timestamps its detail lines.
     if (first >= digit0 && first <= digit9) return isPostgresDetail(text);
+    // A closing bracket ends a value that was printed over several lines. An opening brace begins a JSON log line.
     if (first === closeParen || first === closeBracket || first === closeBrace) return true;
     if (first === openBrace) return false;
-    return continuesWithWord(text);
+    return wordContinuesEntry(text);
   };
 
   /** Whether an unindented line continues the entry. Also tracks the progress through a Python traceback. */
-  const continuesWithWord = (text: Uint8Array): boolean => {
-    if (mode === 'frames' && isPythonException(text)) {
-      mode = 'traced';
+  const wordContinuesEntry = (text: Uint8Array): boolean => {
+    if (traceState === 'in-python-traceback' && isPythonException(text)) {
+      traceState = 'after-python-traceback';
       return true;
     }
 
     if (startsWith(text, 'Traceback (')) {
       // A traceback belongs to a preceding traceback, warning or error. After anything else, it starts an entry.
-      if (mode !== 'traced' && !isEntryWarningOrWorse()) return false;
-      mode = 'frames';
+      if (traceState !== 'after-python-traceback' && !isEntryWarningOrWorse()) return false;
+      traceState = 'in-python-traceback';
       return true;
     }
 
-    if (isStackTraceLine(text, mode) || isPostgresDetail(text)) return true;
+    if (isStackTraceLine(text, traceState) || isPostgresDetail(text)) return true;
+    // The first exception below a warning or an error is that message's cause.
     if (hasException || !isExceptionLine(text)) return false;
     hasException = true;
     return isEntryWarningOrWorse();
   };
 
   return (text, at) => {
-    const mayContinue = entry !== null && Math.abs(at.ms - lastMs) <= maxGapMs && lines < maxEntryLines;
+    const mayContinue = entry !== null && Math.abs(at.ms - lastMs) <= maxGapMs && lineCount < maxEntryLines;
     lastMs = at.ms;
-    if (entry === null || !mayContinue || !continues(text)) return startEntry(text, at);
-    lines += 1;
+    if (entry === null || !mayContinue || !continuesEntry(text)) return startEntry(text, at);
+    lineCount += 1;
     return entry;
   };
 }
 
-function detectMode(firstLine: Uint8Array): Mode {
-  if (startsWith(firstLine, 'Traceback (')) return 'frames';
-  return isGoPanic(firstLine) ? 'go' : 'any';
+function detectTraceState(firstLine: Uint8Array): TraceState {
+  if (startsWith(firstLine, 'Traceback (')) return 'in-python-traceback';
+  return isGoPanic(firstLine) ? 'go-panic' : 'none';
 }
 
 /** Matches the unindented lines within a Python, Go or Java stack trace, and PostgreSQL's error position. */
-function isStackTraceLine(text: Uint8Array, mode: Mode): boolean {
-  if (mode === 'traced' && (startsWith(text, 'During handling of') || startsWith(text, 'The above exception')))
+function isStackTraceLine(text: Uint8Array, traceState: TraceState): boolean {
+  if (
+    traceState === 'after-python-traceback' &&
+    (startsWith(text, 'During handling of') || startsWith(text, 'The above exception'))
+  )
     return true;
-  if (mode === 'go' && isGoTrace(text)) return true;
+  if (traceState === 'go-panic' && isGoTrace(text)) return true;
   return startsWith(text, 'Caused by:') || startsWith(text, 'LINE ');
 }
 
@@ -138,7 +140,8 @@ function isPythonException(text: Uint8Array): boolean {
 /** Matches an exception printed below its log message, such as `java.lang.IllegalStateException: …` or `TypeError: …`. */
 function isExceptionLine(text: Uint8Array): boolean {
   const end = nameEnd(text);
-  if (end < 6 || (end < text.length && text[end] !== colon)) return false;
+  // A bare `Error` does not count.
+  if (end <= 'Error'.length || (end < text.length && text[end] !== colon)) return false;
   return endsWith(text, end, 'Exception') || endsWith(text, end, 'Error');
 }
 
@@ -152,6 +155,7 @@ function endsWith(text: Uint8Array, end: number, literal: string): boolean {
 
 const isGoPanic = (text: Uint8Array): boolean => startsWith(text, 'panic: ') || startsWith(text, 'fatal error: ');
 
+/** Matches the unindented lines of a Go panic. One that ends in `)` is a call, such as `main.run(0x1)`. */
 const isGoTrace = (text: Uint8Array): boolean =>
   text[text.length - 1] === closeParen ||
   startsWith(text, 'goroutine ') ||
@@ -168,7 +172,7 @@ const detailKeywords = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'STATE
  */
 function isPostgresDetail(text: Uint8Array): boolean {
   const limit = Math.min(text.length, inspectedBytes) - 2;
-  for (let at = 4; at < limit; at += 1) {
+  for (let at = 'HINT'.length; at < limit; at += 1) {
     if (text[at] !== colon || text[at + 1] !== space || text[at + 2] !== space) continue;
     for (const literal of detailKeywords) {
       if (!endsWith(text, at, literal)) continue;

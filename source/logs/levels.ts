@@ -33,14 +33,14 @@ const postgresDetail = /(?:^|[\s>|\]])(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACK
 const klogHead = /^([IWEF])\d{4} \d\d:\d\d:\d\d/;
 // level=warn
 const logfmt = /(?:^|\s)(?:level|lvl|severity|loglevel)="?([A-Za-z]{3,13})"?(?:\s|$)/;
-const names =
+const levelNames =
   'TRACE|DEBUG|VERBOSE|INFO|NOTICE|WARN|WARNING|ERROR|ERR|SEVERE|CRIT|CRITICAL|FATAL|PANIC|ALERT|EMERG|EMERGENCY';
 // Matches a level in brackets or bars, such as `[WARN]`, `<error>` or `|info|`.
-const bracketed = new RegExp(`[[(<|] ?(${names}) ?[\\])>|:]`, 'i');
+const bracketed = new RegExp(`[[(<|] ?(${levelNames}) ?[\\])>|:]`, 'i');
 // A level in capitals as a word of its own, such as `21:10:57 ERROR failed`.
-const capital = new RegExp(`(?:^|[\\s\\]|:])(${names})(?=[\\s:|\\],!]|$)`);
+const inCapitals = new RegExp(`(?:^|[\\s\\]|:])(${levelNames})(?=[\\s:|\\],!]|$)`);
 // A level that opens the line, such as `error: …`, `psql: error: …` or `npm ERR! …`.
-const opening = new RegExp(`^(?:[\\w./-]{1,40}: )?(${names}): |^npm (err)(?:or|!) `, 'i');
+const opening = new RegExp(`^(?:[\\w./-]{1,40}: )?(${levelNames}): |^npm (err)(?:or|!) `, 'i');
 // Matches what may precede a level: a time, or a thread or program name such as `[main] ` or `app: `.
 const allowedPrefix = /^(?:[^A-Za-z]|[A-Z][a-z]{2} +\d|\S{1,60}[:|\]] *$)/;
 // Two lowercase words in a row, as in `job ended `. A level name after those is part of a sentence.
@@ -48,14 +48,14 @@ const prose = /[a-z]{2,} +[a-z]{2,} /;
 // An exception, such as `TypeError: …` or `java.io.IOException` or `Net::ReadError (…)`.
 const thrown =
   /^(?:Uncaught |Unhandled |\[)?(?:[\w.$]{0,100}(?:Error|Exception)(?:: | \[|$)|\w{1,40}::[\w:]{0,100}Error \()/;
-const escapes = /\x1b\[[0-9;:]{0,40}m/g;
+const colourCodes = /\x1b\[[0-9;:]{0,40}m/g;
 
 /** Parses the log level from the start of a line. Returns null if the line has none. */
 export function parseLogLevel(text: string): LogLevel | null {
   const first = text.charCodeAt(0);
   if (first === openBrace) return parseJsonLevel(text);
   const head = text.length > headLength ? text.slice(0, headLength) : text;
-  return parseTextLevel(head.includes('\x1b') ? head.replace(escapes, '') : head);
+  return parseTextLevel(head.includes('\x1b') ? head.replace(colourCodes, '') : head);
 }
 
 function parseTextLevel(head: string): LogLevel | null {
@@ -64,6 +64,7 @@ function parseTextLevel(head: string): LogLevel | null {
 
   const postgres = postgresHead.exec(head);
   if (postgres !== null) return levelOfName(postgres[1]);
+  // A detail line has no level of its own, whatever words it quotes.
   if (postgresDetail.test(head)) return null;
 
   const klog = klogHead.exec(head);
@@ -73,7 +74,7 @@ function parseTextLevel(head: string): LogLevel | null {
   if (pair !== null) return levelOfName(pair[1]);
 
   const match =
-    requireLevelPosition(bracketed.exec(head)) ?? requireLevelPosition(capital.exec(head)) ?? opening.exec(head);
+    requireLevelPosition(bracketed.exec(head)) ?? requireLevelPosition(inCapitals.exec(head)) ?? opening.exec(head);
   if (match !== null) return levelOfName(match[1] ?? match[2]);
   if (head.startsWith('Traceback (most recent call last)') || head.startsWith('Exception in ')) return 'error';
   return thrown.test(head) ? 'error' : null;

@@ -24,26 +24,27 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   const finder = createLogFinder(buffer);
   const listeners = new Set<() => void>();
 
-  /** `isPending`: there was an update since the last `settle`. `hasChanged`: something other than the lines was updated. */
-  let isPending = false;
-  let hasChanged = false;
+  /** There is an update of which the listeners have not been told, and which no `settle` has picked up. */
+  let needsNotification = false;
+  /** The search or a source's state has changed since the last `settle`. */
+  let hasStatusChanged = false;
   let settledVersion = buffer.version;
   let notifiedAt = Number.NEGATIVE_INFINITY;
   let cancelNotification: (() => void) | null = null;
-  let newest: LogTimestamp = { ms: 0, ns: 0 };
-  let cancelLevels: (() => void) | null = null;
+  let newestEntry: LogTimestamp = { ms: 0, ns: 0 };
+  let cancelNextLevelSlice: (() => void) | null = null;
 
   const notifyListeners = () => {
     cancelNotification = null;
-    if (!isPending) return;
-    isPending = false;
+    if (!needsNotification) return;
+    needsNotification = false;
     notifiedAt = now();
     for (const listener of [...listeners]) listener();
   };
 
   // Always defers the notification, because this runs in a stream's event handler for every line.
   const scheduleNotification = () => {
-    isPending = true;
+    needsNotification = true;
     if (cancelNotification !== null) return;
 
     const dueInMs = Math.max(0, notifiedAt + notifyIntervalMs - now());
@@ -51,20 +52,20 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     cancelNotification = after(Math.min(notifyIntervalMs, dueInMs), notifyListeners);
   };
 
-  const markChanged = () => {
-    hasChanged = true;
+  const onStatusChange = () => {
+    hasStatusChanged = true;
     scheduleNotification();
   };
 
   const add = (line: LogLine) => {
     buffer.add(line);
-    if (isEarlierTimestamp(newest, line.entry)) newest = line.entry;
+    if (isEarlierTimestamp(newestEntry, line.entry)) newestEntry = line.entry;
     scheduleNotification();
   };
 
   /** Caches the levels of the lines before `position`, newest first, so that a level filter need not parse them. */
   const computeLevelsBefore = (position: number) => {
-    cancelLevels = null;
+    cancelNextLevelSlice = null;
     const until = performance.now() + levelSliceMs;
     // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
     let remaining = Math.min(position, buffer.size);
@@ -74,16 +75,16 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
         buffer.level(buffer.slotAt(remaining)); // caches the level
       }
     }
-    if (remaining > 0) cancelLevels = after(1, () => computeLevelsBefore(remaining));
+    if (remaining > 0) cancelNextLevelSlice = after(1, () => computeLevelsBefore(remaining));
   };
 
   /** Sorts the new lines into the buffer and passes them to the search. Returns whether the screen needs an update. */
   const settle = () => {
     const newSlots = buffer.settle();
     if (newSlots.length > 0) finder.test(newSlots);
-    const isNew = hasChanged || buffer.version !== settledVersion;
-    isPending = false;
-    hasChanged = false;
+    const isNew = hasStatusChanged || buffer.version !== settledVersion;
+    needsNotification = false;
+    hasStatusChanged = false;
     settledVersion = buffer.version;
     return isNew;
   };
@@ -99,7 +100,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       now,
       after,
     });
-  const unsubscribers = [finder.subscribe(markChanged), follower.subscribe(markChanged)];
+  const unsubscribers = [finder.subscribe(onStatusChange), follower.subscribe(onStatusChange)];
 
   return {
     buffer,
@@ -108,11 +109,11 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
       const localTime = toTimestamp(now());
-      const at = isEarlierTimestamp(newest, localTime) ? localTime : nextTimestamp(newest);
+      const at = isEarlierTimestamp(newestEntry, localTime) ? localTime : nextTimestamp(newestEntry);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
     findLevels() {
-      if (cancelLevels === null) computeLevelsBefore(buffer.size);
+      if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
     },
     settle,
     subscribe(listener) {
@@ -125,7 +126,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       finder.close();
       listeners.clear();
       cancelNotification?.();
-      cancelLevels?.();
+      cancelNextLevelSlice?.();
     },
   };
 }

@@ -59,6 +59,7 @@ type Queue = {
   /** Index of the first line in `lines` that has not been emitted. */
   head: number;
   bytes: number;
+  /** The latest `entry` that the source has sent, which is how far its log has been read. */
   newestEntry: LogTimestamp;
   caughtUp: boolean;
   ended: boolean;
@@ -72,8 +73,11 @@ const chunkBytes = 64 * 1024;
 const beginning: LogTimestamp = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 
 /**
- * Merges nearly sorted log streams, using bounded memory. Each source has a sorted queue, and a heap picks the queue
- * with the earliest line. Lines are ordered by `entry` (the time of a message's first line), then source, then arrival.
+ * Merges the nearly sorted logs of several sources into one sorted stream, for the `logs` command, using bounded
+ * memory. Each source has a sorted queue, and a heap picks the queue with the earliest line. Lines are ordered by
+ * `entry` (the time of a message's first line), then source, then arrival.
+ *
+ * A line is held back for as long as another source may still send an earlier one; see `windowMs`.
  */
 export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: LogMergerOptions): LogMerger {
   /** The queues of the sources that have not ended. */
@@ -116,7 +120,7 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
   }
 
   /** Resumes each paused source once its queue is at most half full. */
-  function resume(): void {
+  function resumeSources(): void {
     for (const queue of queues) {
       if (!queue.paused) continue;
       const lineCount = queue.lines.length - queue.head;
@@ -129,9 +133,9 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
 
   /** Returns false if `out` signalled backpressure. */
   function emitDueLines(): boolean {
-    if (queues.length === 0) return emitUpTo(null);
+    if (queues.length === 0) return emitUpTo(null); // every source has ended
 
-    const historyPosition = lowWatermark(queues);
+    const historyPosition = findHistoryPosition(queues);
     if (historyPosition !== null) return emitUpTo(historyPosition);
 
     const duePosition = findDuePosition(heap.items, clock() - windowMs);
@@ -145,7 +149,7 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
     while (previousCount !== queuedCount) {
       previousCount = queuedCount;
       const hasRoom = emitDueLines();
-      resume();
+      resumeSources();
       if (!hasRoom) return;
     }
   }
@@ -170,7 +174,7 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
     emitReady,
     flush() {
       emitUpTo(null);
-      resume();
+      resumeSources();
     },
     get size() {
       return queuedCount;
@@ -235,13 +239,17 @@ function removeFirstLine(queue: Queue): void {
     queue.lines = [];
     queue.head = 0;
   } else if (queue.head >= 1_024 && queue.head * 2 >= queue.lines.length) {
+    // Removing lines copies the array, so emitted lines are dropped only once they are many, and half of it.
     queue.lines = queue.lines.slice(queue.head);
     queue.head = 0;
   }
 }
 
-/** The low watermark: the earliest position reached by a source still reading history. null if all have caught up. */
-function lowWatermark(queues: readonly Queue[]): Position | null {
+/**
+ * Returns the position that all sources still reading their history have passed, so that no earlier line can follow.
+ * Returns null if all sources have caught up.
+ */
+function findHistoryPosition(queues: readonly Queue[]): Position | null {
   let earliest: Position | null = null;
   for (const { caughtUp, paused, newestEntry, source } of queues) {
     if (caughtUp) continue;

@@ -1,3 +1,4 @@
+/** Hides paws-top's own monitoring statements in the log of a PostgreSQL server that logs every statement. */
 import { ownStatementTag } from '../systems/clients/own-statements.ts';
 import type { LogLine, LogSink, LogTimestamp } from './types.ts';
 
@@ -35,14 +36,17 @@ const isOwnStatementLine = ({ text }: LogLine): boolean =>
 
 /** Drops the log entries of paws-top's own statements. A server logs them if our role cannot turn logging off. */
 export function withoutOwnStatements(sink: LogSink): LogSink {
+  /** The timestamp of each source's last hidden entry, by which that entry's further lines are recognized. */
   const hiddenBySource = new Map<number, LogTimestamp>();
   return (line) => {
     const { source, at, entry } = line;
-    if (entry === at && isOwnStatementLine(line)) {
+    const startsEntry = entry === at;
+    if (startsEntry && isOwnStatementLine(line)) {
       hiddenBySource.set(source, entry);
       return;
     }
-    const hidden = entry === at ? undefined : hiddenBySource.get(source);
-    if (hidden?.ms !== entry.ms || hidden.ns !== entry.ns) sink(line);
+    const hidden = startsEntry ? undefined : hiddenBySource.get(source);
+    const continuesHidden = hidden?.ms === entry.ms && hidden.ns === entry.ns;
+    if (!continuesHidden) sink(line);
   };
 }

@@ -89,6 +89,7 @@ function parsePlainTextLine(text: string): ParsedLogLine {
   const postgresMatch = postgres.exec(text);
   if (postgresMatch !== null) {
     const [prefix, pid = '', user, database, application = '[unknown]'] = postgresMatch;
+    // These two patterns are sticky, so they match only directly after the prefix.
     postgresLevel.lastIndex = prefix.length;
     postgresDetail.lastIndex = prefix.length;
 

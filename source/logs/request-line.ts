@@ -33,8 +33,10 @@ export function parseForDisplay(text: string): ParsedLogLine {
   const status = find(patterns.status) ?? find(patterns.code);
   const duration = find(patterns.duration);
   // Fastify logs the response on a line of its own, with `res.statusCode` and `responseTime`.
-  const isResponse = status !== undefined && !line.fields.includes(status) && duration !== undefined;
-  if (request.includes(undefined) && !isResponse) return line;
+  const hasNestedStatus = status !== undefined && !line.fields.includes(status);
+  const isResponse = hasNestedStatus && duration !== undefined;
+  const isRequest = !request.includes(undefined);
+  if (!isRequest && !isResponse) return line;
 
   const leading = [...request, status, duration].filter((field) => field !== undefined);
   const summary = leading.map((field) => (field === duration ? formatDuration(field, text) : field[1])).join(' ');
@@ -53,7 +55,7 @@ function listFields(json: string): readonly Field[] {
 
 /** Formats a duration as `12 ms`. If its unit is unknown, it is shown with the field's name: `latency=12`. */
 function formatDuration([name, value]: Field, line: string): string {
-  if (Number.isNaN(Number(value))) return value;
+  if (Number.isNaN(Number(value))) return value; // it has a unit already, as in `1.2ms`
   // pino-http's responseTime is in ms. zap's production encoder, which Caddy uses, writes durations and `ts` in seconds.
   const isMs = /ms$|^responseTime$/i.test(name);
   // A measured time is hardly ever whole seconds, so an integer is in a unit that the application chose.

@@ -28,7 +28,8 @@ const minus = 45;
  */
 export function createTimestampReader(): TimestampReader {
   const cachedPrefix = new Uint8Array(secondLength);
-  let second = 0;
+  /** The time that `cachedPrefix` stands for, in epoch ms. */
+  let cachedSecondMs = 0;
   /** The fraction of a second that `readFraction` read last, in ns. */
   let fraction = 0;
 
@@ -39,10 +40,10 @@ export function createTimestampReader(): TimestampReader {
     while (at >= 0 && bytes[from + at] === cachedPrefix[at]) at--;
     if (at < 0) return true;
 
-    const read = parseSecond(bytes, from);
-    if (Number.isNaN(read)) return false;
+    const secondMs = parseSecond(bytes, from);
+    if (Number.isNaN(secondMs)) return false;
 
-    second = read;
+    cachedSecondMs = secondMs;
     cachedPrefix.set(bytes.subarray(from, from + secondLength));
     return true;
   }
@@ -71,6 +72,7 @@ export function createTimestampReader(): TimestampReader {
     ms: 0,
     ns: 0,
     read(bytes, from, to) {
+      // The shortest timestamp has only `Z` and a space after the seconds.
       if (to - from < secondLength + 2 || !cacheSecond(bytes, from)) return -1;
       let at = readFraction(bytes, from + secondLength, to);
 
@@ -85,7 +87,7 @@ export function createTimestampReader(): TimestampReader {
       if (at >= to || bytes[at] !== space) return -1;
 
       const ms = (fraction / 1e6) | 0;
-      reader.ms = second + ms - offset;
+      reader.ms = cachedSecondMs + ms - offset;
       reader.ns = fraction - ms * 1e6;
       return at + 1;
     },

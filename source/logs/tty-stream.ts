@@ -9,11 +9,14 @@ const lastFractionDigit = 28;
 const lineFeed = 10;
 
 /**
- * Splits the log stream of a container with a TTY into messages. The stream has no frames: a newline ends a message,
- * and within a long line a new timestamp follows every 16 KiB. An unterminated line (the process died, or Podman sent a
- * partial line) is followed directly by the next timestamp. Engines usually send one message per chunk, so a timestamp
- * at the start of a chunk begins a new message. Under load, a chunk may instead start at a timestamp that the program
- * itself logged. To exclude those, it must have nine fractional digits and be no older than the previous timestamp.
+ * Splits the log stream of a container with a TTY into the engine's messages, each a timestamp and some text. The
+ * stream has no frames, so a message ends in one of three ways:
+ * - At a newline.
+ * - After 16 KiB of a long line, where a new timestamp follows.
+ * - Directly before the next timestamp, if the process died or Podman sent a partial line. Engines usually send one
+ *   message per chunk, so this is recognized by a timestamp at the start of a chunk. Under load, a chunk may instead
+ *   start at a timestamp that the program itself logged. The engine's timestamp is told apart by having nine fractional
+ *   digits, and being no older than the previous one.
  */
 export function createTtyStreamReader(onMessage: LogMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
   /** `stamp.read` leaves the time in `stamp`, and returns the offset of the text after it; -1 without a timestamp. */
@@ -36,7 +39,8 @@ export function createTtyStreamReader(onMessage: LogMessageCallback): { push(chu
 
   /** Whether the chunk starts a new message rather than continuing the current one. */
   function startsNewMessage(chunk: Uint8Array): boolean {
-    if (!isDigit(chunk[lastFractionDigit]) || isDigit(chunk[lastFractionDigit + 1])) return false;
+    const hasNineDigits = isDigit(chunk[lastFractionDigit]) && !isDigit(chunk[lastFractionDigit + 1]);
+    if (!hasNineDigits) return false;
     if (stamp.read(chunk, 0, Math.min(chunk.length, maxTimestampLength)) < 0) return false;
     const { ms: chunkMs, ns: chunkNs } = stamp;
 
@@ -45,7 +49,8 @@ export function createTtyStreamReader(onMessage: LogMessageCallback): { push(chu
     if (textStart < 0) return true;
 
     const isInOrder = stamp.ms < chunkMs || (stamp.ms === chunkMs && stamp.ns <= chunkNs);
-    return textStart < carryLength && isInOrder;
+    const hasText = textStart < carryLength;
+    return hasText && isInOrder;
   }
 
   /** Adds `chunk[from, end)` to the incomplete message, as far as it fits. Returns the offset of the first unused byte. */

@@ -46,7 +46,11 @@ export type LogLineId = { readonly slot: number; readonly seq: number };
 
 export type LogBufferBounds = { readonly lines: number; readonly bytes: number };
 
-/** A ring buffer of all lines, sorted by entry timestamp, then source, then arrival. Position 0 is the oldest line. */
+/**
+ * A ring buffer of all lines, sorted by entry timestamp, then source, then arrival. A line has two numbers. Its
+ * position is its place in that order, where 0 is the oldest line, and changes as lines come and go. Its slot is where
+ * it is stored, and stays the same until the line is evicted.
+ */
 export type LogBuffer = {
   readonly bounds: LogBufferBounds;
   /** Adds a copy of the line. The line has no position until `settle` is called. */

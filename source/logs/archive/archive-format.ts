@@ -1,3 +1,7 @@
+/**
+ * The format of the directory that `logs --archive` writes and `logs --from` reads. Each container has a series of gzip
+ * files. A file has a header line, and then one line for each log line.
+ */
 import { logIgnoredError } from '../../base/debug.ts';
 import { createTimestampReader } from '../timestamp.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
@@ -52,6 +56,7 @@ export function parseArchiveHeader(line: string): ArchiveHeader | null {
   }
 }
 
+/** The second that was formatted last, and its text. Consecutive lines mostly share it. */
 let cachedSecond = Number.NaN;
 let cachedPrefix = '';
 
@@ -86,5 +91,5 @@ export function createArchiveLineParser(
 
 const space = 0x20;
 
-/** Line kinds, keyed by their first byte. */
+/** Line kinds, keyed by the ASCII code of their first letter. */
 const kinds: Readonly<Record<number, LineKind>> = { 111: 'out', 101: 'err', 110: 'note' };

@@ -81,7 +81,7 @@ export type ArchiveReadOptions = {
 export async function readArchivedLines(options: ArchiveReadOptions): Promise<void> {
   const { dir, since, tail, line, ready, print, signal } = options;
   const files = options.files.filter((_, index) => {
-    // A file's lines are all older than the start of the next file, but may be slightly out of order.
+    // Skip a file if the next one starts before `since`. The extra second allows for lines that are out of order.
     const next = options.files[index + 1];
     return since === null || next === undefined || next.startedAt + 1_000 >= since.ms;
   });

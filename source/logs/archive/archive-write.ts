@@ -42,11 +42,11 @@ export type ArchiveWriter = {
 type OpenArchiveFile = Readonly<{ name: string; gzip: Gzip; closed: Promise<void>; openedAt: number }>;
 
 /** One source's lines collect in `pending`, and are then queued for writing to its `current` file. */
-type Stream = {
-  readonly archived: ArchiveHeader;
-  /** Formatted lines waiting to be written, in bytes 0 to `used`. */
+type SourceOutput = {
+  readonly header: ArchiveHeader;
+  /** Formatted lines waiting to be written, in bytes 0 to `pendingBytes`. */
   pending: Buffer;
-  used: number;
+  pendingBytes: number;
   /** Timestamp of the first pending line, in epoch ms. */
   pendingSince: number;
   current: OpenArchiveFile | null;
@@ -67,10 +67,10 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
 class GzipArchiveWriter implements ArchiveWriter {
   readonly #options: ArchiveWriterOptions;
   readonly #now: () => number;
-  readonly #streams = new Map<number, Stream>();
+  readonly #outputs = new Map<number, SourceOutput>();
   #backlogBytes = 0;
   #failure: unknown = null;
-  /** The end of the queue in which the file operations of all streams run, one at a time. */
+  /** The end of the queue in which the file operations of all sources run, one at a time. */
   #work: Promise<void> = Promise.resolve();
 
   constructor(options: ArchiveWriterOptions) {
@@ -79,20 +79,20 @@ class GzipArchiveWriter implements ArchiveWriter {
   }
 
   add({ source, kind, at, text, cut }: LogLine): boolean {
-    const stream = this.#getOrCreateStream(source);
+    const output = this.#getOrCreateOutput(source);
     const head = `${formatLogTimestamp(at)} ${kind} `;
     const tail = cut === 0 ? '\n' : ` … ${cut} bytes left out\n`;
     const length = head.length + text.length + Buffer.byteLength(tail);
-    if (stream.used + length > stream.pending.length) {
-      this.#submitPending(stream);
-      if (length > stream.pending.length) stream.pending = Buffer.allocUnsafeSlow(length);
+    if (output.pendingBytes + length > output.pending.length) {
+      this.#submitPending(output);
+      if (length > output.pending.length) output.pending = Buffer.allocUnsafeSlow(length);
     }
 
-    if (stream.used === 0) stream.pendingSince = at.ms;
-    stream.used += stream.pending.write(head, stream.used, 'latin1');
-    stream.pending.set(text, stream.used);
-    stream.used += text.length;
-    stream.used += stream.pending.write(tail, stream.used);
+    if (output.pendingBytes === 0) output.pendingSince = at.ms;
+    output.pendingBytes += output.pending.write(head, output.pendingBytes, 'latin1');
+    output.pending.set(text, output.pendingBytes);
+    output.pendingBytes += text.length;
+    output.pendingBytes += output.pending.write(tail, output.pendingBytes);
     return this.#backlogBytes < maxBacklogBytes;
   }
 
@@ -102,39 +102,39 @@ class GzipArchiveWriter implements ArchiveWriter {
   }
 
   flush(): Promise<void> {
-    return this.#flushStreams((stream) => (this.#isOld(stream) ? this.#closeFile(stream) : syncFile(stream)));
+    return this.#flushOutputs((output) => (this.#isOld(output) ? this.#closeFile(output) : syncFile(output)));
   }
 
   close(): Promise<void> {
-    return this.#flushStreams((stream) => this.#closeFile(stream));
+    return this.#flushOutputs((output) => this.#closeFile(output));
   }
 
   /** The size at which a file is rotated. Open files cannot be deleted, so together they must stay well below the limit. */
   #maxUncompressedBytes(): number {
     const { limit, rotateBytes = 8 * 2 ** 20 } = this.#options;
-    return Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * this.#streams.size)));
+    return Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * this.#outputs.size)));
   }
 
-  #isOld({ current }: Stream): boolean {
+  #isOld({ current }: SourceOutput): boolean {
     const { rotateMs = 3_600_000 } = this.#options;
     return current !== null && this.#now() - current.openedAt >= rotateMs;
   }
 
-  #getOrCreateStream(source: number): Stream {
-    const existing = this.#streams.get(source);
+  #getOrCreateOutput(source: number): SourceOutput {
+    const existing = this.#outputs.get(source);
     if (existing !== undefined) return existing;
 
     const pending = Buffer.allocUnsafeSlow(pendingBufferBytes);
-    const stream: Stream = {
-      archived: this.#options.sourceOf(source),
+    const output: SourceOutput = {
+      header: this.#options.sourceOf(source),
       pending,
-      used: 0,
+      pendingBytes: 0,
       pendingSince: 0,
       current: null,
       uncompressedBytes: 0,
     };
-    this.#streams.set(source, stream);
-    return stream;
+    this.#outputs.set(source, output);
+    return output;
   }
 
   /** Queues a write step. The first error is stored and later thrown by `written`, `flush` and `close`. */
@@ -145,32 +145,33 @@ class GzipArchiveWriter implements ArchiveWriter {
     return this.#work;
   }
 
-  #submitPending(stream: Stream): void {
-    if (stream.used === 0) return;
+  #submitPending(output: SourceOutput): void {
+    if (output.pendingBytes === 0) return;
 
-    const bytes = stream.pending.subarray(0, stream.used);
-    const { pendingSince } = stream;
-    stream.pending = Buffer.allocUnsafeSlow(pendingBufferBytes);
-    stream.used = 0;
+    const bytes = output.pending.subarray(0, output.pendingBytes);
+    const { pendingSince } = output;
+    output.pending = Buffer.allocUnsafeSlow(pendingBufferBytes);
+    output.pendingBytes = 0;
     this.#backlogBytes += bytes.length;
 
     void this.#enqueue(async () => {
       try {
-        stream.current ??= await this.#openFile(stream.archived, pendingSince);
-        stream.uncompressedBytes += bytes.length;
+        output.current ??= await this.#openFile(output.header, pendingSince);
+        output.uncompressedBytes += bytes.length;
         await new Promise<void>((resolve, reject) => {
-          stream.current?.gzip.write(bytes, (error) => (error ? reject(error) : resolve()));
+          output.current?.gzip.write(bytes, (error) => (error ? reject(error) : resolve()));
         });
-        if (stream.uncompressedBytes >= this.#maxUncompressedBytes()) await this.#closeFile(stream);
+        if (output.uncompressedBytes >= this.#maxUncompressedBytes()) await this.#closeFile(output);
       } finally {
         this.#backlogBytes -= bytes.length;
       }
     });
   }
 
-  async #openFile(archived: ArchiveHeader, startedAt: number): Promise<OpenArchiveFile> {
+  /** Creates a file, and never overwrites one: if its name is taken, the next copy number is tried. */
+  async #openFile(header: ArchiveHeader, startedAt: number): Promise<OpenArchiveFile> {
     for (let copy = 0; ; copy++) {
-      const name = formatArchiveFileName(archived.service, startedAt, copy);
+      const name = formatArchiveFileName(header.service, startedAt, copy);
       try {
         const file = await open(join(this.#options.dir, name), 'wx', 0o600);
         const gzip = createGzip();
@@ -179,7 +180,7 @@ class GzipArchiveWriter implements ArchiveWriter {
           this.#failure ??= error;
           gzip.destroy();
         });
-        gzip.write(formatArchiveHeader(archived));
+        gzip.write(formatArchiveHeader(header));
         return { name, gzip, closed, openedAt: this.#now() };
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
@@ -187,22 +188,23 @@ class GzipArchiveWriter implements ArchiveWriter {
     }
   }
 
-  async #closeFile(stream: Stream): Promise<void> {
-    const { current } = stream;
-    stream.current = null;
-    stream.uncompressedBytes = 0;
+  async #closeFile(output: SourceOutput): Promise<void> {
+    const { current } = output;
+    output.current = null;
+    output.uncompressedBytes = 0;
     current?.gzip.end();
     await current?.closed;
   }
 
+  /** Closes the open files that someone has deleted, and removes the oldest files until the archive fits its limit. */
   async #prune(): Promise<void> {
     const { dir, limit, print } = this.#options;
     const names = await readdir(dir);
-    for (const stream of this.#streams.values()) {
-      const { current } = stream;
+    for (const output of this.#outputs.values()) {
+      const { current } = output;
       if (current === null || names.includes(current.name)) continue;
       print(`${current.name} was deleted while it was being written; continuing in a new file`);
-      await this.#closeFile(stream);
+      await this.#closeFile(output);
     }
 
     const files = names.map(parseArchiveFileName).filter((file) => file !== null);
@@ -214,7 +216,7 @@ class GzipArchiveWriter implements ArchiveWriter {
     );
 
     let excessBytes = sized.reduce((sum, { bytes }) => sum + bytes, 0) - limit;
-    const openNames = new Set([...this.#streams.values()].map(({ current }) => current?.name));
+    const openNames = new Set([...this.#outputs.values()].map(({ current }) => current?.name));
     const removal = { count: 0, bytes: 0, lastStartedAt: 0 };
 
     for (const { file, bytes } of sized.sort((a, b) => compareArchiveFiles(a.file, b.file))) {
@@ -231,17 +233,18 @@ class GzipArchiveWriter implements ArchiveWriter {
     if (removal.count > 0) print(describeRemoval(removal, limit));
   }
 
-  async #flushStreams(step: (stream: Stream) => Promise<void>): Promise<void> {
-    for (const stream of this.#streams.values()) this.#submitPending(stream);
+  /** Writes all pending lines, runs `step` for each source, and then prunes the archive. */
+  async #flushOutputs(step: (output: SourceOutput) => Promise<void>): Promise<void> {
+    for (const output of this.#outputs.values()) this.#submitPending(output);
     await this.#enqueue(async () => {
-      for (const stream of this.#streams.values()) await step(stream);
+      for (const output of this.#outputs.values()) await step(output);
       await this.#prune();
     });
     if (this.#failure !== null) throw this.#failure;
   }
 }
 
-async function syncFile({ current }: Stream): Promise<void> {
+async function syncFile({ current }: SourceOutput): Promise<void> {
   if (current === null) return;
   await new Promise<void>((resolve) => current.gzip.flush(constants.Z_SYNC_FLUSH, resolve));
 }

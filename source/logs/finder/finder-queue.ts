@@ -1,4 +1,4 @@
-/** Slots waiting to be searched. The newest lines are taken first. */
+/** The lines that wait to be searched, as slots (indexes in the log buffer). The newest lines are taken first. */
 export type SlotQueue = {
   /** Adds slots, given oldest first. They must be newer than the slots already queued. */
   push(slots: Int32Array): void;
@@ -11,6 +11,7 @@ export type SlotQueue = {
 };
 
 export function createSlotQueue(): SlotQueue {
+  /** The arrays that were pushed, oldest first. They are not joined, so that a push copies nothing. */
   const parts: Int32Array[] = [];
   /** The length of `parts` after the last `take`. `putBack` inserts at this index, so that newer slots are taken first. */
   let putBackIndex = 0;

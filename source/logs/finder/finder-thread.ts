@@ -42,14 +42,15 @@ export function createSearchThread({ keepsAlive, readCpuMs = readProcessCpuMs }:
   const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(searchControlIndex.length * 4));
   let worker: Worker | null = null;
   let isClosed = false;
-  let pendingJob: { readonly resolve: (result: SearchJobResult) => void; readonly watch: NodeJS.Timeout } | null = null;
+  let pendingJob: { readonly resolve: (result: SearchJobResult) => void; readonly watchdog: NodeJS.Timeout } | null =
+    null;
   let isSuperseded = false;
 
   function settleJob(result: SearchJobResult): void {
     if (pendingJob === null) return;
-    const { resolve, watch } = pendingJob;
+    const { resolve, watchdog } = pendingJob;
     pendingJob = null;
-    clearInterval(watch);
+    clearInterval(watchdog);
     worker?.unref();
     resolve(result);
   }
@@ -62,7 +63,7 @@ export function createSearchThread({ keepsAlive, readCpuMs = readProcessCpuMs }:
   }
 
   /** Watchdog for the worker. Only CPU time without progress counts, so waiting for a busy machine is no hang. */
-  function watchLine(): NodeJS.Timeout {
+  function startWatchdog(): NodeJS.Timeout {
     let lastLine = 0;
     let since = readCpuMs();
 
@@ -84,7 +85,8 @@ export function createSearchThread({ keepsAlive, readCpuMs = readProcessCpuMs }:
 
   function start(): Worker {
     const started = startWorker(control);
-    // Ignore late events from an abandoned worker; they must not affect its replacement.
+    // A worker that ends by itself is assumed to have hit its memory limit. Late events from an abandoned worker are
+    // ignored, because they must not affect its replacement.
     const onEnd = (): void => {
       if (worker === started) abandon('too-complex');
     };
@@ -110,7 +112,7 @@ export function createSearchThread({ keepsAlive, readCpuMs = readProcessCpuMs }:
       activeWorker.postMessage({ generation, expression, work: makeWork(isNewWorker) });
       if (keepsAlive) activeWorker.ref();
       return new Promise((resolve) => {
-        pendingJob = { resolve, watch: watchLine() };
+        pendingJob = { resolve, watchdog: startWatchdog() };
       });
     },
     supersede() {

@@ -14,6 +14,7 @@ import {
 
 /** The worker returns partial results after this many ms, so that matches appear while the search continues. */
 const sliceMs = 25;
+const linesPerClockCheck = 8;
 /** Maximum highlights per displayed text; more would not help the reader. */
 const maxHighlights = 500;
 
@@ -69,7 +70,7 @@ function testSlots(expression: RegExp, work: SearchJobInput & { kind: 'slots' },
     Atomics.store(control, searchControlIndex.line, testedCount + 1);
     results[testedCount] = text === null ? lineMatchCodes.none : matchLine(expression, text);
     testedCount++;
-    if (testedCount % 8 === 0 && performance.now() > until) break;
+    if (testedCount % linesPerClockCheck === 0 && performance.now() > until) break;
   }
   return testedCount;
 }

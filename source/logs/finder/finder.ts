@@ -48,10 +48,11 @@ class WorkerLogFinder implements LogFinder {
   readonly #matchResults: SlotMatchResults;
   readonly #listeners = new Set<() => void>();
   /** Scratch arrays: all slots in sort order, and the slots of the current job. */
-  readonly #all: Int32Array;
-  readonly #taken = new Int32Array(maxLinesPerJob);
+  readonly #allSlots: Int32Array;
+  readonly #jobSlots = new Int32Array(maxLinesPerJob);
   /** The current worker's workspace, or null if it has none yet. A new worker gets a new one, as the old worker may still write. */
   #workspace: SearchWorkspace | null = null;
+  /** How many of the buffer's chunks of text the current worker has received. */
   #sentChunkCount = 0;
   #activeSearch: ActiveSearch | null = null;
   #isWorking = false;
@@ -64,23 +65,23 @@ class WorkerLogFinder implements LogFinder {
     this.#buffer = buffer;
     this.#shared = buffer.shared;
     this.#matchResults = createSlotMatchResults(this.#shared.seq, maxLinesPerJob);
-    this.#all = new Int32Array(this.#shared.seq.length);
+    this.#allSlots = new Int32Array(this.#shared.seq.length);
     this.matches = this.#matchResults.isHit;
   }
 
   search(pattern: string | null): void {
-    // An empty pattern clears the search. An unchanged pattern does not restart it.
+    // An empty pattern clears the search. An unchanged pattern restarts it only if it has failed.
     const nextPattern = pattern === '' ? null : pattern;
     const isUnchanged = nextPattern === (this.#activeSearch?.pattern ?? null);
     const hasFailed = this.#activeSearch?.error != null;
     if (isUnchanged && !hasFailed) return;
 
     this.#thread.supersede();
-    if (nextPattern === null) this.#begin(null);
-    else this.#beginPattern(nextPattern);
+    if (nextPattern === null) this.#switchTo(null);
+    else this.#startSearch(nextPattern);
 
     this.#notifiedAt = performance.now();
-    void this.#work();
+    void this.#runJobs();
   }
 
   get state(): LogSearchState | null {
@@ -97,16 +98,16 @@ class WorkerLogFinder implements LogFinder {
     if (this.#activeSearch === null || this.#activeSearch.error !== null) return;
 
     this.#queue.push(slots);
-    // If lines arrive faster than they can be tested, most queued slots have already been evicted.
+    // If lines arrive faster than they can be tested, most queued ones are already evicted, so rebuild the queue.
     if (this.#queue.length > 2 * this.#shared.seq.length) this.#queueAll();
-    void this.#work();
+    void this.#runJobs();
   }
 
   matchRanges(text: string): MatchRanges | null {
     if (this.#activeSearch === null || this.#activeSearch.error !== null) return [];
 
     const ranges = this.#highlights.get(text);
-    if (ranges === null) void this.#work();
+    if (ranges === null) void this.#runJobs();
     return ranges;
   }
 
@@ -116,7 +117,7 @@ class WorkerLogFinder implements LogFinder {
   }
 
   close(): void {
-    this.#begin(null);
+    this.#switchTo(null);
     this.#listeners.clear();
     this.#thread.close();
   }
@@ -129,12 +130,12 @@ class WorkerLogFinder implements LogFinder {
   #queueAll(): void {
     this.#queue.clear();
     const { size } = this.#buffer;
-    for (let position = 0; position < size; position++) this.#all[position] = this.#buffer.slotAt(position);
-    this.#queue.push(this.#all.subarray(0, size));
+    for (let position = 0; position < size; position++) this.#allSlots[position] = this.#buffer.slotAt(position);
+    this.#queue.push(this.#allSlots.subarray(0, size));
   }
 
   /** Runs the queued jobs. Starts in a microtask, so that all highlight requests of one frame go into one job. */
-  async #work(): Promise<void> {
+  async #runJobs(): Promise<void> {
     if (this.#isWorking) return;
     this.#isWorking = true;
     await Promise.resolve();
@@ -142,9 +143,9 @@ class WorkerLogFinder implements LogFinder {
     while (this.#activeSearch !== null && this.#activeSearch.expression !== null && this.#activeSearch.error === null) {
       // These texts belong to the current search: no other search can start before the job is submitted.
       const texts = this.#highlights.take();
-      if (texts.length > 0) await this.#markTexts(this.#activeSearch, this.#activeSearch.expression, texts);
+      if (texts.length > 0) await this.#findHighlights(this.#activeSearch, this.#activeSearch.expression, texts);
       else {
-        const slots = this.#queue.take(this.#taken, this.#matchResults.isWanted);
+        const slots = this.#queue.take(this.#jobSlots, this.#matchResults.needsTest);
         if (slots.length === 0) {
           this.#activeSearch.caughtUp = true;
           this.#cachedState = null;
@@ -161,7 +162,7 @@ class WorkerLogFinder implements LogFinder {
     this.#notifyListeners();
   }
 
-  async #markTexts(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
+  async #findHighlights(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
     const result = await this.#thread.run(expression, (isNewWorker) => {
       if (isNewWorker) this.#workspace = null;
       return { kind: 'marks', texts };
@@ -174,12 +175,13 @@ class WorkerLogFinder implements LogFinder {
 
   async #testSlots(search: ActiveSearch, expression: RegexSpec, slots: Int32Array): Promise<void> {
     // Note which lines are in these slots now, because a slot may be reused before the result arrives.
-    this.#matchResults.sent(slots);
+    this.#matchResults.recordSent(slots);
     const result = await this.#thread.run(expression, (isNewWorker) => this.#buildSlotsJob(slots, isNewWorker));
     if (search !== this.#activeSearch) return;
-    // `put` stores the results, and returns the slots that the worker did not test. Those are queued again.
-    if (result.kind === 'tested' && this.#workspace !== null)
-      this.#queue.putBack(this.#matchResults.put(slots, this.#workspace.results, result.count));
+    if (result.kind === 'tested' && this.#workspace !== null) {
+      const untested = this.#matchResults.store(slots, this.#workspace.results, result.count);
+      this.#queue.putBack(untested);
+    }
     if (result.kind === 'failed') this.#fail(search, result.failure);
   }
 
@@ -196,21 +198,21 @@ class WorkerLogFinder implements LogFinder {
   }
 
   #fail(search: ActiveSearch, failure: SearchFailure): void {
-    this.#begin({ ...search, error: searchFailureMessages[failure] });
+    this.#switchTo({ ...search, error: searchFailureMessages[failure] });
   }
 
-  #beginPattern(pattern: string): void {
+  #startSearch(pattern: string): void {
     const parsed = parseSearchPattern(pattern);
     if ('source' in parsed) {
-      this.#begin({ pattern, caughtUp: false, expression: parsed, error: null });
+      this.#switchTo({ pattern, caughtUp: false, expression: parsed, error: null });
       this.#queueAll();
     } else {
-      this.#begin({ pattern, caughtUp: false, expression: null, error: parsed.error });
+      this.#switchTo({ pattern, caughtUp: false, expression: null, error: parsed.error });
     }
   }
 
   /** Switches to `search` and discards the results and queues of the previous search. */
-  #begin(search: ActiveSearch | null): void {
+  #switchTo(search: ActiveSearch | null): void {
     this.#activeSearch = search;
     this.#cachedState = null;
     this.#matchResults.clear();

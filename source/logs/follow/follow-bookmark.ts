@@ -29,20 +29,24 @@ type Mark = { readonly at: LogTimestamp; count: number };
 /**
  * The engine returns the lines at or after a given timestamp, always in the same order. The bookmark therefore counts
  * the lines delivered since a mark, and skips that many when the log is read again from that mark. This also works when
- * lines share a timestamp, or when stderr lines arrive after newer stdout lines. A mark is set only on a line newer
- * than all previous lines, so its count starts at zero. Reading resumes from the second-to-last mark, which is
- * at least `overlapMs` older than the last. Until there are two marks the whole log is read again, except with `tail`,
- * where that would return too much and reading resumes from the first mark.
+ * lines share a timestamp, or when stderr lines arrive after newer stdout lines.
+ *
+ * A mark is set only on a line newer than all previous lines, so its count starts at zero. Reading resumes from the
+ * second-to-last mark, which is at least `overlapMs` older than the last.
+ *
+ * Until there are two marks, the whole log is read again. If the first read asked for only the last `tail` lines, that
+ * would return too much, so reading then resumes from the first mark.
  */
 export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark {
   let newest: LogTimestamp | null = null;
   let previousMark: Mark | null = null;
   let lastMark: Mark | null = null;
   /** Number of lines delivered while there is at most one mark. */
-  let total = 0;
+  let countFromStart = 0;
   /** After a `rewind`, this many delivered lines are still expected again. None is newer than `skipUntil`. */
   let toSkip = 0;
   let skipUntil: LogTimestamp | null = null;
+  /** The hashes of the last delivered lines, if the caller passes them. */
   let hashes: number[] = [];
   /** The hashes of the last lines that remain to be skipped. */
   let hashesToSkip: number[] = [];
@@ -72,8 +76,9 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
     }
   }
 
+  /** Counts a delivered line for each point from which a new read would return it. */
   function countLine(at: LogTimestamp): void {
-    if (previousMark === null) total++;
+    if (previousMark === null) countFromStart++;
     if (lastMark !== null && !isEarlierTimestamp(at, lastMark.at)) {
       lastMark.count++;
       if (previousMark !== null) previousMark.count++;
@@ -91,7 +96,7 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
       return newest;
     },
     rewind() {
-      toSkip = resumeMark()?.count ?? total;
+      toSkip = resumeMark()?.count ?? countFromStart;
       skipUntil = newest;
       hashesToSkip = hashes.slice(Math.max(0, hashes.length - toSkip));
     },

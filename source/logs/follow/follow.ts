@@ -29,21 +29,21 @@ type Options = {
   readonly source: number;
   readonly initialRange: InitialLogRange;
   readonly sink: LogSink;
-  readonly tracker: () => MultilineEntryTracker;
+  readonly createEntryTracker: () => MultilineEntryTracker;
   readonly throttle: ReadThrottle;
   readonly now: () => number;
 };
 
 /** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
 export function createContainerLogFollower(options: Options): ContainerLogFollower {
-  const { id, source, initialRange, sink, tracker, throttle, now } = options;
+  const { id, source, initialRange, sink, createEntryTracker, throttle, now } = options;
   /** Remembers where to resume. After `rewind`, its `take` returns false for lines that were already delivered. */
   const bookmark = createLogBookmark(initialRange.tail);
   /** The first line delivered, which marks the start of the tail. */
   let firstLine: { readonly at: LogTimestamp; readonly text: Buffer } | null = null;
   let isPaused = false;
   let activeStream: PausableStream | null = null;
-  const entryTrackers = { out: tracker(), err: tracker() };
+  const entryTrackers = { out: createEntryTracker(), err: createEntryTracker() };
 
   function buildRange(follow: boolean): LogRange {
     const since = bookmark.since ?? initialRange.since;
@@ -70,7 +70,7 @@ export function createContainerLogFollower(options: Options): ContainerLogFollow
       throw error;
     }
     if (signal.aborted) {
-      // Another `attach` call may already be reading from the same position.
+      // Discard the stream, and leave the bookmark alone: another `attach` call may already be reading with it.
       opened.stream.on('error', () => {}).destroy();
       return;
     }
@@ -90,7 +90,9 @@ export function createContainerLogFollower(options: Options): ContainerLogFollow
         if (!opened.timestampsEachPart && isRepeated[kind](at, text)) return;
         // Apply `until` here as well, because Swarm's task logs do not support it.
         if (initialRange.until !== undefined && isEarlierTimestamp(initialRange.until, at)) return;
-        if (tailStart !== null && !isEarlierTimestamp(tailStart.at, at) && !tailStart.text.equals(text)) return;
+        const isBeforeTail =
+          tailStart !== null && !isEarlierTimestamp(tailStart.at, at) && !tailStart.text.equals(text);
+        if (isBeforeTail) return;
 
         tailStart = null;
         firstLine ??= { at, text: Buffer.from(text) };
@@ -101,6 +103,7 @@ export function createContainerLogFollower(options: Options): ContainerLogFollow
       },
     });
     const { stream } = opened;
+    // Both the throttle and the caller pause the stream. The throttle must not resume what the caller has paused.
     const gate: PausableStream = {
       pause: () => stream.pause(),
       resume: () => {

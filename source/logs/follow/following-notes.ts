@@ -14,7 +14,7 @@ export type LogNoteInserter = {
   addStart(text: string, at: LogTimestamp): void;
   addExit(text: string, at: LogTimestamp): void;
   /** Sets whether the container is followed. While it is not, notes are queued until following resumes. */
-  follow(shouldFollow: boolean): void;
+  setFollowed(shouldFollow: boolean): void;
 };
 
 /** How long to wait for the first line: a busy engine can deliver output this late. */
@@ -38,6 +38,7 @@ export function createLogNoteInserter({ source, sink, after }: Options): LogNote
     else queued = [...queued, { text, at }].slice(-maxQueuedNotes);
   }
 
+  /** Inserts the start note that is being held back, if any, no later than the first line of the new process. */
   function releaseStartNote(firstLineAt: LogTimestamp | null): void {
     if (heldStart === null) return;
     const { text, at, cancel } = heldStart;
@@ -61,7 +62,7 @@ export function createLogNoteInserter({ source, sink, after }: Options): LogNote
       exitedAt = at;
       addNote(text, at);
     },
-    follow(shouldFollow) {
+    setFollowed(shouldFollow) {
       if (!shouldFollow) releaseStartNote(null);
       isFollowed = shouldFollow;
       if (!shouldFollow) return;

@@ -24,11 +24,12 @@ export type LogSourceReaderOptions = {
   /** Returns the source's name, which changes when its service is scaled up. */
   readonly name: () => string;
   readonly sink: LogSink;
-  readonly tracker: () => MultilineEntryTracker;
+  readonly createEntryTracker: () => MultilineEntryTracker;
   readonly throttle: ReadThrottle;
   readonly now: () => number;
   readonly after: (ms: number, callback: () => void) => () => void;
-  readonly changed: () => void;
+  /** Called when `state` or `error` changes. */
+  readonly onChange: () => void;
 };
 
 /** Initial retry delay for a log that ends immediately or cannot be read. It doubles with each attempt. */
@@ -40,8 +41,12 @@ const stableStreamMs = 1_000;
 const quietMs = 100;
 /** How long to wait for a replaced container's log stream to end before aborting it. */
 const oldLogTimeoutMs = 2_000;
+const sigkill = 9;
 
-/** Follows one log source while its container stops, restarts or is recreated under the same name. */
+/**
+ * Follows one log source while its container stops, restarts or is recreated under the same name. `readLoop` reads the
+ * log. `handleEvent` and `update` tell it what happens to the container, and add notes about that to the log.
+ */
 export class LogSourceReader {
   readonly source: LogSource;
   readonly #options: LogSourceReaderOptions;
@@ -57,20 +62,21 @@ export class LogSourceReader {
    */
   #state: LogSourceState['state'] = 'waiting';
   #readError: string | null = null;
-  #refused = false;
+  #isRejected = false;
   /** Reads the current container's log and remembers its position. It is reset when the container is replaced. */
   #follower: ContainerLogFollower | null = null;
   /** The ID of a container that started while being followed. All its output is new, so it is read from the beginning. */
-  #freshId: string | null = null;
+  #readFromStartId: string | null = null;
   /** Aborts the latest read. */
   #currentRead: AbortController | null = null;
   #isPaused = false;
-  #isPumping = false;
+  #isInReadLoop = false;
   #retryDelayMs = minRetryDelayMs;
   #cancelOldLogTimeout = () => {};
   /** Incremented on every container update, so that the result of an earlier inspect call can be discarded as stale. */
-  #version = 0;
-  #woken = Promise.withResolvers<void>();
+  #updateCount = 0;
+  /** Resolves at the next container update, which ends any `#wait` of the read loop. */
+  #nextUpdate = Promise.withResolvers<void>();
 
   constructor(source: LogSource, details: ContainerDetails, options: LogSourceReaderOptions) {
     this.source = source;
@@ -95,8 +101,8 @@ export class LogSourceReader {
   }
 
   /** True while the engine rejects requests for this log, so that no more lines are to be expected. */
-  get refused(): boolean {
-    return this.#refused;
+  get isRejected(): boolean {
+    return this.#isRejected;
   }
 
   /** Updates the state from a container listing, and adds notes for restarts and exits that no event reported. */
@@ -119,7 +125,7 @@ export class LogSourceReader {
         toLogTimestamp(container.finishedAt ?? this.#options.now()),
       );
     }
-    this.#wake();
+    this.#announceUpdate();
   }
 
   /** Handles an engine event for this container or its replacement. */
@@ -139,7 +145,7 @@ export class LogSourceReader {
         this.#isRunning = false;
         break;
       case 'signalled':
-        if (event.signal === 9) this.#killEvents.add('SIGKILL');
+        if (event.signal === sigkill) this.#killEvents.add('SIGKILL');
         break;
       case 'out-of-memory':
         this.#killEvents.add('oom');
@@ -151,13 +157,13 @@ export class LogSourceReader {
         this.#notes.add('unpaused', at);
         break;
     }
-    this.#wake();
+    this.#announceUpdate();
   }
 
   /** Resumes reading until the signal aborts or, without `follow`, until the log ends. Never throws. */
-  async pump(platform: Platform, signal: AbortSignal): Promise<void> {
-    this.#isPumping = true;
-    this.#notes.follow(true);
+  async readLoop(platform: Platform, signal: AbortSignal): Promise<void> {
+    this.#isInReadLoop = true;
+    this.#notes.setFollowed(true);
     this.#retryDelayMs = minRetryDelayMs;
 
     while (!signal.aborted) {
@@ -168,8 +174,8 @@ export class LogSourceReader {
     }
 
     this.#cancelOldLogTimeout();
-    this.#isPumping = false;
-    this.#notes.follow(false);
+    this.#isInReadLoop = false;
+    this.#notes.setFollowed(false);
     if (this.#state !== 'lost') this.#setState('waiting');
   }
 
@@ -185,7 +191,7 @@ export class LogSourceReader {
 
   #handleStart({ containerId, at }: ContainerEvent): void {
     if (containerId !== this.#id) {
-      if (this.#isPumping) this.#freshId = containerId;
+      if (this.#isInReadLoop) this.#readFromStartId = containerId;
       this.#replace(containerId);
       this.#notes.addStart('recreated', toLogTimestamp(at));
     } else if (this.#startedAt > 0) {
@@ -209,7 +215,7 @@ export class LogSourceReader {
 
     try {
       await this.#read(platform, follower, isLive, signal);
-      this.#refused = false;
+      this.#isRejected = false;
       if (signal.aborted) return 'stop';
 
       if (isLive && !wasReplaced()) await this.#refreshRunningState(platform);
@@ -232,7 +238,7 @@ export class LogSourceReader {
       }
 
       this.#reportReadError(error);
-      if (!follow && this.#refused) return 'stop';
+      if (!follow && this.#isRejected) return 'stop';
       await this.#backOff(signal);
       return 'read-again';
     }
@@ -240,21 +246,21 @@ export class LogSourceReader {
 
   #reportReadError(error: unknown): void {
     const { kind, message } = toProblem(error);
-    this.#refused = kind === 'rejected';
+    this.#isRejected = kind === 'rejected';
     this.#setState('lost', `cannot read the log of ${this.#options.name()}: ${message}`);
   }
 
   /** Returns the follower of the current container, and creates it on first use. */
   #prepareFollower(): ContainerLogFollower {
-    const { tracker, throttle, now, initialRange } = this.#options;
+    const { createEntryTracker, throttle, now, initialRange } = this.#options;
     this.#follower ??= createContainerLogFollower({
       id: this.#id,
       source: this.source.index,
       sink: this.#notes.sink,
-      tracker,
+      createEntryTracker,
       throttle,
       now,
-      initialRange: this.#freshId === this.#id ? {} : initialRange(),
+      initialRange: this.#readFromStartId === this.#id ? {} : initialRange(),
     });
     this.#follower.setPaused(this.#isPaused);
     return this.#follower;
@@ -269,13 +275,13 @@ export class LogSourceReader {
     if (this.#state === next && this.#readError === problem) return;
     this.#state = next;
     this.#readError = problem;
-    this.#options.changed();
+    this.#options.onChange();
   }
 
-  #wake(): void {
-    this.#version++;
-    this.#woken.resolve();
-    this.#woken = Promise.withResolvers();
+  #announceUpdate(): void {
+    this.#updateCount++;
+    this.#nextUpdate.resolve();
+    this.#nextUpdate = Promise.withResolvers();
   }
 
   /** Switches to a new container with the same name. The old container's last lines may still be in transit. */
@@ -294,14 +300,14 @@ export class LogSourceReader {
     signal.addEventListener('abort', stop, { once: true });
 
     const cancel = ms === undefined ? () => {} : this.#options.after(ms, resolve);
-    void this.#woken.promise.then(resolve);
+    void this.#nextUpdate.promise.then(resolve);
     await promise;
     signal.removeEventListener('abort', stop);
     cancel();
   }
 
   /** Sets the state to 'following' once the existing log has been read. Returns a function that cancels the check. */
-  #watchReading(follower: ContainerLogFollower): () => void {
+  #watchForHistoryEnd(follower: ContainerLogFollower): () => void {
     const beganAt = this.#options.now();
     let lastNewest = follower.newest;
     const checkProgress = (): void => {
@@ -320,7 +326,7 @@ export class LogSourceReader {
 
   async #read(platform: Platform, follower: ContainerLogFollower, isLive: boolean, signal: AbortSignal): Promise<void> {
     this.#currentRead = new AbortController();
-    const stopWatching = isLive ? this.#watchReading(follower) : () => {};
+    const stopWatching = isLive ? this.#watchForHistoryEnd(follower) : () => {};
     try {
       await follower.attach(platform, { follow: isLive, signal: AbortSignal.any([signal, this.#currentRead.signal]) });
     } finally {
@@ -330,9 +336,9 @@ export class LogSourceReader {
 
   /** Checks whether the container still runs, after its log has ended without an exit event. */
   async #refreshRunningState(platform: Platform): Promise<void> {
-    const versionAtRequest = this.#version;
+    const updatesAtRequest = this.#updateCount;
     const details = await platform.inspect(this.#id);
-    if (this.#version === versionAtRequest) this.#isRunning = details !== null && isRunning(details);
+    if (this.#updateCount === updatesAtRequest) this.#isRunning = details !== null && isRunning(details);
   }
 }
 

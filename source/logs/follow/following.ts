@@ -46,8 +46,8 @@ export type HeadlessLogFollower = StackLogFollower & {
   readonly done: Promise<void>;
 };
 
-const retryMs = [250, 500, 1_000, 2_000];
-const heartbeatMs = 5_000;
+const reconnectDelaysMs = [250, 500, 1_000, 2_000];
+const pingIntervalMs = 5_000;
 const minTailLines = 1_000;
 
 /** Streams the logs of a stack's containers into one sink, across container restarts and lost engine connections. */
@@ -55,25 +55,30 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   return new ReconnectingLogFollower(options);
 }
 
-/** The public functions are properties, because callers destructure them. */
+/**
+ * Keeps one `LogSourceReader` for each container name, and passes the engine's events to it. The public functions are
+ * properties, because callers destructure them.
+ */
 class ReconnectingLogFollower implements HeadlessLogFollower {
   readonly #options: StackLogFollowerOptions;
   readonly #follow: boolean;
   readonly #stopping = new AbortController();
   readonly #listeners = new Set<() => void>();
+  /** The readers by container name. They are never removed, so that a source keeps its index. */
   readonly #readers = new Map<string, LogSourceReader>();
-  /** The current or most recent pump of each reader. A pump is the loop that reads its log. */
-  readonly #pumps = new Map<LogSourceReader, { readonly controller: AbortController; ended: Promise<void> }>();
+  /** The current or most recent read loop of each reader. */
+  readonly #readLoops = new Map<LogSourceReader, { readonly controller: AbortController; ended: Promise<void> }>();
   readonly #containersById = new Map<string, ContainerDetails>();
   readonly #failedInspectIds = new Set<string>();
   readonly #throttle = createReadThrottle();
   readonly #done = Promise.withResolvers<void>();
+  /** The current connection, once its containers have been listed; null while disconnected. */
   #session: { readonly platform: Platform; readonly signal: AbortSignal } | null = null;
   #hasStarted = false;
   #selectedServices: readonly string[] | null = null;
   /** The sources by index. A source gets a replica name when its service is scaled up, and keeps it. */
   #namedSources: readonly LogSource[] = [];
-  #problem: string | null = null;
+  #engineError: string | null = null;
   /** Caches `sources`; null after a change. */
   #sources: readonly LogSourceState[] | null = null;
 
@@ -95,7 +100,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   }
 
   get error(): string | null {
-    return this.#problem ?? this.#chosenReaders().find(({ error }) => error !== null)?.error ?? null;
+    return this.#engineError ?? this.#selectedReaders().find(({ error }) => error !== null)?.error ?? null;
   }
 
   get done(): Promise<void> {
@@ -104,10 +109,10 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
   readonly select = (services: readonly string[] | null): void => {
     this.#selectedServices = services;
-    if (!this.#hasStarted) void restartOnError('follow the logs', () => this.#run(), this.#stopping.signal);
+    if (!this.#hasStarted) void restartOnError('follow the logs', () => this.#stayConnected(), this.#stopping.signal);
     this.#hasStarted = true;
-    this.#syncPumps();
-    this.#changed();
+    this.#syncReadLoops();
+    this.#notifyListeners();
   };
 
   readonly subscribe = (listener: () => void): (() => void) => {
@@ -124,20 +129,20 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   };
 
   readonly isRejected = (source: number): boolean => {
-    return [...this.#readers.values()].some((reader) => reader.source.index === source && reader.refused);
+    return [...this.#readers.values()].some((reader) => reader.source.index === source && reader.isRejected);
   };
 
-  #changed(): void {
+  #notifyListeners(): void {
     this.#sources = null;
     for (const listener of [...this.#listeners]) listener();
   }
 
-  #isChosen({ source }: LogSourceReader): boolean {
+  #isSelected({ source }: LogSourceReader): boolean {
     return this.#hasStarted && isLogSourceSelected(this.#namedSources[source.index] ?? source, this.#selectedServices);
   }
 
-  #chosenReaders(): readonly LogSourceReader[] {
-    return [...this.#readers.values()].filter((reader) => this.#isChosen(reader));
+  #selectedReaders(): readonly LogSourceReader[] {
+    return [...this.#readers.values()].filter((reader) => this.#isSelected(reader));
   }
 
   #buildInitialRange(container: string): InitialLogRange {
@@ -156,7 +161,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     if (tail !== undefined) return tail;
     if (since !== undefined) return null;
 
-    const count = Math.max(1, this.#chosenReaders().length);
+    const count = Math.max(1, this.#selectedReaders().length);
+    // Each source may read twice its even share of the buffer.
     const share = Math.max(minTailLines, Math.ceil((2 * maxLines) / count));
     return Math.min(share, maxLines);
   }
@@ -166,6 +172,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     const all = [...this.#containersById.values()];
     const project = this.#options.project();
     const { containers } = chooseStack(all, project);
+    // A container of `docker compose run` becomes a source only while it runs, and then stays one.
     const oneOffs = all.filter(
       ({ origin, container }) =>
         this.#options.includesOneOffs &&
@@ -183,8 +190,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
     if (this.#namedSources.length < this.#readers.size)
       this.#namedSources = assignLogReplicaNames([...this.#readers.values()].map(({ source }) => source));
-    this.#syncPumps();
-    this.#changed();
+    this.#syncReadLoops();
+    this.#notifyListeners();
   }
 
   #findReader(name: string, id: string): LogSourceReader | undefined {
@@ -198,9 +205,9 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     const reader = new LogSourceReader(source, details, {
       ...this.#options,
       follow: this.#follow,
-      tracker: createMultilineEntryTracker,
+      createEntryTracker: createMultilineEntryTracker,
       throttle: this.#throttle,
-      changed: () => this.#changed(),
+      onChange: () => this.#notifyListeners(),
       initialRange: () => this.#buildInitialRange(name),
       name: () => logSourceName(this.#namedSources[source.index] ?? source),
     });
@@ -208,50 +215,50 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   }
 
   /** Starts reading the selected sources that are not being read yet, and stops reading the deselected ones. */
-  #syncPumps(): void {
+  #syncReadLoops(): void {
     for (const reader of this.#readers.values()) {
-      const pump = this.#pumps.get(reader);
-      const isBeingRead = pump !== undefined && !pump.controller.signal.aborted;
-      const isChosen = this.#isChosen(reader);
-      if (isChosen && !isBeingRead) this.#startPump(reader);
-      else if (!isChosen && isBeingRead) pump.controller.abort();
+      const loop = this.#readLoops.get(reader);
+      const isBeingRead = loop !== undefined && !loop.controller.signal.aborted;
+      const isSelected = this.#isSelected(reader);
+      if (isSelected && !isBeingRead) this.#startReadLoop(reader);
+      else if (!isSelected && isBeingRead) loop.controller.abort();
     }
   }
 
   /** Starts a read loop as soon as the reader's previous one has ended. Does nothing while disconnected. */
-  #startPump(reader: LogSourceReader): void {
+  #startReadLoop(reader: LogSourceReader): void {
     if (this.#session === null) return;
 
     const { platform, signal } = this.#session;
     const controller = new AbortController();
-    const pumpSignal = AbortSignal.any([signal, controller.signal]);
-    const previousPump = this.#pumps.get(reader)?.ended ?? Promise.resolve();
-    this.#pumps.set(reader, { controller, ended: previousPump.then(() => reader.pump(platform, pumpSignal)) });
+    const loopSignal = AbortSignal.any([signal, controller.signal]);
+    const previousLoop = this.#readLoops.get(reader)?.ended ?? Promise.resolve();
+    this.#readLoops.set(reader, { controller, ended: previousLoop.then(() => reader.readLoop(platform, loopSignal)) });
   }
 
-  async #run(): Promise<void> {
+  async #stayConnected(): Promise<void> {
     for (let failures = 0; !this.#stopping.signal.aborted; failures++) {
       let platform: Platform | null = null;
       try {
         platform = await this.#options.connect();
-        await this.#serve(platform, () => {
+        await this.#runSession(platform, () => {
           failures = 0;
         });
       } catch (error) {
         if (this.#stopping.signal.aborted) break;
         reportIfBug('follow the logs', error);
-        this.#problem = toProblem(error).message;
-        for (const reader of this.#readers.values()) if (this.#isChosen(reader)) reader.markLost();
-        this.#changed();
+        this.#engineError = toProblem(error).message;
+        for (const reader of this.#readers.values()) if (this.#isSelected(reader)) reader.markLost();
+        this.#notifyListeners();
       } finally {
         platform?.close();
       }
-      await this.#sleep(retryMs[Math.min(failures, retryMs.length - 1)] ?? 0);
+      await this.#sleep(reconnectDelaysMs[Math.min(failures, reconnectDelaysMs.length - 1)] ?? 0);
     }
   }
 
   /** Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. */
-  async #serve(platform: Platform, onConnected: () => void): Promise<void> {
+  async #runSession(platform: Platform, onConnected: () => void): Promise<void> {
     const ended = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
@@ -279,15 +286,15 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
       for (const id of earlyEventIds) await this.#inspect(platform, id);
 
       this.#session = { platform, signal };
-      this.#problem = null;
+      this.#engineError = null;
       onConnected();
       this.#syncSources(() => true);
-      if (!this.#follow) void this.#readOnce(signal);
-      await Promise.race([stream, this.#heartbeat(platform, signal)]);
+      if (!this.#follow) void this.#stopWhenAllRead(signal);
+      await Promise.race([stream, this.#pingPeriodically(platform, signal)]);
     } finally {
       this.#session = null;
       ended.abort();
-      for (const { controller } of this.#pumps.values()) controller.abort();
+      for (const { controller } of this.#readLoops.values()) controller.abort();
       stream.catch(() => {}); // the race above has already reported the error
     }
   }
@@ -312,7 +319,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     if (type === 'started' || reader.id === containerId) reader.handleEvent(event);
   }
 
-  /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
+  /** Refreshes a container's details. A failed inspect call is retried after the next ping. */
   async #inspect(platform: Platform, id: string): Promise<void> {
     this.#failedInspectIds.delete(id);
     try {
@@ -325,9 +332,10 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     }
   }
 
-  async #heartbeat(platform: Platform, signal: AbortSignal): Promise<void> {
+  /** Notices a dead engine, by rejecting, and retries the inspect calls that have failed. */
+  async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#sleep(heartbeatMs);
+      await this.#sleep(pingIntervalMs);
       if (signal.aborted) return;
       await platform.ping();
 
@@ -337,8 +345,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     }
   }
 
-  async #readOnce(signal: AbortSignal): Promise<void> {
-    await Promise.all([...this.#pumps.values()].map(({ ended }) => ended));
+  async #stopWhenAllRead(signal: AbortSignal): Promise<void> {
+    await Promise.all([...this.#readLoops.values()].map(({ ended }) => ended));
     if (signal.aborted) return;
     this.#stopping.abort();
     this.#done.resolve();

@@ -23,7 +23,7 @@ function followed(
     source: 0,
     initialRange,
     sink: ({ text }) => onLine(texts.push(Buffer.from(text).toString())),
-    tracker: () => (_, at) => at,
+    createEntryTracker: () => (_, at) => at,
     throttle: createReadThrottle(),
     now: () => 0,
   });
@@ -223,7 +223,7 @@ test('several flooding streams take turns', async () => {
         source,
         initialRange: {},
         sink,
-        tracker,
+        createEntryTracker: tracker,
         throttle,
         now: () => 0,
       });
