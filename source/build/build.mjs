@@ -35,6 +35,7 @@ const archivedCommit = '$Format:%H$';
 
 /** Returns the commit for `--version`, with `-dirty` if files were changed, or null if it is unknown. */
 function findCommit() {
+  // In a git checkout, the placeholder has not been replaced.
   if (!archivedCommit.startsWith('$')) return archivedCommit.slice(0, 12);
   // Git would otherwise answer for any repository that contains this folder.
   if (!existsSync('.git')) return null;
@@ -51,10 +52,10 @@ function findCommit() {
 }
 
 /** Defines the globals that CommonJS packages expect. */
-const commonJs = `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url), __dirname = import.meta.dirname;`;
+const commonJsBanner = `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url), __dirname = import.meta.dirname;`;
 
 /** Names are kept for readable stack traces. Whitespace is removed, because V8 keeps the source in memory. */
-const common = {
+const commonOptions = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
@@ -64,7 +65,7 @@ const common = {
   minifyWhitespace: true,
   lineLimit: 160,
   legalComments: 'none',
-  banner: { js: commonJs },
+  banner: { js: commonJsBanner },
   // Ink imports its optional developer tools only if DEV is true.
   external: ['react-devtools-core'],
   plugins: [replacePlugin],
@@ -84,6 +85,7 @@ function listBundledPackages(metafiles) {
 /** Describes the bundle as a project of its own, for `npm audit --prefix dist/audit`. */
 function writeAuditProject(packages) {
   const locked = packages.map(({ folder, version }) => [folder.slice(folder.indexOf('node_modules/')), { version }]);
+  // A package that is nested in another one's node_modules appears only in the lock file.
   const dependencies = Object.fromEntries(
     packages
       .filter(({ folder }) => folder.split('node_modules/').length === 2)
@@ -93,7 +95,8 @@ function writeAuditProject(packages) {
   const lock = { lockfileVersion: 3, packages: { '': manifest, ...Object.fromEntries(locked) } };
   mkdirSync('dist/audit', { recursive: true });
   writeFileSync('dist/audit/package.json', JSON.stringify(manifest, null, 2));
-  // npm 12 reads only this name (npm's manual, "package-lock.json"). Older versions would prefer an earlier build's file.
+  // npm 12 reads only package-lock.json (npm's manual, "package-lock.json"). Older versions prefer
+  // npm-shrinkwrap.json, so remove the one that an earlier build may have left.
   writeFileSync('dist/audit/package-lock.json', JSON.stringify(lock, null, 2));
   rmSync('dist/audit/npm-shrinkwrap.json', { force: true });
 }
@@ -114,14 +117,14 @@ async function buildTestModule() {
   for (const name of ['index.d.mts', 'index.d.cts']) copyFileSync('source/testing/api.ts', `dist/testing/${name}`);
 }
 
-const command = {
-  ...common,
-  define: { ...common.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
+const commandOptions = {
+  ...commonOptions,
+  define: { ...commonOptions.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
   target: 'node22',
 };
 const bundles = [
   build({
-    ...command,
+    ...commandOptions,
     entryPoints: [
       { in: 'source/cli.ts', out: 'cli' },
       { in: 'source/logs/finder/finder-worker.ts', out: 'finder-worker' },
@@ -131,7 +134,7 @@ const bundles = [
   }),
   // An attached relay runs this one file in its helper container, which has Debian's Node.js 20.
   build({
-    ...common,
+    ...commonOptions,
     entryPoints: ['source/rehearsal/attach/agent/main.ts'],
     outfile: 'dist/bundle/relay-agent.cjs',
     format: 'cjs',
@@ -142,15 +145,16 @@ const bundles = [
 if (existsSync('compose/backend/server.ts')) {
   // The image has Debian's Node.js 20.
   const outfile = 'compose/backend/dist/server.mjs';
-  bundles.push(build({ ...common, entryPoints: ['compose/backend/server.ts'], outfile, target: 'node20' }));
+  bundles.push(build({ ...commonOptions, entryPoints: ['compose/backend/server.ts'], outfile, target: 'node20' }));
 }
 // esbuild has already printed the errors.
-const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), buildStatusScript(command)]).catch(() =>
-  process.exit(1),
+const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), buildStatusScript(commandOptions)]).catch(
+  () => process.exit(1),
 );
 const metafiles = results.map(({ metafile }) => metafile);
 removeRedundantImports(metafiles[0]);
-// dist/ is not cleared first, because a running process may load chunks. The metafile has slashes on Windows too.
+// Remove the chunks of earlier builds. dist/ is not cleared first, because a running process may load chunks.
+// The paths are normalized, because the metafile has forward slashes on Windows too.
 const outputs = metafiles.flatMap((metafile) => Object.keys(metafile.outputs));
 const written = new Set(['dist/cli.js', ...outputs].map(normalize));
 for (const file of globSync('dist/**/*.js')) if (!written.has(file)) rmSync(file);
@@ -169,7 +173,8 @@ writeFileSync('dist/metafiles.json', JSON.stringify(metafiles));
 // etcd3 reads these files from ../proto, relative to its own code.
 cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
-// For each import, Node.js copies and parses the nearest package.json's exports (package_json_reader.js). This has none.
+// For each import, Node.js copies and parses the exports of the nearest package.json (package_json_reader.js). A
+// package.json without exports spares the bundle's chunks that work.
 writeFileSync('dist/bundle/package.json', '{ "type": "module" }\n');
 writeFileSync('dist/cli.js', formatLauncher(process.platform));
 chmodSync('dist/cli.js', 0o755);

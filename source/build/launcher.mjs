@@ -1,7 +1,10 @@
 /**
- * npm's shims for Windows call the program in the first line, and Windows has no /bin/sh (npm/cmd-shim#152). No line
- * suits both: Linux passes `node --` as one word, and BusyBox's env cannot split it. An installation from git is built
- * on the machine that runs it.
+ * Returns the launcher's first lines, which must start Node.js as `node -- FILE`; the comment in the launcher says why.
+ *
+ * A shebang cannot do that on Linux, which passes `node --` as one word that BusyBox's env cannot split. So the file
+ * starts as a shell script, whose second line runs Node.js and is a harmless string in JavaScript. Windows has no
+ * /bin/sh, and npm's shims there call the program in the first line (npm/cmd-shim#152). Choosing at build time works,
+ * because an installation from git is built on the machine that runs it.
  */
 const firstLines = (platform) =>
   platform === 'win32' ? '#!/usr/bin/env node --' : `#!/bin/sh\n':' //; exec node -- "$0" "$@"`;

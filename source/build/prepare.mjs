@@ -25,8 +25,10 @@ const modules = join(root, 'node_modules');
 const { env } = process;
 
 if (process.argv[2] === 'start') {
+  // A full installation by npm leaves the first marker file in node_modules, and `installForStart` the second.
   if (!isNewerThanLockFile('.package-lock.json') && !isNewerThanLockFile('.for-start')) installForStart();
 } else if (env.npm_package_resolved !== undefined) {
+  // npm sets that variable when it packs or installs this package, but not for `npm ci` in its own folder.
   if (!existsSync(join(modules, 'esbuild'))) installForBuild([]);
   await import('./build.mjs');
   unlinkOwnFolderFromClone();
@@ -48,7 +50,7 @@ function installForStart() {
 
 /** Installs the bundled packages, esbuild and `tools` at their locked versions. Only `tools` may run install scripts. */
 function installForBuild(tools) {
-  // There, npm is a .cmd file, which needs a shell (Node.js manual, "Child process"), and drills could not run anyway.
+  // On Windows, npm is a .cmd file that needs a shell (Node.js manual, "Child process"), and drills cannot run anyway.
   if (process.platform === 'win32') {
     fail('native Windows is not supported. Run "wsl --install", then install Node.js and paws-top inside WSL.');
   }
@@ -65,7 +67,7 @@ function installForBuild(tools) {
   if (tools.length > 0) runNpm(folder, ['rebuild', ...tools]);
 
   rmSync(modules, { recursive: true, force: true });
-  // Otherwise, `npm test` would assume that everything is installed.
+  // With npm's marker file in place, `npm test` would assume that everything is installed.
   rmSync(join(folder, 'node_modules', '.package-lock.json'));
   renameSync(join(folder, 'node_modules'), modules);
 }

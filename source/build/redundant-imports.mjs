@@ -1,12 +1,13 @@
 /**
- * esbuild makes each entry point import every chunk that it reaches, and Node.js resolves each of these imports anew,
- * which takes a tenth of the time to the first frame. An import without names is redundant if another import leads to
- * its chunk. The order of evaluation can change, but esbuild does not keep that between chunks either (esbuild#399).
+ * Removes needless imports from the bundle's files, to speed up the start. esbuild makes each entry point import every
+ * chunk that it reaches, and Node.js resolves each of these imports anew, which takes a tenth of the time to the first
+ * frame. An import without names is redundant if another import leads to its chunk. The order of evaluation can change,
+ * but esbuild does not keep that between chunks either (esbuild#399).
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
-/** The limit on a line's length may split a path with a backslash and a newline. */
+/** Matches `import "./chunk.js";`. esbuild's `lineLimit` may split the path with a backslash and a newline. */
 const bareImport = /\bimport\s*"((?:[\w./-]|\\\n)+)";/g;
 
 export function removeRedundantImports({ outputs }) {
@@ -16,7 +17,7 @@ export function removeRedundantImports({ outputs }) {
       .map(({ path }) => path);
 
   for (const file of Object.keys(outputs)) {
-    // Chunks have no cycles, so a longer way to each of these remains.
+    // These chunks are imported by the file's own imports. Chunks have no cycles, so each of them stays reachable.
     const indirect = new Set(listImports(file).flatMap(listImports));
     const names = new Set([...indirect].map((path) => `./${basename(path)}`));
     const isRedundant = (path) => names.has(path.replace('\\\n', ''));
