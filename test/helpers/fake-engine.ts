@@ -18,6 +18,8 @@ export type FakeEngine = {
   setClockSkew(ms: number): void;
   /** Sets the past events that the engine returns. */
   setPastEvents(events: readonly ContainerEvent[]): void;
+  /** Tells every event stream's reader that it is open again, after a gap. */
+  reopen(): void;
   /** Ends all streams; connecting fails until `restore`. */
   lose(): void;
   restore(): void;
@@ -40,7 +42,7 @@ export function fakeEngine(
   }),
 ): FakeEngine {
   const containers = new Map(initial.map((details) => [details.container.id, details]));
-  const streams = new Set<{ push(event: ContainerEvent): void; end(error: Error): void }>();
+  const streams = new Set<{ push(event: ContainerEvent): void; end(error: Error): void; opened(): void }>();
   const calls = { connect: 0, list: 0, inspect: 0 };
   let lost = false;
   let held: Hold | null = null;
@@ -52,6 +54,7 @@ export function fakeEngine(
     const queue: ContainerEvent[] = [];
     let wake = Promise.withResolvers<void>();
     const stream = {
+      opened,
       push(event: ContainerEvent) {
         queue.push(event);
         wake.resolve();
@@ -138,6 +141,9 @@ export function fakeEngine(
     },
     setPastEvents(events) {
       past = events;
+    },
+    reopen() {
+      for (const stream of streams) stream.opened();
     },
     lose() {
       lost = true;

@@ -70,6 +70,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   readonly #readLoops = new Map<LogSourceReader, { readonly controller: AbortController; ended: Promise<void> }>();
   readonly #containersById = new Map<string, ContainerDetails>();
   readonly #failedInspectIds = new Set<string>();
+  #hasMissedEvents = false;
   readonly #throttle = createReadThrottle();
   readonly #done = Promise.withResolvers<void>();
   /** The current connection, once its containers have been listed; null while disconnected. */
@@ -265,9 +266,14 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     /** Containers that had an event before the listing arrived. They are inspected again, since the listing may be stale. */
     const earlyEventIds = new Set<string>();
     let isListed = false;
+    const onStreamOpen = (): void => {
+      // A platform reports this again after a gap in its events, as when one of several hosts was down.
+      if (isListed) this.#hasMissedEvents = true;
+      opened.resolve();
+    };
     // This promise never resolves. Racing against it ends a wait as soon as the event stream is lost.
     const stream = (async () => {
-      for await (const event of platform.events(signal, opened.resolve)) {
+      for await (const event of platform.events(signal, onStreamOpen)) {
         if (isListed) await this.#handleEvent(platform, event);
         else earlyEventIds.add(event.containerId);
       }
@@ -332,7 +338,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     }
   }
 
-  /** Notices a dead engine, by rejecting, and retries the inspect calls that have failed. */
+  /** Notices a dead engine, by rejecting, and inspects the containers whose details may be outdated. */
   async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#sleep(pingIntervalMs);
@@ -340,6 +346,10 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
       await platform.ping();
 
       const retryIds = new Set(this.#failedInspectIds);
+      if (this.#hasMissedEvents) {
+        this.#hasMissedEvents = false;
+        for (const { container } of await listAllContainersOn(platform)) retryIds.add(container.id);
+      }
       for (const id of retryIds) await this.#inspect(platform, id);
       if (retryIds.size > 0 && !signal.aborted) this.#syncSources((id) => retryIds.has(id));
     }

@@ -1,7 +1,9 @@
 import { close, closeSync, fdatasync, fstatSync, openSync, stat, write } from 'node:fs';
 import { promisify } from 'node:util';
 import { ignoreError } from '../../base/debug.ts';
-import { StackError } from '../../base/errors.ts';
+import { errorCodeOf, StackError } from '../../base/errors.ts';
+
+const movedProblem = 'the file was moved or removed';
 
 const closeFile = promisify(close);
 const statFile = promisify(stat);
@@ -66,8 +68,12 @@ export function createRecorderFile(
 
   /** Checks that the file still exists, because writes to a deleted file succeed but are lost. */
   async function checkFileExists(): Promise<void> {
-    const stats = await statFile(path).catch(ignoreError('check the recording file', null));
-    if (stats?.ino !== inode) fail('the file was moved or removed');
+    try {
+      const { ino } = await statFile(path);
+      if (ino !== inode) fail(movedProblem);
+    } catch (error) {
+      fail(errorCodeOf(error) === 'ENOENT' ? movedProblem : describeFileError(error), error);
+    }
   }
 
   /** Syncs to disk, so that a power failure loses at most the last second. Takes about 2 ms, longer on a slow disk. */

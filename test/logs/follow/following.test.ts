@@ -297,3 +297,16 @@ test('nothing connects before services are selected, and after stop no lines arr
   logs.write('a', 'late', began + 1);
   expect(shown()).toEqual(['a first']);
 });
+
+test('a container that was created during a gap in the events is followed', async () => {
+  const { engine, states } = open([container('a')], {
+    after(ms, callback) {
+      const timer = setTimeout(callback, ms / 100);
+      return () => clearTimeout(timer);
+    },
+  });
+  await expect.poll(states).toEqual({ a: 'following' });
+  engine.put(container('b'));
+  engine.reopen();
+  await expect.poll(states).toEqual({ a: 'following', b: 'following' });
+});
