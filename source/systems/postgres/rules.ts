@@ -213,18 +213,14 @@ function findNodeProblems(
     clients,
     'ALTER SYSTEM SET max_connections = …',
   );
-  const slotFix = slots.map((slot) => adviseOnManagedSlot(node.status, slot)).find(Boolean) ?? null;
   const shouldStream = node.status.inRecovery && !isPrimaryLost && !isStreamUnknown(node);
 
   return [
     ...(shouldStream ? findStandbyProblems(node, nodes, lagBytes) : []),
-    ...clientProblems.map(
-      (problem): Problem => ({
-        level: 'degraded',
-        ...problem,
-        ...(problem.code.startsWith('slot-') && slotFix !== null && { fix: slotFix }),
-      }),
-    ),
+    ...clientProblems.map((problem): Problem => {
+      const fix = problem.slot === undefined ? null : adviseOnManagedSlot(node.status, problem.slot);
+      return { level: 'degraded', ...problem, ...(fix !== null && { fix }) };
+    }),
     ...findServerProblems(node.status, clients),
     ...findInactiveSlots(node, nodes, primary),
     ...listUncheckedNotes(node, nodes),

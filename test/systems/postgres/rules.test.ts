@@ -253,3 +253,11 @@ test.each<[string, Server[], boolean]>([
   expect(finding).toBeDefined();
   expect(finding?.fix?.includes('standby.signal') ?? false).toBe(mustRejoin);
 });
+
+test('only a slot that the manager owns gets the advice to start its standby', () => {
+  const slots = ['x', 'cdc'].map((name) => ({ name, bytes: 1e9, limitBytes: null }));
+  const server = primary('a', { ...idleSlot, slots, ...managed(1, { ownsSlots: true }) });
+  const { reasons } = assessSnapshot(snapshotOf(server)).verdict;
+  const advised = reasons.filter(({ code, fix }) => code === 'postgres.slot-unused' && fix?.includes('standby'));
+  expect(advised.map((reason) => reason.slot)).toEqual(['x']);
+});
