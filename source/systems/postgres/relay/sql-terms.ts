@@ -51,13 +51,16 @@ export function splitAt(terms: Terms, separator: string): Terms[] {
 
 /** Returns what follows the keyword, up to the first of `ends`. It is empty if the keyword is absent. */
 export function readClause(terms: Terms, keyword: string, ends: readonly string[] = []): Terms {
-  const start = terms.findIndex((term) => isSyntax(term, keyword));
+  const start = findClause(terms, [keyword]);
   if (start < 0) return [];
   const rest = terms.slice(start + 1);
-  // The FROM of IS DISTINCT FROM begins no clause.
-  const end = rest.findIndex((term, index) => isSyntax(term, ...ends) && !isSyntax(rest[index - 1], 'distinct'));
+  const end = findClause(rest, ends);
   return end < 0 ? rest : rest.slice(0, end);
 }
+
+/** The FROM of IS DISTINCT FROM begins no clause. */
+const findClause = (terms: Terms, keywords: readonly string[]): number =>
+  terms.findIndex((term, index) => isSyntax(term, ...keywords) && !isSyntax(terms[index - 1], 'distinct'));
 
 /** Removes all brackets, and keeps their content. */
 export const flatten = (terms: Terms): Terms =>
