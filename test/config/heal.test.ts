@@ -32,6 +32,7 @@ beforeEach(() => {
 afterEach(() => {
   process.chdir(start);
   vi.restoreAllMocks();
+  vi.unstubAllEnvs();
   rmSync(root, { recursive: true });
 });
 
@@ -90,6 +91,13 @@ test.for([undo, testWrites])('$name stays in the journal while a member cannot b
     code: 'precondition.container-not-inspected',
   });
   expect(await applyUndo(step, entry, await connectWithUninspected('other'))).toContain('skipped');
+});
+
+test('an undo stays in the journal while the members of its project file are not trusted', async () => {
+  vi.stubEnv('PAWS_TOP_TRUST', 'strict');
+  enter('own', 'redis: { members: ["127.0.0.1:1"] }');
+  await journal().write(entry);
+  await expect(heal({})).rejects.toMatchObject({ code: 'usage.untrusted-file' });
 });
 
 test('if that file has become invalid, only the included stack is healed without it', async () => {

@@ -1,10 +1,12 @@
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { HealOptions } from '../../journal/heal.ts';
 import { createUndoHandler } from '../../journal/undo-dispatcher.ts';
-import type { MemberAccess } from '../../model/access.ts';
+import type { DiscoveredStack } from '../../model/access.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails, UninspectedContainer } from '../../platform/container.ts';
 import { createDetailsNeededError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
@@ -22,20 +24,31 @@ export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions
 
 /**
  * A step that works through members takes one that it does not find for removed. So if a container of the stack cannot
- * be inspected, the step is applied to the others, and then fails, which keeps its entry. @throws StackError
+ * be inspected, or if the members in its project file are not trusted, the step is applied to the others, and then fails,
+ * which keeps its entry. @throws StackError
  */
 async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform): Promise<string | null> {
   const scope = entry.containers ?? entry.project;
   let uninspected: readonly UninspectedContainer[] = [];
+  let untrustedFile: string | undefined;
   const handleUndo = createUndoHandler(async () => {
     const listed = await listAllContainersOn(platform, scope);
     uninspected = selectUninspected(listed, scope).filter(({ origin }) => !origin.isOneOff);
-    return discoverMembers(entry, platform, listed.filter(isInspected));
+    const { access, topology } = await discoverMembers(entry, platform, listed.filter(isInspected));
+    untrustedFile = topology.untrustedFiles?.[0];
+    return access;
   });
 
   const description = await handleUndo(undo, entry, platform);
   if (uninspected.length > 0) throw createDetailsNeededError(uninspected);
+  if (untrustedFile !== undefined) throw createUntrustedError(untrustedFile);
   return description;
+}
+
+function createUntrustedError(path: string): StackError {
+  const problem = `the members in ${path} were left out, because the file is not trusted`;
+  const hint = `to check it, run: paws-top trust allow ${quoteForShell(path)}`;
+  return new StackError('usage.untrusted-file', sanitizeLine(`${problem}; ${hint}`));
 }
 
 /** Discovers members with the entry's own project file, because the one in the current directory may be unrelated. */
@@ -43,17 +56,16 @@ async function discoverMembers(
   { project, folder, containers: plainContainers }: JournalEntry,
   platform: Platform,
   all: readonly ContainerDetails[],
-): Promise<readonly MemberAccess[]> {
+): Promise<DiscoveredStack> {
   try {
-    const { access } = await runStackDiscovery(platform, all, { project, plainContainers, folder: folder ?? null });
-    return access;
+    return await runStackDiscovery(platform, all, { project, plainContainers, folder: folder ?? null });
   } catch (error) {
     // Ignore an invalid project file only for the included stack. Other stacks may have members that only the file lists.
     const needsNoFile = all.some((details) => details.container.project === project && details.origin.isShipped);
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
-    const { access } = await runStackDiscovery(platform, all, { project, folder: null });
+    const stack = await runStackDiscovery(platform, all, { project, folder: null });
     warnOnce(`${error.message}; ignoring this file and continuing to heal`);
-    return access;
+    return stack;
   }
 }
 
