@@ -1,5 +1,7 @@
+import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import type { PostgresClient } from '../../../source/systems/postgres/client.ts';
 import { checkBaseBackup } from '../../../source/systems/postgres/inspection/base-backup.ts';
 import * as queries from '../../../source/systems/postgres/query-once.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
@@ -14,13 +16,14 @@ const readable = {
   readDisk: async () => ({ exitCode: 0, output: '/dev/sda1 10 4 6 40% /data\n2\t/data\n' }),
   readSize: async () => [{ bytes: 8_192 }],
   runPsql: async () => ({ exitCode: 0, output: '' }),
-  readCatalogs: async (): Promise<unknown> => ({ unknowns: [] }),
+  readCatalogs: async (_work: (client: PostgresClient) => Promise<unknown>): Promise<unknown> => ({ unknowns: [] }),
+  hasDefaultOptions: true,
 };
 
 async function check(changes: Partial<typeof readable>) {
-  const { directory, readDisk, readSize, runPsql, readCatalogs } = { ...readable, ...changes };
+  const { directory, readDisk, readSize, runPsql, readCatalogs, hasDefaultOptions } = { ...readable, ...changes };
   vi.spyOn(queries, 'queryPostgresOnce').mockImplementation(readSize);
-  vi.spyOn(queries, 'withMonitoringClient').mockImplementation(readCatalogs);
+  vi.spyOn(queries, 'withMonitoringClient').mockImplementation((_access, _timeoutMs, work) => readCatalogs(work));
   onTestFinished(() => void vi.restoreAllMocks());
   const { control } = fakeControl({ command: (_, argv) => (argv.includes('psql') ? runPsql() : readDisk()) });
   const platform = await fakeEngine([], control).connect();
@@ -31,8 +34,8 @@ async function check(changes: Partial<typeof readable>) {
     primary: access,
     name: 'standby',
     host: 'standby',
-    conninfo: { user: 'replicator', host: 'primary' },
-    hasDefaultOptions: true,
+    conninfo: { user: 'replicator', host: 'primary', password: 'secret' },
+    hasDefaultOptions,
   });
 }
 
@@ -58,4 +61,54 @@ test("the login is unknown if the primary's catalogs cannot be read", async () =
 
 test('the network is unknown if psql cannot run on the standby', async () => {
   expect(await check({ runPsql: timeOut })).toEqual({ unknowns: [expect.stringMatching(/connect/)] });
+});
+
+const hash = (algorithm: string, text: string): string => createHash(algorithm).update(text).digest('hex');
+const catalogRow = {
+  may_read_hba: true,
+  may_read_verifiers: true,
+  free_senders: 2,
+  free_slots: 1,
+  quoted: 'replicator',
+  can_log_in: true,
+  can_replicate: true,
+  digest: hash('sha256', `md5${hash('md5', 'secretreplicator')}`),
+};
+const passwordRule = {
+  type: 'host',
+  database: ['replication'],
+  user_name: ['all'],
+  address: 'all',
+  netmask: null,
+  auth_method: 'md5',
+  error: null,
+};
+
+/** A primary that answers every query but the one for pg_hba.conf with the same row. */
+function answerWith(changes: object): typeof readable.readCatalogs {
+  const query = async (sql: string) => [
+    sql.endsWith('pg_hba_file_rules') ? passwordRule : { ...catalogRow, ...changes },
+  ];
+  return (work) => work({ query, target: 'primary' } as unknown as PostgresClient);
+}
+const askForPassword = async () => ({ exitCode: 2, output: 'fe_sendauth: no password supplied' });
+
+test.each([
+  ['everything is readable', {}, []],
+  ['pg_hba.conf is not readable', { may_read_hba: false }, [/login/]],
+  ['pg_authid is not readable', { may_read_verifiers: false, digest: undefined }, [/login/]],
+  ['the senders are not readable', { free_senders: undefined }, [/senders/]],
+  ['the slots are not readable', { free_slots: undefined }, [/slots/]],
+])('what is unknown about a primary that asks for a password, if %s', async (_, changes, patterns) => {
+  const unknowns = patterns.map((pattern) => expect.stringMatching(pattern));
+  expect(await check({ runPsql: askForPassword, readCatalogs: answerWith(changes) })).toEqual({ unknowns });
+});
+
+test('a login that has worked without a password needs no catalog', async () => {
+  expect(await check({ readCatalogs: answerWith({ may_read_hba: false }) })).toEqual({ unknowns: [] });
+});
+
+test('with other options, it is unknown how many senders and slots the copy needs', async () => {
+  const result = await check({ readCatalogs: answerWith({}), hasDefaultOptions: false });
+  expect(result).toEqual({ unknowns: [expect.stringMatching(/senders/)] });
 });

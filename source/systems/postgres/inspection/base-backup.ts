@@ -45,14 +45,12 @@ export async function checkBaseBackup(given: BaseBackup): Promise<CopyCheck> {
 }
 
 function checkPrimary(backup: BaseBackup, attempt: Attempt): Promise<CopyCheck> {
-  async function check(client: PostgresClient): Promise<CopyCheck> {
-    const obstacle = await checkCatalogs(client, backup, attempt);
-    return obstacle === null ? { unknowns: [] } : { obstacle };
-  }
-
-  const unread = { unknowns: [`${backup.primary.member.name} would accept the replication login`] };
+  const check = (client: PostgresClient) => checkCatalogs(client, backup, attempt);
+  const unread = { unknowns: [describeLogin(backup)] };
   return withMonitoringClient(backup.primary, probeTimeoutMs, check).catch(fallbackOnStackError(unread));
 }
+
+const describeLogin = ({ primary }: BaseBackup): string => `${primary.member.name} would accept the replication login`;
 
 /** Only the default tablespace is measured, so the copy's size is a lower bound. */
 async function checkSpace({ standby, directory, primary }: BaseBackup): Promise<CopyCheck> {
@@ -93,7 +91,9 @@ async function readPrimaryConninfo(access: MemberAccess): Promise<LibpqSettings>
   return parseConninfo(stringOrEmpty(rows?.[0]?.setting));
 }
 
-type Attempt = { readonly outcome: 'admitted' | 'not-tried' } | { readonly outcome: 'failed'; readonly error: string };
+type Attempt =
+  | { readonly outcome: 'logged-in' | 'asked-for-password' | 'not-tried' }
+  | { readonly outcome: 'failed'; readonly error: string };
 
 /** The connection options that hold no secret, and so may appear in the process list. */
 const publicOptions = ['host', 'port', 'user', 'sslmode', 'sslcert', 'sslkey', 'sslrootcert'];
@@ -115,7 +115,8 @@ async function connectFromStandby({ standby: { platform, details }, conninfo }: 
   const psql = ['psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', 'replication=true connect_timeout=3 application_name=paws-top'];
   const running = platform.control?.command(details.container.id, [...environment, ...psql]);
   const result = await running?.catch(fallbackOnStackError(undefined));
-  if (result?.exitCode === 0 || result?.output.includes('no password supplied')) return { outcome: 'admitted' };
+  if (result?.exitCode === 0) return { outcome: 'logged-in' };
+  if (result?.output.includes('no password supplied')) return { outcome: 'asked-for-password' };
   // An error about a key or certificate file proves nothing, because psql may run as a different user than the server.
   if (result?.exitCode !== connectionFailed || /(?:key|certificate) file/.test(result.output))
     return { outcome: 'not-tried' };
@@ -126,7 +127,7 @@ async function connectFromStandby({ standby: { platform, details }, conninfo }: 
 }
 
 /** Looks on the primary for what would stop the backup: pg_hba.conf, the role, or a lack of WAL senders or slots. */
-async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt: Attempt): Promise<string | null> {
+async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt: Attempt): Promise<CopyCheck> {
   const { standby, conninfo } = backup;
   const { row } = await querySections(client, 'base-backup', {
     privileges: `select ${mayReadHbaRulesSql} as may_read_hba, has_table_privilege('pg_authid', 'select') as may_read_verifiers`,
@@ -141,17 +142,25 @@ async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt
     const rules = await readHbaRules(client);
     const address = (standby.details && findSourceAddress(standby.details, standby.details)) ?? backup.host;
     const rejection = rules && findHbaRejection(rules, { role: conninfo.user, database: null, address });
-    if (rejection !== null) return rejection;
+    if (rejection !== null) return { obstacle: rejection };
   }
 
   const problem = await findReplicationLoginProblem(client, standby, conninfo, privileges);
-  if (problem !== null) return problem.why;
-  if (!backup.hasDefaultOptions) return null;
+  if (problem !== null && problem !== 'unproven') return { obstacle: problem.why };
 
-  // pg_basebackup streams WAL on a second connection with a temporary slot (manual, "pg_basebackup", --wal-method and
-  // --slot).
-  const freeSenders = numberOrNull(row.free_senders);
+  const capacity = checkCapacity(backup, numberOrNull(row.free_senders), numberOrNull(row.free_slots));
+  if ('obstacle' in capacity) return capacity;
+  const isLoginProven = problem === null || attempt.outcome === 'logged-in';
+  return isLoginProven ? capacity : { unknowns: [describeLogin(backup), ...capacity.unknowns] };
+}
+
+/** pg_basebackup streams WAL on a second connection with a temporary slot (manual, "pg_basebackup", --wal-method and --slot). */
+function checkCapacity(backup: BaseBackup, freeSenders: number | null, freeSlots: number | null): CopyCheck {
+  const unchecked = { unknowns: [`${backup.primary.member.name} has enough WAL senders and replication slots`] };
+  if (!backup.hasDefaultOptions) return unchecked;
   if (freeSenders !== null && freeSenders < 2)
-    return `pg_basebackup needs 2 WAL senders, and max_wal_senders leaves ${freeSenders}`;
-  return row.free_slots === 0 ? 'pg_basebackup needs a replication slot, and max_replication_slots leaves none' : null;
+    return { obstacle: `pg_basebackup needs 2 WAL senders, and max_wal_senders leaves ${freeSenders}` };
+  if (freeSlots === 0)
+    return { obstacle: 'pg_basebackup needs a replication slot, and max_replication_slots leaves none' };
+  return freeSenders === null || freeSlots === null ? unchecked : { unknowns: [] };
 }

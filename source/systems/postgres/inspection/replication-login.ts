@@ -42,7 +42,7 @@ export async function findReplicationLoginObstacle(
   privileges: Privileges,
 ): Promise<Finding | null> {
   const problem = await findReplicationLoginProblem(client, target, conninfo, privileges);
-  if (problem === null) return null;
+  if (problem === null || problem === 'unproven') return null;
 
   const { system, name } = target.access.member;
   const text = `could not log in to replicate after a failover or restart: ${problem.why}`;
@@ -53,15 +53,18 @@ type LoginProblem = { readonly why: string; readonly fix: string };
 
 const toProblem = (why: string, fix: string): LoginProblem => ({ why, fix });
 
-/** Judges the login of the standby `target` by the catalogs of the server that `client` is connected to. */
+/**
+ * Judges the login of the standby `target` by the catalogs of the server that `client` is connected to. Returns null if
+ * its password matches, and `unproven` if there is no problem to see, but the password was not compared.
+ */
 export async function findReplicationLoginProblem(
   client: PostgresReader,
   target: ExaminedMember,
   conninfo: LibpqSettings,
   { mayReadHba, mayReadVerifiers }: Privileges,
-): Promise<LoginProblem | null> {
+): Promise<LoginProblem | 'unproven' | null> {
   const { user } = conninfo;
-  if (!user) return null;
+  if (!user) return 'unproven';
 
   // `#>> '{}'` converts the JSON string to SQL text.
   const role = `${toJsonLiteral(user)} #>> '{}'`;
@@ -69,7 +72,7 @@ export async function findReplicationLoginProblem(
     role: roleSql(role),
     ...(mayReadVerifiers && { verifier: verifierSql(role) }),
   });
-  if (refusals.role !== undefined) return null;
+  if (refusals.role !== undefined) return 'unproven';
 
   const quoted = stringOrEmpty(row.quoted);
   if (quoted === '') return toProblem(`the role ${user} does not exist`, 'Create it with LOGIN and REPLICATION.');
@@ -77,7 +80,7 @@ export async function findReplicationLoginProblem(
     return toProblem(`the role ${user} lacks LOGIN or REPLICATION`, `Run: ALTER ROLE ${quoted} LOGIN REPLICATION`);
 
   const rules = mayReadHba ? await readHbaRules(client) : null;
-  if (rules === null || !needsReplicationPassword(rules, user)) return null;
+  if (rules === null || !needsReplicationPassword(rules, user)) return 'unproven';
   if (row.has_expired === true)
     return toProblem(
       `the password of ${user} has expired`,
@@ -86,7 +89,8 @@ export async function findReplicationLoginProblem(
 
   const password = typeof row.digest === 'string' ? await findPassword(target, conninfo) : null;
   const isMatch = password ? await matchesVerifier(row, user, password) : null;
-  if (isMatch !== false) return null;
+  if (isMatch === null) return 'unproven';
+  if (isMatch) return null;
 
   return toProblem(
     `its replication password is no longer that of the role ${user}`,
