@@ -5,13 +5,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../base/errors.ts';
 import { createObstacleReporter } from '../base/wait.ts';
-import { serverProblemsOf } from '../model/finding.ts';
+import { type Finding, serverProblemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import { orderByCause } from '../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../stack/causes/lasting.ts';
 import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
-import { type Diagnosis, describeCause, scheduleDiagnoses, toDiagnosis } from './project/diagnosis.ts';
+import { type Diagnosis, describeCause, lastingSummary, scheduleDiagnoses, toDiagnosis } from './project/diagnosis.ts';
 import { OutputError } from './project/progress.ts';
 
 /** Long enough to start the containers, elect a leader, resume replication and outlast Sentinel's 30 s TILT mode. */
@@ -27,7 +27,10 @@ type Context = Pick<ActionRunContext, 'dependencies' | 'signal'> & Partial<Pick<
 export const waitForStackHealthy = (context: Context, since: number): Promise<void> =>
   waitUnlessLasting(context, (signal) => waitForOkVerdict({ ...context, signal }, since));
 
-/** Like `waitForStackHealthy`, but does not look for lasting causes. @throws StackError with the causes, on timeout */
+/**
+ * Like `waitForStackHealthy`, but does not look for lasting causes.
+ * @throws StackError with the causes on timeout, or at once if a project file is not trusted
+ */
 export async function waitForOkVerdict(
   { dependencies, signal, log = () => {} }: Context,
   since: number,
@@ -38,7 +41,12 @@ export async function waitForOkVerdict(
     serverProblemsOf(report.verdict).length === 0 &&
     !recoveryChecks.some((isRecovering) => isRecovering(report));
   const reportObstacle = createObstacleReporter(log);
+  // This is not among the lasting causes of `stack/causes`, because the wait of `up PROFILE` ignores such a file.
+  let untrusted: readonly Finding[] = [];
   function check(state: StackState): boolean {
+    untrusted = state.report.verdict.reasons.filter(({ code }) => code === 'engine.untrusted-file');
+    if (untrusted.length > 0) return true;
+
     const [problem] = orderByCause(serverProblemsOf(state.report.verdict));
     if (problem !== undefined) reportObstacle(problem.text);
     return isHealthy(state);
@@ -51,6 +59,8 @@ export async function waitForOkVerdict(
     if (causes[0] === undefined) throw error;
     throw new OutputError(error.code, `${error.message}: ${causes[0].text}`, causes.flatMap(describeCause).slice(1));
   }
+  if (untrusted.length > 0)
+    throw new OutputError('precondition.lasting-cause', lastingSummary, untrusted.flatMap(describeCause));
 }
 
 /** Runs a wait, and aborts its signal as soon as there is a cause that waiting will not end. @throws StackError */

@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDiagnosis } from '../../source/actions/project/diagnosis.ts';
 import { waitForHealthyServices } from '../../source/actions/project/up/wait.ts';
-import { waitForStackHealthy } from '../../source/actions/stack-healthy.ts';
+import { waitForOkVerdict, waitForStackHealthy } from '../../source/actions/stack-healthy.ts';
+import { StackError } from '../../source/base/errors.ts';
 import { createProgressReporter } from '../../source/commands/stack/progress.ts';
 import { problemsOf } from '../../source/model/finding.ts';
 import type { StackState } from '../../source/model/view.ts';
@@ -129,4 +130,21 @@ test("the screen's start also stops at a cause that only an inspection finds", a
   };
   const context = { dependencies: dependencies as unknown as ActionDependencies, signal: new AbortController().signal };
   await expect(waitForStackHealthy(context, 0)).rejects.toMatchObject({ code: 'precondition.lasting-cause' });
+});
+
+test('a wait for an ok verdict stops at an untrusted file, which the wait of `up PROFILE` ignores', async () => {
+  const state = stateOf((snapshot) => ({ ...snapshot, untrustedFiles: ['/shop/.paws-top.yaml'] }));
+  const dependencies = {
+    stackState: () => state,
+    async waitUntil(isDone: (state: StackState) => boolean) {
+      if (!isDone(state)) throw new StackError('timeout.condition', 'timed out');
+      return state;
+    },
+  };
+  const context = { dependencies: dependencies as unknown as ActionDependencies, signal: new AbortController().signal };
+  await expect(waitForOkVerdict(context, 0)).rejects.toMatchObject({
+    code: 'precondition.lasting-cause',
+    message: expect.stringContaining('paws-top trust allow /shop/.paws-top.yaml'),
+  });
+  expect(diagnose(state).lastingCauses).toEqual([]);
 });
