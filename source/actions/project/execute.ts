@@ -136,7 +136,7 @@ async function updatePlan(confirmed: PreparedChange, isEdited: boolean): Promise
   return prepareChange(engine, project, { ...request, hasImages: true }, containers, readings);
 }
 
-/** Returns false if there is a warning that the user should see first. @throws StackError for a blocker or a danger */
+/** Returns false if the user should first see a warning or a loss. @throws StackError for a blocker or a danger */
 async function passesGuard(current: PreparedChange, confirmed: PreparedChange, execution: Execution): Promise<boolean> {
   const { openDependencies, handover, progress, isUnattended } = execution;
   const ask = (change: PreparedChange) =>
@@ -144,11 +144,13 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
   assertUnblocked(current.plan);
   const { dangers, warnings, doubtedMembers } = await ask(current);
   assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
-  if (current === confirmed || dangers.length + warnings.length === 0) return true;
+  // The members' volumes are read through their images, so a plan that was made before a pull lacks these losses.
+  const newLosses = (current.facts.order?.losses ?? []).filter((text) => !confirmed.facts.order?.losses.includes(text));
+  if (current === confirmed || dangers.length + warnings.length + newLosses.length === 0) return true;
 
   const earlier = await ask(confirmed);
   const shown = listRemarks(earlier);
-  const unseen = listRemarks({ dangers, warnings }).filter((text) => !shown.includes(text));
+  const unseen = [...newLosses, ...listRemarks({ dangers, warnings })].filter((text) => !shown.includes(text));
   // The user was told that it is unknown whether these members keep their data. After a build, the same doubt may come
   // with another reason. That is no cause to ask again, because a new plan, made before its build, could not show it.
   const doubtedEarlier = [...(earlier.doubtedMembers?.values() ?? [])];

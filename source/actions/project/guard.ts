@@ -144,13 +144,19 @@ function guardRemoval(removal: Removal, openDependencies: ActionDependenciesOpen
  * lists the reasons why the plan cannot run.
  */
 export async function guardProfilePlan(
-  { plan, departures }: PreparedProfileChange,
+  { plan, start, departures }: PreparedProfileChange,
   dependencies: ActionDependencies,
   isDataLossAllowed: boolean,
 ): Promise<ProfilePlan> {
   const { platform, project } = dependencies;
   const removal = toRemoval(platform, project, departures);
-  const { dangers, warnings } = await guardRemoval(removal, async () => ({ dependencies, close: () => {} }));
+  const openDependencies = async () => ({ dependencies, close: () => {} });
+  // As in `up`, a start that is blocked is not judged.
+  const mayStart = start !== null && start.plan.changes.length > 0 && plan.missing.length === 0;
+  const startAnswers = mayStart ? [await guardChange(start, openDependencies)] : [];
+  const answers = [...startAnswers, await guardRemoval(removal, openDependencies)];
+  const dangers = answers.flatMap((answer) => answer.dangers);
+  const warnings = answers.flatMap((answer) => answer.warnings);
 
   const accepted = isDataLossAllowed ? dangers : [];
   const refused = isDataLossAllowed ? [] : dangers;

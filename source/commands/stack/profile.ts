@@ -135,6 +135,8 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   try {
     await runProfileChange({
       ...context,
+      isAccepted: () => flags.allowDataLoss,
+      isUnattended: flags.yes,
       log: progress.note,
       onDetail: progress.detail,
       onReverted(text) {

@@ -2,17 +2,20 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { stringify } from 'yaml';
 import { readJobAnswers } from '../../../source/actions/jobs/answers.ts';
+import { guardProfilePlan } from '../../../source/actions/project/guard.ts';
 import { profileActions } from '../../../source/actions/project/profile/actions.ts';
 import { prepareProfileChange } from '../../../source/actions/project/profile/plan.ts';
 import { runProfileChange } from '../../../source/actions/project/profile/run.ts';
+import * as recovery from '../../../source/actions/project/recovery/members.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { up } from '../../../source/commands/stack/up.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { anyOrder, refuseStart } from '../../../source/systems/contract/actions/start-order.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
@@ -187,4 +190,41 @@ test('the dialog of a profile asks about a finished job, and its run remembers t
   await action?.run(answered);
   expect(events).toEqual(['create tool']);
   expect(await readJobAnswers(dependencies.env, project)).toEqual({ migrate: 'manual' });
+});
+
+function spyOnStartOrder() {
+  const order = vi.spyOn(recovery, 'orderPlannedStart');
+  onTestFinished(() => order.mockRestore());
+  return order;
+}
+const unobserved = { signal: new AbortController().signal, log: () => {}, onStep: () => {} };
+
+test('a loss that only the repeated plan shows stops the start, unless nobody can be asked', async () => {
+  const { dependencies, events } = await openProject(['helper']);
+  const change = await prepareProfileChange(dependencies, 'b');
+  const loss = 'The volume of two is missing.';
+  spyOnStartOrder().mockResolvedValue({ ...anyOrder, losses: [loss] });
+  // An old plan is made again, like one that has pulled an image.
+  const options = { ...change, ...unobserved, dependencies, start: change.start && { ...change.start, plannedAt: 0 } };
+
+  await expect(runProfileChange(options)).rejects.toMatchObject({ code: 'precondition.plan-changed' });
+  expect(events).toEqual([]);
+
+  const log = vi.fn();
+  await runProfileChange({ ...options, log, isUnattended: true });
+  expect(log).toHaveBeenCalledWith(loss);
+  expect(events).toContain('create two');
+});
+
+test('a danger of the start blocks the plan, and can be accepted', async () => {
+  const { dependencies, events } = await openProject([]);
+  const danger = 'two has old data';
+  spyOnStartOrder().mockResolvedValue(refuseStart(danger));
+  const change = await prepareProfileChange(dependencies, 'b');
+  expect((await guardProfilePlan(change, dependencies, false)).missing).toEqual([expect.stringContaining(danger)]);
+
+  const plan = await guardProfilePlan(change, dependencies, true);
+  expect(plan.effects).toContain(danger);
+  await runProfileChange({ ...change, ...unobserved, dependencies, plan, isAccepted: () => true });
+  expect(events).toEqual(['create two']);
 });

@@ -8,6 +8,7 @@ import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { Action, ActionDependencies, ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { guardAction } from '../../guarded.ts';
 import { selectDeparting } from '../departures.ts';
+import { describeToGuard } from '../guard.ts';
 import { createPlanStore } from '../run-action.ts';
 import { findQuestion, parseChosenOptions } from '../variants.ts';
 import { type ProfilePlan, prepareProfileChange } from './plan.ts';
@@ -95,8 +96,9 @@ function createProfileAction(
     acceptsMultiple: false,
     prompt: null,
     async changes(context) {
-      const { departures } = await plans.get(context, null);
-      return [describeRemoval(selectDeparting(departures, await context.dependencies.containers()))];
+      const { start, departures } = await plans.get(context, null);
+      const starts = start?.plan.changes.length ? [await describeToGuard(start)] : [];
+      return [...starts, describeRemoval(selectDeparting(departures, await context.dependencies.containers()))];
     },
     async preview(context) {
       const { plan, start, label } = await plans.renew(context, null);
@@ -107,7 +109,7 @@ function createProfileAction(
       return toPreview({ ...plan, memory }, label);
     },
     async run(running) {
-      const { dependencies, log, signal, showOutput = () => {} } = running;
+      const { dependencies, log, signal, showOutput = () => {}, acceptedDangers = [] } = running;
       const { result, ...change } = await plans.get(running, null);
       await runProfileChange({
         ...change,
@@ -116,6 +118,7 @@ function createProfileAction(
         signal,
         onDetail: showOutput,
         onStep: ({ text }) => log(text),
+        isAccepted: ({ text }) => acceptedDangers.includes(text),
       });
       return result;
     },

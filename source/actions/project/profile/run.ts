@@ -32,6 +32,8 @@ export type ProfileChangeOptions = PreparedProfileChange & {
   readonly onDetail?: (text: string) => void;
   /** Called, instead of `log`, when a change that has failed was undone. */
   readonly onReverted?: (text: string) => void;
+  readonly isAccepted?: Execution['isAccepted'];
+  readonly isUnattended?: boolean;
 };
 
 /** Time allowed for the members to converge on their own, before they are made to forget removed peers. */
@@ -108,12 +110,17 @@ function changesCluster({ dependencies, plan }: ProfileChangeOptions, project: C
   return traitsOf(project).hasOneProfile || (plan.changesMembers && hasCluster);
 }
 
-const toExecution = ({ dependencies, plan, log, signal, onDetail = () => {} }: ProfileChangeOptions): Execution => ({
-  progress: { note: log, detail: onDetail, signal },
-  openDependencies: async () => ({ dependencies, close: () => {} }),
-  // There is nothing to undo. The journal's entry and its lock keep other processes from changing the stack.
-  lock: () => dependencies.journalUndo(`change of profile to ${plan.to}`, []),
-});
+function toExecution(options: ProfileChangeOptions): Execution {
+  const { dependencies, plan, log, signal, onDetail = () => {}, isAccepted = () => false } = options;
+  return {
+    progress: { note: log, detail: onDetail, signal },
+    openDependencies: async () => ({ dependencies, close: () => {} }),
+    // There is nothing to undo. The journal's entry and its lock keep other processes from changing the stack.
+    lock: () => dependencies.journalUndo(`change of profile to ${plan.to}`, []),
+    isAccepted,
+    isUnattended: options.isUnattended === true,
+  };
+}
 
 /** Removes what is in the way, and starts the new services. Returns the changes that are still to be waited for. */
 async function runStartStep(options: ProfileChangeOptions, start: PreparedChange): Promise<readonly AppliedChange[]> {
