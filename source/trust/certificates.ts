@@ -125,7 +125,7 @@ export async function askAboutRefusedCertificates(env: NodeJS.ProcessEnv = proce
     if (first === undefined) continue;
     const sharers = others.map(({ name, problem }) => `${name} has the same certificate: ${problem}.`);
     const isAllowed = await ask({ ...first, details: [...first.details, ...sharers] }, env);
-    if (isAllowed === null) return false;
+    if (isAllowed === null) break;
 
     for (const question of [first, ...others]) await remember(toAnswer(question, isAllowed), env);
     hasAccepted ||= isAllowed;
