@@ -37,7 +37,8 @@ export function openContainerFiles(platform: Platform, { container, workingDirec
       if (exitCode !== 0 || answers.length !== programs.length)
         throw new StackError('rejected', `sh failed in the container: ${output.trim()}`);
 
-      return programs.map(({ isInterpreted }, index): ProgramDefect | null => {
+      return programs.map(({ isInterpreted }, index): ProgramDefect | 'unknown' | null => {
+        if (answers[index] === 'unknown') return 'unknown';
         if (answers[index] === 'missing') return 'does not exist';
         return answers[index] === 'plain' && !isInterpreted ? 'is not executable' : null;
       });

@@ -161,7 +161,9 @@ async function findMissingPrograms(
   const findings: Finding[] = [];
   for (const [index, { setting, path, consequence, blocksFailover }] of programs.entries()) {
     const defect = defects?.[index];
-    if (defect == null) continue;
+    if (defect === 'unknown')
+      unchecked.add(sanitizeLine(`the program ${path} of ${name}: its folder may not be searched`));
+    if (defect == null || defect === 'unknown') continue;
 
     const text = `${consequence}: its ${setting} runs ${path}, which ${defect}`;
     const remedy = defect === 'does not exist' ? `Install ${path}` : `Run chmod +x ${path}`;

@@ -146,3 +146,21 @@ test('facts are read every 3 minutes, and again before a certificate is called e
   expect(await checkAfter(170_000)).toEqual({ reads: 3, codes: [] });
   expect(await checkAfter(30_000)).toEqual({ reads: 4, codes: [] });
 });
+
+test('a program in a folder that may not be searched is listed as unchecked', async () => {
+  const platform = { control: { command: async () => ({ exitCode: 0, output: 'unknown\nusable\n' }) } };
+  const members = [{ ...inContainer('pg1', null), platform: platform as unknown as Platform }];
+  const programs = ['/private/archive', '/bin/cp'].map((path) => ({
+    path,
+    setting: 'archive_command',
+    consequence: 'cannot archive',
+    blocksFailover: false,
+  }));
+  const unchecked = createReadFailureCollector();
+  const context = { members, unchecked, hasKnownProblem: () => false, clustersOf: () => [] };
+  const check = createPrerequisiteCheck(Date.now);
+
+  const reader: PrerequisiteReader = async () => ({ programs });
+  expect(await check('patroni', [reader], members, context as unknown as InspectionContext)).toEqual([]);
+  expect(unchecked.messages()).toEqual([expect.stringContaining('/private/archive')]);
+});
