@@ -18,14 +18,7 @@ import { createObservedLink, type JudgedLink, judgeApplication, listTargets } fr
 import { type Connections, createConnectionCounter } from './connections.ts';
 import { findNamesakes } from './namesakes.ts';
 import { createRecount, type Recount } from './recount.ts';
-import {
-  describeStack,
-  findServerOf,
-  interruptsClients,
-  type LinkContext,
-  type LinkStack,
-  type Server,
-} from './stack.ts';
+import { describeStack, findServerOf, isServerOut, type LinkContext, type LinkStack, type Server } from './stack.ts';
 import { type Attempt, checkSteps } from './steps.ts';
 
 type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPointRow[] }>>;
@@ -183,9 +176,7 @@ export class LinkInspection {
     const { at } = stack.snapshot;
     const isOut = (link: Link): boolean => {
       const server = findServerOf(link, stack);
-      if (server === undefined) return true;
-      const isInterrupted = stack.report.verdict.reasons.some((finding) => interruptsClients(finding, server));
-      return isInterrupted && stack.hasKnownProblem(server.system, server.name);
+      return server === undefined || isServerOut(server, stack);
     };
     const isFollower = (link: Link): boolean => (findServerOf(link, stack)?.leader ?? link.member) !== link.member;
 

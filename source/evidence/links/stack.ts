@@ -6,6 +6,7 @@ import type { Link } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import { kindOf } from '../../stack/causes/kinds.ts';
+import { discountCutOffMembers, listCutOffMembers } from '../../stack/cut-off-members.ts';
 import type { ExaminedMember } from '../../systems/clients/connection.ts';
 import type { ProxyRoute } from '../../systems/clients/connection-strings.ts';
 import { resolveClientPort } from '../../systems/clients/listening.ts';
@@ -80,6 +81,19 @@ export const findPublishedPort = ({ details }: Server, hostPort: number): number
 
 export const hasAddress = (details: ContainerDetails | null, ip: string | null): boolean =>
   ip !== null && details?.networks.some(({ address, ipv6 }) => address === ip || ipv6 === ip) === true;
+
+/** Whether a server's clients have lost it. */
+export function isServerOut(
+  server: Pick<Server, 'system' | 'name'>,
+  { snapshot, report, hasKnownProblem }: Pick<LinkContext, 'snapshot' | 'report' | 'hasKnownProblem'>,
+): boolean {
+  // `network-lost` does not tell, because it is also reported for a member that its clients still find.
+  const cutOff = listCutOffMembers(discountCutOffMembers(snapshot), server.system);
+  if (cutOff.some(({ name }) => name === server.name)) return true;
+
+  const isInterrupted = report.verdict.reasons.some((finding) => interruptsClients(finding, server));
+  return isInterrupted && hasKnownProblem(server.system, server.name);
+}
 
 /** Whether a finding means that a server's clients have lost it. They keep one that is only degraded, as by a lock. */
 export function interruptsClients(finding: Finding, { system, name }: Pick<Server, 'system' | 'name'>): boolean {
