@@ -100,6 +100,30 @@ test.each([
   expect(withRestarts(evidence, input).restartEffects !== undefined).toBe(isRelated);
 });
 
+test.each([
+  ['an error', 1, [], true],
+  ['a reboot', 255, [], false],
+  ["PHP's fatal error", 255, [{ client: 'api', member: 'db', lastAt: restartedAt }], true],
+])("a server's restart and a client that has exited after %s", (_, exitCode, errors, isRelated) => {
+  const server = details('db');
+  const client = details('api', 'exited');
+  const log = {
+    name: 'api',
+    side: 'client',
+    details: { ...client, container: { ...client.container, exitCode, finishedAt: restartedAt }, lastStartAt: 0 },
+    source: { skewMs: 0, lines: [] },
+    responses: [],
+  } as unknown as ClassifiedLog;
+  const evidence = { reasons: [], errors, links: [{ client: 'api', member: 'db' }] } as unknown as Evidence;
+  const container = { ...server.container, name: 'paws-db-1', startedAt: restartedAt };
+  const input = {
+    snapshot: snapshotOf(primary('db')),
+    details: [{ ...server, container, lastExitAt: restartedAt }],
+    logs: [log],
+  };
+  expect(withRestarts(evidence, input).restartEffects !== undefined).toBe(isRelated);
+});
+
 const served = { served: 1, failed: 0 };
 const failed = { served: 0, failed: 1 };
 

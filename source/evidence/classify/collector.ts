@@ -390,7 +390,10 @@ export function hasJustCrashedWith(
   return uptimeMs < Math.min(maxStableMs, stableMs + pauseMs);
 }
 
-/** Whether a container failed by itself just after it logged a line. 130, 137 and 143 are the signals that stop it. */
+/**
+ * Whether a container failed by itself just after it logged a line. 130, 137 and 143 are the signals that stop it.
+ * Unlike in `isErrorExit`, 255 counts, because PHP exits with it after a fatal error.
+ */
 export function hasExitedWith(
   { state, exitCode, finishedAt }: ContainerDetails['container'],
   loggedAt: number,

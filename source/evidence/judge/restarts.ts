@@ -110,6 +110,12 @@ function listAbsences(server: Member, input: RestartInput): readonly Absence[] {
   return from === undefined || to == null ? absences : [...absences, { server, from, to, isCrash: false }];
 }
 
+/** Docker records 255 after a reboot, which restarts the server too. So that code counts only together with an error. */
+const mayHaveLostServer = (
+  { exitCode }: ContainerDetails['container'],
+  { isLinked, endsWithError }: { readonly isLinked: boolean; readonly endsWithError: boolean },
+): boolean => endsWithError || (isLinked && exitCode !== 255);
+
 /** Whether a client's present trouble, if it has any, began while its server was away. */
 function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evidence: Evidence): boolean {
   const { container, lastStartAt } = log.details;
@@ -126,7 +132,9 @@ function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evide
   const endsWithError = errors.some((error) => isAboutServer(error) && isDuring(error.lastAt + skewMs));
   if (container.state !== 'running') {
     const exitAt = container.finishedAt ?? 0;
-    return (isLinked || endsWithError) && isDuring(exitAt) && hasExitedWith(container, exitAt);
+    return (
+      mayHaveLostServer(container, { isLinked, endsWithError }) && isDuring(exitAt) && hasExitedWith(container, exitAt)
+    );
   }
 
   const [oldestError] = errors.filter(({ isOngoing }) => isOngoing).toSorted((a, b) => a.firstAt - b.firstAt);
