@@ -70,6 +70,9 @@ test(
       await killPawsTop();
       await terminal.close();
     });
+    await terminal.waitFor(/\[y\/N\]/, 30_000); // the project file names the hosts
+    terminal.press('y');
+    terminal.press('Enter');
     await terminal.waitFor(/● OK[^$]*can lose any one host[^$]*HOST/, 90_000);
     b.link.set('reset');
     await terminal.waitFor(/host b (did not answer|has not answered)[^$]*etcd@b +running +as of/, 60_000);
