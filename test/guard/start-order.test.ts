@@ -74,6 +74,29 @@ test('empty etcd members that join the existing cluster start one at a time', as
   expect(stages).toEqual(['etcd3', 'etcd1', 'etcd2']);
 });
 
+function withEtcdFile(stored: StoredMember, text: string | null): StoredMember {
+  const startup = { ...stored.startup, argv: ['etcd', '--config-file', '/etcd.yml'], env: {} };
+  return { ...stored, startup, readSettings: async () => text };
+}
+
+test.each([
+  ['volumes', lost],
+  ['files', member],
+])('etcd members with a configuration file that have lost their %s do not start as a majority', async (_, emptied) => {
+  const survivor = member('etcd3', {
+    readFiles: async ([path]) => [path === '/store/member/wal' ? ({ isEmpty: false } as never) : null],
+  });
+  const text = 'data-dir: /store\ninitial-cluster: etcd1=a,etcd2=b,etcd3=c';
+  const members = [emptied('etcd1'), emptied('etcd2'), survivor].map((stored) => withEtcdFile(stored, text));
+  expect(await order(...members)).toMatchObject({ stages: [], dangers: 1 });
+});
+
+test('an etcd member whose configuration file cannot be read gets a warning', async () => {
+  const members = [withEtcdFile(lost('etcd1'), null), member('etcd2'), member('etcd3')];
+  const { doubts } = await orderStart({} as Platform, () => members);
+  expect(doubts).toEqual([{ name: 'etcd1', why: expect.stringContaining('/etcd.yml') }]);
+});
+
 test('without its store, Patroni starts from the primary of the latest timeline', async () => {
   const former = withControlFile('patroni1', 1, 'primary');
   const members = [former, withControlFile('patroni2', 2, 'primary'), withControlFile('patroni3', 2, 'standby')];

@@ -1,22 +1,10 @@
 /** Tells the guard where an etcd member keeps its data, and what the cluster needs in order to survive its loss. */
-import { posix } from 'node:path';
 import type { DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig } from '../find/config.ts';
-import type { MemberConfig } from '../find/discovery-types.ts';
 import { mayOverrideDirectory } from '../find/start-script.ts';
-import { configFileOf, etcdDiscovery, etcdSetting } from './discovery.ts';
+import { configFileOf, etcdDataDirectories, etcdDiscovery, etcdSetting, findDataDirectory } from './discovery.ts';
 import type { EtcdReport } from './types.ts';
-
-const findDataDirectory = (config: MemberConfig): string =>
-  etcdSetting(config, 'data-dir') || `${etcdSetting(config, 'name') ?? 'default'}.etcd`;
-
-/** Returns the folders of the write-ahead log and of the database (etcd.io, "Configuration options"). */
-export function etcdDataDirectories(config: MemberConfig): readonly string[] {
-  const dataDirectory = findDataDirectory(config);
-  const walDirectory = etcdSetting(config, 'wal-dir') || posix.join(dataDirectory, 'member/wal');
-  return [walDirectory, posix.join(dataDirectory, 'member/snap')];
-}
 
 export const etcdDataRules: DataRules<EtcdReport> = {
   async locate({ platform, details }) {

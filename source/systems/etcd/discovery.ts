@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { optionValue } from '../find/command.ts';
 import { parseYamlConfig, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, type MemberConfig, noCredentials } from '../find/discovery-types.ts';
@@ -16,6 +17,16 @@ export function etcdSetting(config: MemberConfig, name: string, ...section: read
   const { args, env, file } = config;
   if (configFileOf(config) !== null) return stringAtPath(file, ...section, name);
   return optionValue(args, name) ?? env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ?? null;
+}
+
+export const findDataDirectory = (config: MemberConfig): string =>
+  etcdSetting(config, 'data-dir') || `${etcdSetting(config, 'name') ?? 'default'}.etcd`;
+
+/** Returns the folders of the write-ahead log and of the database (etcd.io, "Configuration options"). */
+export function etcdDataDirectories(config: MemberConfig): readonly string[] {
+  const dataDirectory = findDataDirectory(config);
+  const walDirectory = etcdSetting(config, 'wal-dir') || posix.join(dataDirectory, 'member/wal');
+  return [walDirectory, posix.join(dataDirectory, 'member/snap')];
 }
 
 const tlsSetting = (config: MemberConfig, name: string) => etcdSetting(config, name, 'client-transport-security');

@@ -2,7 +2,8 @@
  * Orders the start of etcd members of which some have lost their data. The danger is that the empty members form a
  * majority, create a new cluster, and so hide the keys that the others (the "survivors") still have.
  */
-import { formatList } from '../../base/format.ts';
+import { posix } from 'node:path';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import {
   anyOrder,
@@ -18,32 +19,58 @@ import {
   startTaskTimeoutMs,
 } from '../contract/actions/start-order.ts';
 import { extractCommands } from '../find/command.ts';
-import { etcdSetting } from './discovery.ts';
+import type { MemberConfig } from '../find/discovery-types.ts';
+import { configFileOf, etcdDataDirectories, etcdDiscovery, etcdSetting } from './discovery.ts';
 import { openEtcdProbe } from './probes/probe.ts';
 
 const probeTimeoutMs = 5_000;
 
-function readSetting({ startup: { argv, env } }: StoredMember, name: string): string | null {
-  const args = extractCommands(argv, env).flatMap((command) => command.args);
-  return etcdSetting({ args, env, file: null }, name);
+type ConfiguredMember = StoredMember & { readonly config: MemberConfig };
+
+async function addConfig(member: StoredMember): Promise<ConfiguredMember> {
+  const { argv, env } = member.startup;
+  const given = { args: extractCommands(argv, env).flatMap(({ args }) => args), env };
+  const file = await etcdDiscovery.readConfigFile(given, member.readSettings);
+  return { ...member, config: { ...given, file } };
 }
 
 export const orderEtcdStart: OrderStart = async (members) => {
-  const all = members.filter(({ system }) => system === 'etcd');
-  const clusters = Map.groupBy(all, (member) => readSetting(member, 'initial-cluster') ?? member.container);
+  const etcdMembers = members.filter(({ system }) => system === 'etcd');
+  if (etcdMembers.length < 2 || !etcdMembers.some(({ isStarted }) => isStarted)) return anyOrder;
+
+  const all = await Promise.all(etcdMembers.map(addConfig));
+  const clusters = Map.groupBy(all, ({ config, container }) => etcdSetting(config, 'initial-cluster') ?? container);
   const started = [...clusters.values()].filter(
     (cluster) => cluster.length > 1 && cluster.some(({ isStarted }) => isStarted),
   );
-  return mergeStartOrders(await Promise.all(started.map(orderCluster)));
+  const orders = await Promise.all(started.map(orderCluster));
+  return mergeStartOrders([...orders, ...all.map(warnOfUnreadFile)]);
 };
 
+/** Without its file, a member's cluster is unknown, so it takes part in no order. */
+function warnOfUnreadFile({ name, config }: ConfiguredMember): StartOrder {
+  const path = configFileOf(config);
+  if (path === null || config.file !== null) return anyOrder;
+  return { ...anyOrder, doubts: [{ name, why: `its configuration file ${sanitizeLine(path)} cannot be read` }] };
+}
+
+/** `StoredMember.isEmpty` takes the directory from flags and variables, which etcd ignores if it has a file. */
+async function isEmpty(member: ConfiguredMember): Promise<boolean> {
+  const { config, startup, state } = member;
+  if (config.file === null) return member.isEmpty();
+  if (state !== 'stopped') return false;
+  const paths = etcdDataDirectories(config).map((path) => posix.resolve(startup.workingDirectory || '/', path));
+  const folders = await member.readFiles(paths);
+  return folders.every((folder) => folder?.isEmpty ?? true);
+}
+
 /** Starts members with data first, or an empty majority would create a new cluster (etcd.io, "Disaster recovery"). */
-async function orderCluster(cluster: readonly StoredMember[]): Promise<StartOrder> {
-  const areEmpty = await Promise.all(cluster.map((member) => member.isEmpty()));
+async function orderCluster(cluster: readonly ConfiguredMember[]): Promise<StartOrder> {
+  const areEmpty = await Promise.all(cluster.map(isEmpty));
   const survivors = cluster.filter((_, index) => !areEmpty[index]);
   const empty = cluster.filter((member, index) => areEmpty[index] && member.isStarted);
   // A member that is set to join an existing cluster never creates a new one.
-  const founders = empty.filter((member) => readSetting(member, 'initial-cluster-state') !== 'existing');
+  const founders = empty.filter(({ config }) => etcdSetting(config, 'initial-cluster-state') !== 'existing');
   const [survivor] = survivors;
   if (survivor === undefined) return anyOrder;
   if (founders.length === 0) return orderJoiners(survivors, empty, majorityOf(cluster.length));
