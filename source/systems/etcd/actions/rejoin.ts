@@ -9,8 +9,7 @@ import { createActionPreview, refusedPreview } from '../../contract/actions/prev
 import { createMemberTarget, describeWipe, respondingMemberNames } from '../../contract/actions/targets.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../contract/actions/types.ts';
 import { configWithoutFiles } from '../../find/config.ts';
-import { etcdDataDirectories } from '../data.ts';
-import { etcdDiscovery, etcdSetting } from '../discovery.ts';
+import { etcdDataDirectories, etcdDiscovery, etcdSetting } from '../discovery.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
 import type { EtcdPeer } from '../types.ts';
 import { callEtcdMember } from './space.ts';
@@ -24,6 +23,7 @@ const callTimeoutMs = 5_000;
 const joinTimeoutMs = 300_000;
 /** etcd rejects new members until the existing ones have been connected for 5 s (server.go, HealthInterval). */
 const memberAddTimeoutMs = 20_000;
+const noOtherMemberText = 'no other etcd member is responding';
 
 type JoinConfig = {
   readonly service: string;
@@ -212,7 +212,7 @@ export const etcdRejoinAction: Action = {
   async preview(context) {
     const { stackState, dependencies } = context;
     const viaMember = respondingMemberNames('etcd', stackState).find((name) => name !== context.targets[0]?.member);
-    if (viaMember === undefined) return refusedPreview('no other etcd member is responding');
+    if (viaMember === undefined) return refusedPreview(noOtherMemberText);
 
     // Compose is looked up only so that the preview fails if the project's files or the program are missing.
     const [config] = await Promise.all([
@@ -243,7 +243,8 @@ export const etcdRejoinAction: Action = {
     const before = dependencies.stackState() ?? stackState;
     const config = await loadJoinConfig(context);
     const { service } = config;
-    const viaMember = respondingMemberNames('etcd', before).find((name) => name !== context.targets[0]?.member) ?? '';
+    const viaMember = respondingMemberNames('etcd', before).find((name) => name !== context.targets[0]?.member);
+    if (viaMember === undefined) throw new StackError('unreachable.no-member', noOtherMemberText);
     signal.throwIfAborted(); // last chance to abort: once started, the remaining steps must all complete
     await withContainerStopped(config, context, async () => {
       await wipeData(config, context);

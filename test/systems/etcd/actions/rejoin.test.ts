@@ -100,6 +100,15 @@ test('a member whose volume is not under its data directory is left alone', asyn
   expect(fake.calls).toEqual([]);
 });
 
+test('a member keeps its data if the others have stopped responding since the preview', async () => {
+  const { fake } = await cluster({});
+  fake.change(withChanges(healthySnapshot(), stopped('etcd1'), stopped('etcd2'), stopped('etcd3')));
+  await expect(etcdRejoinAction.run(fake.runContext([serviceTarget('etcd3')]))).rejects.toMatchObject({
+    kind: 'unreachable',
+  });
+  expect(fake.calls).toEqual([]);
+});
+
 test('rejoin is unavailable for a healthy member, for the leader and without a quorum', () => {
   const why = (name: string, ...gone: string[]) => {
     const { runContext } = fakeActionDependencies(
