@@ -7,7 +7,7 @@ import { topologyOf } from '../../../source/stack/topology/topology.ts';
 import { spansWidth } from '../../../source/text/spans.ts';
 import { createTheme } from '../../../source/text/theme.ts';
 import { pgbouncerMember } from '../../helpers/proxies.ts';
-import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
+import { healthySnapshot, silent, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { behindProxies, situations } from './situations.ts';
 
 const groupsOf = (snapshot: Snapshot) => topologyOf({ snapshot, report: assessSnapshot(snapshot) });
@@ -150,4 +150,13 @@ test('the diagrams match the golden file', async () => {
     ),
   );
   await expect(drawn.join('\n')).toMatchFileSnapshot('../../golden/topology.txt');
+});
+
+test.each(['etcd', 'sentinel'])('the quorum of %s is unknown while its members are silent', (system) => {
+  function listFacts(change: typeof stopped): readonly string[] {
+    const snapshot = withChanges(healthySnapshot(), ...[1, 2, 3].map((number) => change(`${system}${number}`)));
+    return groupsOf(snapshot).flatMap(({ coordinators }) => coordinators.flatMap(({ facts }) => facts));
+  }
+  expect(listFacts(silent)).toContain('quorum unknown');
+  expect(listFacts(stopped)).toContain('no quorum 0/3');
 });

@@ -1,3 +1,4 @@
+import { isUndecided } from '../../contract/pane.ts';
 import type { DescribeTopology } from '../../contract/topology.ts';
 import type { SentinelReport } from './types.ts';
 
@@ -6,15 +7,16 @@ function describeView({ odown, sdown }: SentinelReport['members'][number]): stri
   return sdown ? 's_down' : 'sees';
 }
 
-function describeQuorum({ healthy, size, needed, majority }: SentinelReport['quorum']): string {
-  const label = healthy >= Math.max(needed, majority) ? 'quorum' : 'no quorum';
-  return `${label} ${healthy}/${size}`;
+function describeQuorum(report: SentinelReport): string {
+  const { healthy, size, needed, majority } = report.quorum;
+  if (healthy >= Math.max(needed, majority)) return `quorum ${healthy}/${size}`;
+  return isUndecided(report) ? 'quorum unknown' : `no quorum ${healthy}/${size}`;
 }
 
-export const describeTopology: DescribeTopology<SentinelReport> = ({ quorum, members }) => ({
+export const describeTopology: DescribeTopology<SentinelReport> = (report) => ({
   kind: 'coordinator',
-  facts: [describeQuorum(quorum)],
-  members: members.map((row) => ({
+  facts: [describeQuorum(report)],
+  members: report.members.map((row) => ({
     name: row.name,
     facts: row.masterSeen === null ? [] : [`${describeView(row)} ${row.masterSeen}`],
     problem: row.tilt ? 'tilt' : undefined,
