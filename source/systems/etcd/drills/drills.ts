@@ -10,7 +10,8 @@ import {
   nothingToUndo,
   optionalNameToList,
 } from '../../contract/drills/drill-support.ts';
-import { optionValue } from '../../find/command.ts';
+import { configWithoutFiles } from '../../find/config.ts';
+import { etcdDiscovery, etcdSetting } from '../discovery.ts';
 import { assessEtcdFaultImpact, defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
@@ -87,5 +88,6 @@ export const etcdDrills: DrillSupport = {
   quorumImpact: assessEtcdFaultImpact,
 };
 
-const readElectionTimeoutMs = ({ env, argv }: ContainerDetails): number =>
-  Number(optionValue(argv, 'election-timeout') ?? env.ETCD_ELECTION_TIMEOUT) || defaultElectionTimeoutMs;
+/** A configuration file is not read here, so a member that has one counts with the default. */
+const readElectionTimeoutMs = (details: ContainerDetails): number =>
+  Number(etcdSetting(configWithoutFiles(details, etcdDiscovery), 'election-timeout')) || defaultElectionTimeoutMs;
