@@ -125,6 +125,7 @@ async function discoverStack(
   const stack = projectFile === null ? withRegistered : await addListedMembers(withRegistered, projectFile);
   const dashboard = isShipped ? await findDashboardServer(platform, listed, stack.topology.stack) : {};
 
+  const recheckAfterMs = Math.min(processRecheckIntervalMs, stack.rediscoverAfterMs ?? Infinity);
   const result: DiscoveredStack = {
     ...stack,
     ...pickStackSettings(projectFile),
@@ -134,7 +135,7 @@ async function discoverStack(
       ...findOneOffs(listed, stack.topology.stack),
       ...pickUntrustedFiles(projectFile),
     },
-    ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
+    ...(mayStillStartMembers(containers) && { rediscoverAfterMs: recheckAfterMs }),
     ...(isShipped ? { shipped: true } : {}),
   };
   const { withNetworkLosses } = await import('./network-loss.ts');

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { StackError } from '../../../source/base/errors.ts';
 import { generateProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
@@ -167,4 +168,18 @@ test('Compose files that cannot be read, as on a remote engine, do not make the 
   const stack = await runStackDiscovery(engine, [cache()], { project: 'paws', skipSlowCompose: true });
   expect(stack.topology.members).toHaveLength(1);
   expect(stack.rediscoverAfterMs).toBeUndefined();
+});
+
+test('a container that may still start a member does not delay an earlier rediscovery', async () => {
+  const engine = await fakeEngine([]).connect();
+  const unread = { ...details('db'), argv: ['patroni', '/db.yml'] };
+  const script = details('late');
+  const late = { ...script, argv: ['/srv/boot'], container: { ...script.container, startedAt: Date.now() } };
+  const readDelay = async (...found: ContainerDetails[]) =>
+    (await runStackDiscovery(engine, found, { project: 'paws' })).rediscoverAfterMs;
+
+  expect(await readDelay({ ...details('cache'), argv: ['redis-server'] }, late)).toBe(10_000);
+  engine.readFile = () => Promise.reject(new StackError('timeout', 'no answer'));
+  expect(await readDelay(unread)).toBe(2_000);
+  expect(await readDelay(unread, late)).toBe(2_000);
 });
