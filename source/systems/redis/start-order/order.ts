@@ -153,7 +153,12 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
   if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted) && !awaitsChoice(nodes)) return anyOrder;
-  if (chosen !== undefined) return orderAfter(chosen, 'you chose it', group, 'chosen');
+  if (chosen !== undefined) {
+    const successors = listSuccessors(chosen, group);
+    return successors.length > 0
+      ? refuseChoice(chosen, successors)
+      : orderAfter(chosen, 'you chose it', group, 'chosen');
+  }
 
   const order = orderByEvidence(group);
   // The user may accept the dangers. The included stack's nodes and fenced ones never give up their data by themselves,
@@ -213,13 +218,22 @@ function orderAfterChoice(chosen: NodeFacts, group: GroupFacts): StartOrder {
   const rivals = group.nodes.filter(
     (node) => node !== chosen && (isRunningMaster(node) || (mayBePromoted(node) && !isRunningMaster(chosen))),
   );
-  if (rivals.length > 0) {
-    const problem = `cannot make ${chosen.name} the master while ${formatNames(rivals)} can accept writes or be promoted`;
-    const containers = rivals.map(({ container }) => quoteForShell(container)).join(' ');
-    return refuseStart(`${problem}; run docker stop ${containers}, and then try again`);
-  }
+  if (rivals.length > 0) return refuseChoice(chosen, rivals);
   const effects = [`Makes ${chosen.name} the Redis master. The other nodes replace their data with a copy of it.`];
   return { ...anyOrder, stages: listStages(chosen, group, 'chosen'), effects };
+}
+
+/** Lists the replicas that running Sentinels may promote before the chosen node leads, which would overwrite its data. */
+function listSuccessors(chosen: NodeFacts, { nodes, sentinels }: GroupFacts): readonly NodeFacts[] {
+  const mayFailOver = !nodes.some(isRunningMaster) && sentinels.some(({ state }) => state === 'running');
+  if (!mayFailOver || !isActive(chosen)) return [];
+  return nodes.filter((node) => node !== chosen && node.state === 'running');
+}
+
+function refuseChoice(chosen: NodeFacts, rivals: readonly NodeFacts[]): StartOrder {
+  const problem = `cannot make ${chosen.name} the master while ${formatNames(rivals)} can accept writes or be promoted`;
+  const containers = rivals.map(({ container }) => quoteForShell(container)).join(' ');
+  return refuseStart(`${problem}; run docker stop ${containers}, and then try again`);
 }
 
 /** The included stack's start script bars a promotion, with replica-priority 0, until the node has copied a master. */

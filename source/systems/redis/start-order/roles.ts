@@ -117,6 +117,25 @@ class GroupView {
     return containers.filter((name) => isSilent(name) && !this.hasExited(name));
   }
 
+  /** Describes the first of these nodes that answers with an error, and whose role is therefore unknown; null if none does. */
+  describeUnreadable(containers: readonly string[]): string | null {
+    const nodes = this.nodes.filter(({ container }) => containers.includes(container) && !this.hasExited(container));
+    const unreadable = nodes.find((node) => hasAnswered(node) && statusOf(node) === null);
+    return unreadable === undefined ? null : `cannot query ${unreadable.name}: ${unreadable.reading.problem?.message}`;
+  }
+
+  /** Whether a node that has not exited is silent, answers with an error, or is loading its data. */
+  isRoleAwaited(container: string): boolean {
+    const status = statusOf(this.find(container));
+    return status === null ? !this.hasExited(container) : status.loading === true;
+  }
+
+  /** Says why the roles of these nodes are awaited; null for an empty list. */
+  describeAwaited(containers: readonly string[]): string | null {
+    if (containers.length === 0) return null;
+    return this.describeUnreadable(containers) ?? `there is no answer from ${formatList(containers)}`;
+  }
+
   /** Unless a Sentinel has named a master, lists the running ones that have not answered, and may still name one. */
   listAwaitedSentinels = (sentinels: readonly string[]): readonly string[] =>
     this.opinions.length > 0 ? [] : this.listSilent(this.listRunning(sentinels));
@@ -224,11 +243,8 @@ export class RoleKeeper {
       if (leader === undefined || statusOf(leader)?.role !== 'master')
         return this.#group.isRoutine && silent.length === 0 ? null : `${this.#leader} does not answer as the master`;
 
-      const unreadable = view.nodes.find(
-        (node) => returned.includes(node.container) && hasAnswered(node) && !statusOf(node),
-      );
-      if (unreadable !== undefined && !view.hasExited(unreadable.container))
-        return `cannot query ${unreadable.name}: ${unreadable.reading.problem?.message}`;
+      const unreadable = view.describeUnreadable(returned);
+      if (unreadable !== null) return unreadable;
 
       const others = view.nodes.filter((node) => node !== leader && statusOf(node) !== null);
       // A node that is loading its data rejects REPLICAOF.
@@ -289,12 +305,11 @@ export class RoleKeeper {
 
       for (const container of pending) {
         const node = view.find(container);
-        if (view.listSilent([container]).length > 0 || statusOf(node)?.loading) continue;
-        if (node !== undefined && statusOf(node)?.role === 'master')
-          await this.#makeReplicaSafely(context, view, node, leader);
+        if (view.isRoleAwaited(container)) continue;
+        if (node !== undefined && isMasterNode(node)) await this.#makeReplicaSafely(context, view, node, leader);
         pending.delete(container);
       }
-      return pending.size === 0 ? null : `there is no answer from ${formatList([...pending])}`;
+      return view.describeAwaited([...pending]);
     });
   }
 

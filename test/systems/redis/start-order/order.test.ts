@@ -325,6 +325,17 @@ describe('on the included stack', () => {
   });
 });
 
+test('--leader is refused while the Sentinels could promote a running replica', () => {
+  const replicas = { r2: running, r3: running };
+  const { dangers, stages } = decide(replicas, [running, running, running], 'r1');
+  expect(dangers).toMatchObject([{ harm: 'data-loss', text: expect.stringContaining('docker stop r2 r3') }]);
+  expect(stages).toEqual([]);
+
+  expect(decide({}, [running, running, running], 'r1').dangers).toEqual([]);
+  expect(decide(replicas, [{}, {}, {}], 'r1').dangers).toEqual([]);
+  expect(decide({ r1: running, r2: running }, [running, running, running], 'r1').dangers).toEqual([]);
+});
+
 describe('a log', () => {
   const read = (...texts: string[]) =>
     readHistory(

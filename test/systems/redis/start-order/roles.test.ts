@@ -66,3 +66,18 @@ test.each([
   const aligning = new RoleKeeper({ ...group, ...more }).align([]).run(context as unknown as StartContext);
   await expect(aligning).rejects.toBe(swapBegun);
 });
+
+test('a returned node that answers with an error is watched until its role is known', async () => {
+  let polls = 0;
+  function stackState() {
+    const problem = { kind: 'unauthorized', message: 'WRONGPASS' };
+    const rejected = { ...answer('r2', {}), reading: { status: 'failed', value: null, problem } };
+    const redis = [answer('r1', { role: 'master' }), polls < 2 ? rejected : answer('r2', { role: 'slave' })];
+    const master = { address: 'r1:6379', replicas: [], configEpoch: 1 };
+    return { snapshot: { containers: [], redis, sentinel: [answer('s1', { masters: [master] })] } };
+  }
+
+  const context = { dependencies: { refresh: async () => polls++, stackState }, log: vi.fn() };
+  await new RoleKeeper(group).demote(['r2']).run(context as unknown as StartContext);
+  expect(polls).toBe(2);
+});
