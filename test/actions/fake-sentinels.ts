@@ -25,6 +25,8 @@ export async function startFakeSentinelCluster({ failover = 'OK' as Reply, alone
   const access: MemberAccess[] = [];
   const addressOf = (name: string) => `10.0.0.${name.at(-1)}`;
   let master = 'redis1';
+  /** How many of the next requests the Sentinel fails. Tests mutate it. */
+  const outage = { requests: 0 };
 
   const redis = (
     name: string,
@@ -75,6 +77,10 @@ export async function startFakeSentinelCluster({ failover = 'OK' as Reply, alone
   };
   const sentinel = await startRedis(([verb, sub]) => {
     if (verb !== 'sentinel') return 'OK';
+    if (outage.requests > 0) {
+      outage.requests--;
+      return new Error('ERR unavailable');
+    }
     if (sub === 'masters') return [['name', 'paws']];
     if (sub === 'reset') log.push('sentinel1 reset');
     if (sub === 'master') {
@@ -98,7 +104,7 @@ export async function startFakeSentinelCluster({ failover = 'OK' as Reply, alone
     if (found === undefined) throw new Error(`no ${name}`);
     return found;
   };
-  return { access, node, log: log as readonly string[] };
+  return { access, node, outage, log: log as readonly string[] };
 }
 
 function infoOf({ role, masterHost, offset }: FakeRedisNode): string {

@@ -1,8 +1,10 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import { pollUntil, pollUntilTrue, retryOnce } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import type { RedisProbeResult } from '../types.ts';
 import {
   demoteToReplica,
   findMonitoredRedisNodes,
@@ -87,6 +89,7 @@ type Plan = {
   readonly master: RedisNodeHandle;
   readonly target: RedisNodeHandle;
   readonly others: readonly RedisNodeHandle[];
+  readonly monitored: readonly RedisNodeHandle[];
 };
 
 /** Identifies the current master and the replica to promote. @throws StackError `rejected` if either is unclear */
@@ -116,7 +119,7 @@ async function planSwitchover(
     const subject = candidate === null ? 'no replica is' : `${candidate} is not`;
     throw new StackError('rejected.no-candidate', `${subject} replicating from ${master.member.name}`);
   }
-  return { masterName, master, target, others: replicas.filter((node) => node !== target) };
+  return { masterName, master, target, others: replicas.filter((node) => node !== target), monitored };
 }
 
 /**
@@ -284,28 +287,47 @@ export async function releaseClients({ session }: RedisNodeHandle): Promise<void
   await session.send(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
 }
 
-/** Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. */
+/**
+ * Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. A member
+ * that is down must not fail the switchover, but at least one Sentinel must confirm it.
+ */
 async function waitForConvergence(nodes: RedisNodeHandles, plan: Plan, logStep: LogStep): Promise<void> {
-  const { masterName, target, master, others } = plan;
+  const { masterName, target, master, others, monitored } = plan;
+  const replicas = [master, ...others];
+  const members = nodes.redis.map(({ member }) => member);
 
-  const hasConverged = async (): Promise<boolean> => {
+  /** The Sentinels reconfigure only the nodes that they monitor, so another may keep following a replica. */
+  function hasSwitched(node: RedisNodeHandle, { link, masterAddress }: RedisProbeResult): boolean {
+    const followsTarget = findMemberByAddress(members, masterAddress) === target.member;
+    return link === 'up' && (followsTarget || !monitored.includes(node));
+  }
+
+  /** Returns the members that do not answer, or null if the others have not converged. */
+  async function checkConvergence(): Promise<readonly RedisNodeHandle[] | null> {
     const addresses = await Promise.all(
       nodes.sentinels.map((node) =>
         readSentinelMasterAddress(node, masterName).catch(ignoreError('ask a Sentinel for the master', null)),
       ),
     );
-    const isAgreed = addresses.every(
-      (address) => address === null || findNodeByAddress(nodes.redis, address) === target,
-    );
-    if (!isAgreed) return false;
+    const answers = addresses.filter((address) => address !== null);
+    const isAgreed = answers.every((address) => findNodeByAddress(nodes.redis, address) === target);
+    if (answers.length === 0 || !isAgreed) return null;
 
+    const silent = nodes.sentinels.filter((_, index) => addresses[index] === null);
     const statuses = await Promise.all(
-      [master, ...others].map((node) => readReplicationStatus(node).catch(ignoreError("read a node's role", null))),
+      replicas.map((node) => readReplicationStatus(node).catch(ignoreError("read a node's role", null))),
     );
-    return statuses.every((status) => status === null || status.link === 'up');
-  };
+    for (const [index, node] of replicas.entries()) {
+      const status = statuses[index];
+      if (status == null) silent.push(node);
+      else if (!hasSwitched(node, status)) return null;
+    }
+    return silent;
+  }
 
   const what = `all nodes and Sentinels have switched to ${target.member.name}`;
-  await pollUntilTrue(hasConverged, { intervalMs: 100, timeoutMs: convergenceTimeoutMs, what });
-  logStep(`the Sentinels agree on ${target.member.name}, and the other nodes replicate from it`);
+  const silent = await pollUntil(checkConvergence, { intervalMs: 100, timeoutMs: convergenceTimeoutMs, what });
+  const names = formatList(silent.map(({ member }) => member.name));
+  const exception = silent.length === 0 ? '' : `; there is no answer from ${names}`;
+  logStep(`the Sentinels agree on ${target.member.name}, and the other nodes replicate from it${exception}`);
 }

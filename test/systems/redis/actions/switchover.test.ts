@@ -150,3 +150,45 @@ test("leaves another master's replica alone, and promotes a replica that reaches
   expect(node('redis3').role).toBe('master');
   expect(changes).toEqual([]);
 });
+
+test('does not end before a Sentinel has named the new master', async () => {
+  const { access, outage } = await startFakeSentinelCluster();
+  function onStep({ text }: { text: string }): void {
+    if (text.includes('promoted')) outage.requests = 2;
+  }
+  await switchOverRedis({ access, candidate: 'redis3', onStep });
+  expect(outage.requests).toBe(0);
+});
+
+test('does not end while a replica still follows the old master', async () => {
+  const { access, node } = await startFakeSentinelCluster();
+  const oldHosts = ['10.0.0.1', '10.0.0.1'];
+  function onStep({ text }: { text: string }): void {
+    if (!text.includes('promoted')) return;
+    Object.defineProperty(node('redis2'), 'masterHost', { get: () => oldHosts.pop() ?? '10.0.0.3' });
+  }
+  await switchOverRedis({ access, candidate: 'redis3', onStep });
+  expect(oldHosts).toEqual([]);
+});
+
+test('ends although a Sentinel and a node do not answer, and names them', async () => {
+  const { access, node } = await startFakeSentinelCluster();
+  const { port } = await startRedis(() => new Error('ERR unavailable'));
+  const sentinel = accessTo(port, 'sentinel');
+  const silentSentinel = { ...sentinel, member: { ...sentinel.member, name: 'sentinel2' } };
+  const steps: string[] = [];
+  let isPromoted = false;
+  const replica = await startRedis(([verb]) => {
+    if (verb === 'info') return isPromoted ? new Error('ERR unavailable') : 'role:slave\r\nmaster_host:10.0.0.1';
+    return verb === 'config' ? ['replica-priority', '100'] : 'OK';
+  });
+  function onStep({ text }: { text: string }): void {
+    steps.push(text);
+    isPromoted = node('redis3').role === 'master';
+  }
+  const members = access.map((entry) =>
+    entry.member.name === 'redis2' ? { ...accessTo(replica.port), member: entry.member } : entry,
+  );
+  await switchOverRedis({ access: [...members, silentSentinel], candidate: 'redis3', onStep });
+  expect(steps).toContainEqual(expect.stringMatching(/agree on redis3.*no answer from sentinel2 and redis2$/));
+});
