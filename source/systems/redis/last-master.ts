@@ -72,13 +72,17 @@ export function requiredRedisServicesBySavedState(
   return leaving === undefined ? noRequiredMembers : requireRedisAndSentinels(leaving.service, declared);
 }
 
-/** Determines the required services from the host that each remaining node replicates from, which is null for a master. */
+/**
+ * Determines the required services from the host that each remaining node replicates from, which is null for a master.
+ * Returns null if no node has answered.
+ */
 export function requiredRedisServicesByRole(
   masterHosts: readonly (string | null)[],
   declared: readonly DeclaredMember[],
-): RequiredMembers {
+): RequiredMembers | null {
+  if (masterHosts.length === 0) return null;
   const isMasterRemaining = masterHosts.includes(null);
-  if (masterHosts.length === 0 || isMasterRemaining) return noRequiredMembers;
+  if (isMasterRemaining) return noRequiredMembers;
 
   const masters = masterHosts.map((address) => findDeclaredRedis(declared, address ?? ''));
   if (masters.some((member) => member?.isInProfile)) return noRequiredMembers;

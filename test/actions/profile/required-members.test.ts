@@ -112,13 +112,16 @@ test('Sentinels that name no master or an unknown one leave the decision to the 
 });
 
 test('a replica whose master is outside the profile needs the other nodes; a master needs none', () => {
-  expect(requiredRedisServicesByRole(['172.28.3.3'], roster).services).toEqual(redisServicesOutsideProfile);
-  expect(requiredRedisServicesByRole([null], roster).services).toEqual([]);
-  expect(requiredRedisServicesByRole([], roster).services).toEqual([]);
+  expect(requiredRedisServicesByRole(['172.28.3.3'], roster)?.services).toEqual(redisServicesOutsideProfile);
+  expect(requiredRedisServicesByRole([null], roster)?.services).toEqual([]);
+});
+
+test('nothing is decided if no Redis node answers', () => {
+  expect(requiredRedisServicesByRole([], roster)).toBeNull();
 });
 
 test('if the last master’s data is gone, no outdated node replaces it automatically', () => {
-  const { services, why } = requiredRedisServicesByRole(['172.28.3.3'], rosterWithout('redis3'));
+  const { services, why } = requiredRedisServicesByRole(['172.28.3.3'], rosterWithout('redis3')) ?? {};
   expect(services).toEqual([]);
   expect(why).toMatch(/redis3.* data /);
 });
