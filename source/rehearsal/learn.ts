@@ -107,6 +107,10 @@ export async function sendCleanWrite(writes: TestWrites): Promise<TracedRequest>
   throw unsteadyError(`a write failed (${writes.describeLastAnswer()}); ${hint}`);
 }
 
+/** Repeats a read that has failed, because the failure says nothing about the write. Null if it fails again. */
+const countCopiesWithRetry = async (writes: TestWrites, id: string): Promise<number | null> =>
+  (await writes.countCopies(id)) ?? writes.countCopies(id);
+
 /** Returns how long writes take to become readable; 0 if the first read finds one. */
 async function measureReadDelays({ writes, limitMs, signal }: LearningContext): Promise<readonly number[]> {
   const ids: string[] = [];
@@ -115,14 +119,16 @@ async function measureReadDelays({ writes, limitMs, signal }: LearningContext): 
   while (delays.length < 2) {
     const { id } = await sendCleanWrite(writes);
     const acknowledgedAt = performance.now();
-    const isDelayed = !(await writes.countCopies(id));
+    // A read that keeps failing counts as a delay: some applications answer with an error until the write is stored.
+    const isDelayed = !(await countCopiesWithRetry(writes, id));
     if (!(await writes.waitUntilStored(id, limitMs + writes.withinMs)))
       throw unsteadyError('an acknowledged write did not become readable; if it needs longer, raise --timeout');
     delays.push(isDelayed ? performance.now() - acknowledgedAt : 0);
     ids.push(id);
   }
 
-  const copies = (await writes.countCopies(ids[0] ?? '')) ?? 1;
+  const copies = await countCopiesWithRetry(writes, ids[0] ?? '');
+  if (copies === null) throw unsteadyError("the read of a stored write failed twice; check the application's log");
   if (copies === 0) throw unsteadyError('each write replaces the id of the one before; omit --app-read');
   if (copies > 1) throw unsteadyError(`the read finds ${copies} copies of a write; make it return one entry for each`);
   // A framework may end the transaction of a read after it has sent the response.

@@ -32,7 +32,11 @@ export async function reportRehearsal(
   if (rehearsal === undefined) throw new Error('the rehearsal was not judged');
   const { trials } = rehearsal;
 
-  const identified = relays.map(async (relay) => [relay.system, await identifyLibraries(relay, argv)] as const);
+  // A trial names its system, and not its relay.
+  const identified = [...Map.groupBy(relays, ({ system }) => system)].map(async ([system, group]) => {
+    const clientNames = new Set(group.flatMap((relay) => [...relay.clientNames]));
+    return [system, await identifyLibraries({ system, clientNames }, argv)] as const;
+  });
   const libraries = new Map(await Promise.all(identified));
   function addAdvice(trial: TrialResult): TrialResult {
     if (trial.verdict === 'passed') return trial;

@@ -7,9 +7,11 @@ import { sendAppRequest } from '../../source/application/app.ts';
 import type { AppRequest } from '../../source/base/app.ts';
 import { AppClient } from '../../source/rehearsal/app-client.ts';
 import { Application } from '../../source/rehearsal/application.ts';
+import * as libraries from '../../source/rehearsal/libraries.ts';
 import { findOccupiedOrigin } from '../../source/rehearsal/other-instance.ts';
 import { reportRehearsal } from '../../source/rehearsal/report.ts';
 import { TestWrites } from '../../source/rehearsal/writes.ts';
+import { simulateServer } from './simulated-server.ts';
 
 const { signal } = new AbortController();
 const launcher = {
@@ -150,4 +152,12 @@ test.each([
   const failure = new Application({ ...common, client, writes, checks: [] }).start().catch(String);
   await vi.advanceTimersByTimeAsync(61_000);
   expect(await failure).toContain(hint);
+});
+
+test('the libraries of a system are identified by the clients of all its relays', async () => {
+  const identify = vi.spyOn(libraries, 'identifyLibraries').mockResolvedValue([]);
+  onTestFinished(() => identify.mockRestore());
+  const relays = ['one', 'two'].map((name) => ({ ...simulateServer().relay, clientNames: new Set([name]) }));
+  await rehearse({ command: 'true' }, { relays, apps: [], launcher: null, startsProcess: false });
+  expect(identify.mock.calls).toEqual([[{ system: 'postgres', clientNames: new Set(['one', 'two']) }, []]]);
 });

@@ -183,7 +183,7 @@ class AttachedTrace implements LiveTrace {
           event.project === target.project ||
           target.servers.some(({ access }) => access.member.container === event.name);
         if (event.type === 'started' && mayBeMember && !event.isOneOff)
-          await this.#updateRoutes().catch(fallbackOnStackError(null));
+          await this.#updateRoutes(event.name).catch(fallbackOnStackError(null));
         continue;
       }
 
@@ -203,9 +203,9 @@ class AttachedTrace implements LiveTrace {
   }
 
   /** A member that starts may be new, or have another address. */
-  async #updateRoutes(): Promise<void> {
+  async #updateRoutes(startedContainer: string): Promise<void> {
     const { context, target, agent } = this.#parts;
-    const all = await context.platform.list([target.details.container.name]);
+    const all = await context.platform.list([target.details.container.name, startedContainer]);
     const { access } = await context.discover(all);
     const servers = await listServers(target.details, access, all);
     const readable = servers.filter(({ system }) => target.servers.some((known) => known.system === system));

@@ -27,18 +27,16 @@ function containsWords(statement: string, text: string): boolean {
 /** Returns a function that carries out one line. It throws StackError. */
 export function createRelayControl(relays: readonly Relay[]): (line: string) => RelayStatus {
   let held: { readonly fault: string; readonly onRelays: readonly HeldRelayFault[] } | null = null;
-  let armed: { readonly kind: CutKind; readonly text: string } | null = null;
-  /** A queued command has its real answer at the end of its transaction. */
-  let matchedTransaction: object | null = null;
+  /** `transaction` is that of a queued command that has matched, because its real answer comes at the transaction's end. */
+  let armed: { readonly kind: CutKind; readonly text: string; transaction?: object } | null = null;
   let cuts = 0;
   let lastCut: string | null = null;
 
   /** Returns whether the armed cut applies to this statement at this moment, and disarms it if so. */
   function fireArmedCut({ target }: Relay, kind: CutKind, statement: RelayedStatement): boolean {
     if (armed === null) return false;
-    const isMatch =
-      containsWords(normalize(statement.text), armed.text) || statement.transaction === matchedTransaction;
-    if (isMatch && statement.isQueued) matchedTransaction = statement.transaction;
+    const isMatch = containsWords(normalize(statement.text), armed.text) || statement.transaction === armed.transaction;
+    if (isMatch && statement.isQueued) armed.transaction = statement.transaction;
     if (!isMatch || armed.kind !== kind) return false;
     armed = null;
     cuts++;

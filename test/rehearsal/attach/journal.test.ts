@@ -16,6 +16,7 @@ vi.mock('../../../source/rehearsal/attach/start-agent.ts', () => ({
 }));
 
 test('a detach that failed can be tried again', async () => {
+  undo.mockClear();
   const context = { platform: { events: () => [] } };
   const target = {
     plan: {},
@@ -32,6 +33,25 @@ test('a detach that failed can be tried again', async () => {
   await trace.detach();
   await trace.detach();
   expect(undo).toHaveBeenCalledTimes(2);
+});
+
+test('a member that starts is among the containers whose inspection is retried', async () => {
+  const list = vi.fn(async () => []);
+  const events = () => [{ type: 'started', containerId: 'b2', name: 'shop-db-1', project: 'shop' }];
+  const context = { platform: { events, list }, discover: async () => ({ access: [] }) };
+  const target = {
+    project: 'shop',
+    plan: { containerId: 'a1' },
+    details: { container: { name: 'shop-web-1' } },
+    servers: [],
+    attacher: { setUp() {} },
+    prepared: { waitForApplicationExit() {} },
+    readFacts() {},
+  };
+  const listener = { onStep() {}, onBatch() {}, onDetached() {} };
+  const trace = await startLiveTrace(context as never, target as never, listener, new AbortController().signal);
+  await expect.poll(() => list.mock.calls).toEqual([[['shop-web-1', 'shop-db-1']]]);
+  await trace.detach();
 });
 
 test('an attachment is described while its owner holds it', async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createRelayControl } from '../../../source/rehearsal/relay/control.ts';
 import { simulateServer } from '../simulated-server.ts';
 
@@ -24,4 +24,21 @@ test('a second fault is refused until the first is released', () => {
   control('release');
   expect(connect().state).toBe('ok');
   expect(control('hold demotion').fault).toBe('demotion');
+});
+
+test('a new cut does not inherit the transaction that the previous one has matched', () => {
+  const { relay } = simulateServer();
+  const observe = vi.spyOn(relay, 'observe');
+  const control = createRelayControl([relay]);
+  const observer = observe.mock.lastCall?.[0];
+  const queued = { text: 'INCR a', isQueued: true, transaction: {}, connection: {}, results: [] };
+  const exec = { ...queued, text: 'EXEC', isQueued: false };
+
+  control('lose-answer incr');
+  observer?.shouldCutBefore(queued, Buffer.alloc(0));
+  control('lose-answer lpush');
+  expect(observer?.shouldLoseAnswer(exec, Buffer.alloc(0), false)).toBe(false);
+
+  observer?.shouldCutBefore({ ...queued, text: 'LPUSH b 1' }, Buffer.alloc(0));
+  expect(observer?.shouldLoseAnswer(exec, Buffer.alloc(0), false)).toBe(true);
 });
