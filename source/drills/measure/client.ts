@@ -60,6 +60,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
   const stallMs = Math.max(1_000, 3_000 / perSecond);
   const sightings = new Map<string, ServerSighting>();
   let ackedAt = performance.now();
+  let ackedBy = firstConnection.server;
   let resumedAt = Number.NEGATIVE_INFINITY;
   let isDown = false;
   /** Since when paws-top has been unable to log in, as after its token has expired; null while it can. */
@@ -73,6 +74,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
     }
     isDown = false;
     ackedAt = now;
+    ackedBy = server;
 
     const key = serverKeyOf(server);
     const sighting = sightings.get(key) ?? { server, firstAt: now, lastAt: now, aliveAt: askedAt };
@@ -135,8 +137,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
     const { attempts } = writer.log;
     if (!needsOpenConnection()) return readFrom(route, await findOnlyWritableServer(route, connectTimeoutMs), attempts);
 
-    const server = [...sightings.values()].at(-1)?.server ?? firstConnection.server;
-    return readFrom(firstConnection.connection.asTestData(), { ...firstConnection, server }, attempts);
+    return readFrom(firstConnection.connection.asTestData(), { ...firstConnection, server: ackedBy }, attempts);
   }
 
   return {

@@ -134,6 +134,8 @@ const wasReadBack = ({ writes }: SystemDrillResult): boolean => writes.lost !== 
 function classifySystemResult(result: SystemDrillResult, { systems, verdict }: DrillReport): TestCase['outcome'] {
   if (result.failures.length > 0) return 'failure';
   if (verdict === 'not-run') return 'skipped';
+  // The judge may pass a run whose loss cannot be measured (`isLossInDoubt`).
+  if (verdict === 'passed') return null;
   if (!wasReadBack(result)) return 'error';
   // If no single system explains an inconclusive verdict, all are marked.
   return verdict === 'inconclusive' && systems.every(wasReadBack) ? 'error' : null;

@@ -76,6 +76,17 @@ test('an inconclusive drill is an error and a drill that was not run is skipped,
   expect(formatJunit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="another reason"/);
 });
 
+test('a drill that has passed with an unknown loss is no error, and says that the loss is unknown', () => {
+  const systems = redisFailover.systems.map((result) => ({
+    ...result,
+    failures: [],
+    writes: { ...result.writes, lost: null },
+  }));
+  const xml = formatJunit([{ ...redisFailover, verdict: 'passed', systems }]);
+  expect(xml).toContain('failures="0" errors="0"');
+  expect(xml).toContain('read back: unknown lost');
+});
+
 test('runs of the same drill get distinct names', () => {
   const xml = formatJunit(repeatedRunReports);
   expect(xml).toContain('<testsuite name="patroni-leader-kill (run 1)"');
