@@ -2,7 +2,7 @@
 import { fallbackOnStackError } from '../base/errors.ts';
 import type { ContainerDetails } from './container.ts';
 import type { ContainerPlatform, Endpoint, Platform } from './platform.ts';
-import { ensureExecTunnel, netcatQuitScript } from './tunnel.ts';
+import { ensureExecTunnel, ensureTunnel, netcatQuitScript } from './tunnel.ts';
 
 /** Copies between stdio and a Unix socket. Debian's images have no netcat, but their perl-base has these modules. */
 const perlForwarder = `use IO::Socket::UNIX; use IO::Select;
@@ -49,6 +49,5 @@ export async function openInnerEndpoint(
   }
 
   const dial = async () => (await connectDirectly()) ?? platform.exec(id, argv);
-  // A socket has no port. The 0 is only the key under which this tunnel is reused.
-  return toEndpoint(await ensureExecTunnel(platform, id, 0, dial));
+  return toEndpoint(await ensureTunnel(platform, id, path, dial));
 }

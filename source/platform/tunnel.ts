@@ -20,12 +20,12 @@ type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> }
 /** How long an unused exec stream is kept: long enough for the next poll to use it. */
 const spareMs = 1_200;
 
-/** Each platform's open tunnels, by `CONTAINER:PORT`. */
+/** Each platform's open tunnels, by `CONTAINER:PORT` or `CONTAINER:PATH`. */
 const tunnels = new WeakMap<Platform, Map<string, Promise<Tunnel>>>();
 /** The functions that close each container's tunnels. An unclosed tunnel would keep its whole platform object in memory. */
 const closersByContainer = new Map<string, Set<() => void>>();
 
-/** Caches `canForwardPorts`: a success by image, and any other result by container ID and PID. */
+/** Caches `canForwardPorts`: a success by image, and any other answer by container ID and PID. */
 const forwarderChecks = new WeakMap<Platform, Map<string, Promise<boolean>>>();
 const forwarderCheckTimeoutMs = 3_000;
 
@@ -40,9 +40,10 @@ export async function canForwardPorts(platform: Platform, { container, pid }: Co
 
   async function lookForPrograms(): Promise<boolean> {
     const script = 'command -v bash || command -v socat || command -v nc || command -v busybox || exit 127';
-    const result = await platform.control
-      ?.command(container.id, ['sh', '-c', script])
-      .catch(fallbackOnStackError(null));
+    const result = await platform.control?.command(container.id, ['sh', '-c', script]).catch((error: unknown) => {
+      if (isFailedRequest(error)) checks.delete(runKey); // the next call asks again
+      return fallbackOnStackError(null)(error);
+    });
     if (result?.exitCode === 0) checks.set(container.image, Promise.resolve(true));
     return result?.exitCode !== 127 && !result?.output.includes('executable file not found');
   }
@@ -56,15 +57,25 @@ export async function canForwardPorts(platform: Platform, { container, pid }: Co
 }
 
 /** Returns a local port that forwards to `port` in the container. The port is reused until the engine is closed. */
-export async function ensureExecTunnel(
+export function ensureExecTunnel(
   platform: ContainerPlatform,
   containerId: string,
   port: number,
   dial = () => platform.exec(containerId, portForwardCommand(port)),
 ): Promise<number> {
+  return ensureTunnel(platform, containerId, port, dial);
+}
+
+/** Like `ensureExecTunnel`, for the port or the path of a Unix socket that `dial` connects to. */
+export async function ensureTunnel(
+  platform: ContainerPlatform,
+  containerId: string,
+  target: number | string,
+  dial: () => Promise<Duplex>,
+): Promise<number> {
   const openTunnels = tunnels.get(platform) ?? new Map<string, Promise<Tunnel>>();
   tunnels.set(platform, openTunnels);
-  const key = `${containerId}:${port}`;
+  const key = `${containerId}:${target}`;
   const existing = openTunnels.get(key);
   if (existing !== undefined) return (await existing).port;
 

@@ -8,8 +8,16 @@ import { StackError } from '../../source/base/errors.ts';
 import { createCutOutputError } from '../../source/platform/demux.ts';
 import { withEngineFaults } from '../../source/platform/docker/connect.ts';
 import { connectMultiHostEngine } from '../../source/platform/hosts/multi-host-engine.ts';
+import { openInnerEndpoint } from '../../source/platform/inner-endpoints.ts';
 import { type ContainerPlatform, tunnelHealthByPort } from '../../source/platform/platform.ts';
-import { closeTunnels, closeTunnelsTo, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
+import {
+  canForwardPorts,
+  closeTunnels,
+  closeTunnelsTo,
+  ensureExecTunnel,
+  portForwardCommand,
+} from '../../source/platform/tunnel.ts';
+import { containerWith } from './containers.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
 function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
@@ -230,4 +238,25 @@ test('closing a multi-host engine closes its tunnels', async () => {
 
   engine.close();
   expect(await text(socket)).toBe('');
+});
+
+test('each Unix socket of a container has its own tunnel', async () => {
+  const connectToSocket = async (_: string, path: string) => new PassThrough().end(path);
+  const engine = { exec() {}, control: {}, connectToSocket } as unknown as ContainerPlatform;
+  onTestFinished(() => closeTunnels(engine));
+  for (const path of ['/run/one.sock', '/run/two.sock']) {
+    const endpoint = await openInnerEndpoint(engine, containerWith({}), path);
+    const socket = connect(endpoint?.port ?? 0, '127.0.0.1');
+    expect(String(await once(socket, 'data'))).toBe(path);
+    socket.destroy();
+  }
+});
+
+test('the search for a forwarding program is repeated only if the engine has failed it', async () => {
+  const command = vi.fn(async () => ({ exitCode: 127, output: '' }));
+  command.mockRejectedValueOnce(new StackError('timeout', 'no answer'));
+  const engine = { control: { command } } as unknown as ContainerPlatform;
+  const check = () => canForwardPorts(engine, containerWith({}));
+  expect([await check(), await check(), await check()]).toEqual([true, false, false]);
+  expect(command).toHaveBeenCalledTimes(2);
 });
