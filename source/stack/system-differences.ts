@@ -1,6 +1,7 @@
 /** Turns the differences between two reports of a system into timeline events. */
 import type { ChangeEvent, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
+import { majorityOf } from '../base/tolerance.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ReportsBySystem } from '../model/by-system.ts';
 import type { MemberRowBase, Report } from '../model/report.ts';
@@ -27,7 +28,8 @@ export function updateLastKnownReports(next: Report, before: LastKnownReports = 
   const reports: Record<string, SystemReport> = {};
   for (const { key, report } of listClusters(next)) {
     const last = before[key];
-    if (!isUnknown(report)) reports[key] = { ...report, ...keepKnownWritable(report, last) };
+    const isKnown = !isUnknown(report) && !isRecoveryUnproven(report, last);
+    if (isKnown) reports[key] = { ...report, ...keepKnownWritable(report, last) };
     else if (last !== undefined) reports[key] = last;
   }
   return reports;
@@ -49,7 +51,7 @@ export function systemDifferences(previous: Report, next: Report, lastKnown: Las
     if (old === undefined || isUnknown(current)) return [];
 
     const baseline = lastKnown[key] ?? old;
-    if (hasRenamedMember(baseline, current)) return [];
+    if (hasRenamedMember(baseline, current) || isRecoveryUnproven(current, baseline)) return [];
 
     const changed = (systems[system] as System).changes(baseline, current);
     return cluster === '' ? changed : changed.map((difference) => scopeToCluster(cluster, difference));
@@ -85,6 +87,13 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
   report.verdict === 'unknown' ||
   (report.verdict !== 'down' && report.members.every((row) => row.reading !== 'ok')) ||
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
+
+/** Whether a quorum that was lost is no longer known to be lost, although too few voters answer to prove it restored. */
+function isRecoveryUnproven(current: SystemTypes['report'], last: SystemTypes['report'] | undefined): boolean {
+  if (last?.verdict !== 'down' || current.verdict === 'down' || !('quorum' in current)) return false;
+  const { healthy, needed, size } = current.quorum;
+  return healthy < Math.max(needed, majorityOf(size));
+}
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
 function responsivenessChanges(

@@ -21,7 +21,9 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
     if (line.includes('docker-compose')) return answer(127);
     if (line === `docker image inspect ${image}`) {
       const found = { RepoTags: [image], Config: { Labels: { 'paws-top.context': world.label } } };
-      return world.label === null ? answer(1, '[]') : answer(0, JSON.stringify([found]));
+      return world.label === null
+        ? answer(1, '[]', `Error: No such image: ${image}`)
+        : answer(0, JSON.stringify([found]));
     }
     if (line.startsWith('docker image inspect') || line === 'docker version') return answer(0);
     builds.push({ line, options });

@@ -297,6 +297,14 @@ describe("while a system's state is unknown", () => {
     expect(eventLines(few, silent).join()).not.toContain('quorum-restored');
     expect(eventLines(few, silent, reportWith())).toContain('good sentinel.quorum-restored');
   });
+
+  test('nor are they when a second Sentinel runs again, but has yet to answer', () => {
+    const few = reportWith(h.stopped('sentinel1'), h.stopped('sentinel2'));
+    const undecided = reportWith(h.stopped('sentinel1'), h.silent('sentinel2'));
+    expect(undecided.sentinel?.verdict).toBe('degraded');
+    expect(eventLines(few, undecided).join()).not.toContain('quorum-restored');
+    expect(eventLines(few, undecided, reportWith())).toContain('good sentinel.quorum-restored');
+  });
 });
 
 test('a stale reading of the old master is not reported as a split brain with the new master', () => {
