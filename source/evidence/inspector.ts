@@ -76,8 +76,9 @@ export function createInspector(
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const newEvidence = overdue.length === 0 ? inspected : { ...inspected, overdue };
 
-    // A probe that failed while the stack was changing may only have seen that change, which polling reports.
-    // It counts when it fails twice in a row, or else a flapping member would hide the problems of all others.
+    // If the stack has changed during the inspection, a failed probe may only have seen that change, which polling
+    // reports. A continuous monitor then discards the result, unless all its findings were seen before (`isConfirmed`).
+    // Without that exception, a flapping member would hide the problems of all others.
     const isConfirmed = wereAllSeen(newEvidence.reasons, [...(evidence?.reasons ?? []), ...previousReasons]);
     previousReasons = newEvidence.reasons;
 

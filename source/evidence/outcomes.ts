@@ -6,7 +6,9 @@
  * - listeners: whether a client that keeps logging a wait has opened a port
  * - hops: whether a client can reach the other services that it has failed to connect to
  *
- * An outcome is "open" while further samples may still decide it.
+ * An outcome is "open" while further samples may still decide it. A "group" is all occurrences of one error in one log,
+ * and a "series" is the samples of one subject. The "catalog" is PostgreSQL's system catalog, whose `causeState` tells
+ * whether an error's cause, such as a missing table, is still `in-place` or is `gone`.
  */
 
 import { StackError } from '../base/errors.ts';
@@ -55,7 +57,10 @@ const maxStatements = 6;
 /** A failed request and its error are logged within this time. */
 const sameRequestMs = 1_000;
 
-/** Whether the first sample has failed. The server may only have been slow, and only its catalog can show the cause. */
+/**
+ * Whether the only attempt to take a sample has failed. A second one is worth waiting for, because the server may just
+ * have been slow, and nothing but its catalog can show the error's cause.
+ */
 const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attempts === 1 && failure !== null;
 
 export class OutcomeWatch {
@@ -98,6 +103,7 @@ export class OutcomeWatch {
       mayCommandFail(this.#listSinceRecovery(series.samples)),
     );
     const isOpen = hasOpenCommand || [...this.#statements.keys()].some((group) => this.#isStatementOpen(group));
+    // Once any work is known to fail, the other outcomes cannot change the verdict.
     return isOpen && !this.listRows().some(({ outcome }) => outcome?.result === 'failing');
   }
 
@@ -129,8 +135,9 @@ export class OutcomeWatch {
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
       const endedAt = endTimes.get(log) ?? 0;
-      // A proxy fails at the same time as the application behind it, so the repair of that one may be its own too. A
-      // `changedAt` of Infinity then makes its failures count as older than the last change.
+      // A proxy fails at the same time as the application behind it. So if a client that has recovered last failed at
+      // the same time as this one, this one may be repaired too. Passing Infinity as the time of the last change then
+      // makes its failures count as older than a possible repair.
       const failedUntil = (log.requests.unresolved.at(-1)?.at ?? 0) + sameRequestMs;
       const sharesRepair = [...endTimes.values()].some((at) => at > 0 && Math.abs(at - failedUntil) <= sameRequestMs);
       const symptoms = [
@@ -196,11 +203,13 @@ export class OutcomeWatch {
     return this.#hasClientRecovered(log) ? (log.requests.unresolved.at(-1)?.at ?? 0) + sameRequestMs : 0;
   }
 
-  /** Returns the finding that a client cannot reach another service. A route from a proxy's label has no `failedAt`. */
+  /** Returns the finding that a client cannot reach another service, with the age of its last failed connection. */
   #judgeHops(log: ClassifiedLog, changedAt: number): Finding | null {
     const failure = this.#hops.get(log)?.samples.at(-1)?.failure ?? null;
+    // `failedAt` is null if the hop is known only from a proxy's label, and not from a failed connection.
     if (failure === null || failure.failedAt === null) return failure?.finding ?? null;
-    // A service has been restarted or replaced since, and a proxy that looks its name up for each request follows it.
+    // A service has been restarted or replaced since the failure. A proxy that looks the name up for each request then
+    // reaches it again, so the finding is dropped.
     if (failure.failedAt < changedAt) return null;
     return toLastSeen(failure.finding, this.#judgedAt() - failure.failedAt, true);
   }
@@ -333,7 +342,10 @@ export class OutcomeWatch {
     this.#collector.unrepaired = lastErrors.filter(isInPlace);
   }
 
-  /** An error that has stopped needs one sample after its last occurrence, and more only while it is a failure. */
+  /**
+   * An error that recurs always needs more samples. One that has stopped needs one after its last occurrence, and more
+   * only while it has not been seen to end, and either came with a failed request or counts as a failure by itself.
+   */
   #needsNoMoreSamples(group: ErrorGroup, series: StatementSeries, failsRequests: boolean): boolean {
     if (!this.#stopped.has(group) || (series.samples.at(-1)?.at ?? 0) <= group.lastAt) return false;
     const input = this.#toOutcomeInput(group, group.origin.client);
@@ -422,7 +434,10 @@ function isAboutWork({ origin, last }: ErrorGroup): boolean {
   return last.statement !== null || last.text.endsWith(' timeout');
 }
 
-/** A write that a replica rejects may then succeed on its leader, so that is where to look. */
+/**
+ * Returns the server whose counters would show a statement's success, if it responds. For a write, that is the leader,
+ * even if a replica has logged the error. For any other statement, it is the server that has logged it.
+ */
 function findServerToAsk(
   { origin, last }: ErrorGroup,
   { access, report, snapshot }: Context,

@@ -9,10 +9,7 @@ import { createObservationStore } from '../platform/observations.ts';
 import { Series } from './observe/work.ts';
 
 type Container = ContainerDetails['container'];
-/**
- * `failure` is the time of the failed request in its log, and `succeededAt` is by our clock. Only earlier releases use
- * `baseline`, and they require it in the stored file.
- */
+/** `succeededAt` is when the repeated request succeeded, by our clock. */
 type Recovery = { readonly succeededAt: number | null };
 type SavedSeries = { readonly key: string; readonly history: readonly { readonly at: number }[] };
 

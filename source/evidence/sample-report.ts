@@ -36,10 +36,15 @@ function hasAnyMemberAnswered({ store }: Monitor): boolean {
   return systemNames.some((system) => snapshot[system]?.some(({ reading }) => reading.status === 'ok'));
 }
 
-/** An application's log and variables may also show why its server rejects paws-top. */
-const hasLogToRead = ({ containers, verdict }: Report): boolean =>
-  containers.some(({ role, isNotStarted }) => !isNotStarted && (role === null || role === 'backend')) ||
-  (containers.length > 0 && verdict.reasons.some(mayBeExplainedByLog));
+/** Whether an inspection is worthwhile although no member answers, because a container's log may say why. */
+function hasLogToRead({ containers, verdict }: Report): boolean {
+  // An application is a container that runs no member. Its log and variables may show why a server rejects paws-top.
+  const hasApplication = containers.some(
+    ({ role, isNotStarted }) => !isNotStarted && (role === null || role === 'backend'),
+  );
+  // A member's own log may explain a finding such as "it is stopped". A member without a container has no log to read.
+  return hasApplication || (containers.length > 0 && verdict.reasons.some(mayBeExplainedByLog));
+}
 
 function isUnknownForLackOfAnswers({ store }: Monitor): boolean {
   const view = store.get();
@@ -65,7 +70,13 @@ async function inspectAndRest(monitor: Monitor): Promise<void> {
 const minUsageSampleMs = 40;
 const secondPollTimeoutMs = 900;
 
-/** Resolves with the first report that is ok after a full poll, a test write and an inspection, or with the latest report on timeout. */
+/**
+ * Implements `status --wait`. Resolves with the first report that is ok after a full poll, a test write and an
+ * inspection, or with the latest report on timeout.
+ *
+ * The wait also takes a verdict for ok if its only problems are "last known" ones (`isSettledOk`): an application's
+ * last requests failed, and none has followed. Only a new request can clear such a finding, so waiting would not help.
+ */
 export async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => isSettledOk(monitor.store.get()?.report.verdict);
@@ -113,12 +124,13 @@ export async function waitForOkReport(monitor: Monitor, waitMs: number): Promise
 const isAnyStarting = ({ verdict }: Report): boolean => verdict.reasons.some(isStartNote);
 const isStartNote = ({ code, isAccepted }: Finding): boolean => code === 'containers.starting' && !isAccepted;
 
-/**
- * Sets the levels for the end of a wait. A service that is still starting becomes a problem, so that the script does
- * not go on. Failed requests that have stopped become notes, because only the script's next request can clear them.
- */
+/** Makes the verdict's level say whether the wait has succeeded, which decides the exit code of `status --wait`. */
 function toWaitedReport(report: Report): Report {
+  // A problem other than a "last known" one remains, so the level already says that the wait has failed.
   if (!isSettledOk(report.verdict)) return report;
+
+  // Only notes and "last known" problems are left. The note that a service is still starting becomes a problem, because
+  // the stack is not ready. Every other finding gets the level ok, because the wait ignores it.
   const reasons = report.verdict.reasons.map(
     (reason): Finding => ({ ...reason, level: isStartNote(reason) ? 'degraded' : 'ok' }),
   );
@@ -129,7 +141,10 @@ const retryMs = 1_000;
 /** Long enough for an application to start, and to repeat an error. */
 const clientStartMs = 20_000;
 
-/** Whether a client has a wrong setting, and has not had the time to show whether it uses it. */
+/**
+ * Whether a client has just started, and has a "doubtful" link: a setting that cannot work, but that no error shows to
+ * be in use. Such an error may still come, so the wait goes on.
+ */
 function hasNewDoubtfulClient(monitor: Monitor): boolean {
   const doubts = latestReport(monitor).verdict.reasons.filter(({ code }) => code === 'containers.link-doubtful');
   const containers = monitor.store.get()?.snapshot.containers ?? [];

@@ -143,14 +143,13 @@ export class ClientWatch {
     this.#collector.stop();
   }
 
-  /**
-   * Whether a single inspection should read the logs again. A log does not show that a cause has just been removed, so
-   * a failure from before `startedAt` gets some time to occur once more.
-   */
+  /** Whether a single inspection, which began at `startedAt`, should read the logs again. */
   #isWorthWaiting(startedAt: number): boolean {
     const elapsedMs = (this.#readAt ?? startedAt) - startedAt;
     if (this.#polled === null || elapsedMs >= waitMs.outcome) return false;
     if (this.#outcomes.isOpen()) return true;
+    // No outcome is open. The rest is a shorter wait, made only while the members are healthy. A log does not show that
+    // a cause has just been removed, so an earlier failure gets some time to occur once more.
     if (elapsedMs >= waitMs.recurrence || this.#listMemberProblems().length > 0) return false;
 
     const isRunning = ({ log }: ErrorRow) =>
@@ -175,6 +174,7 @@ export class ClientWatch {
     return this.#observing;
   }
 
+  /** Lists the problems on the servers' side, from polling and the last inspection. A failed proxy counts as one. */
   #listMemberProblems(): readonly Finding[] {
     if (this.#polled === null) return [];
     const { report, snapshot } = this.#polled;
@@ -184,6 +184,7 @@ export class ClientWatch {
     );
   }
 
+  /** Returns whether a leader has changed or a member's problem has ended, and then tells the collector. */
   #detectRecovery({ report }: StackState): boolean {
     const previous = this.#conditions;
     const leaders = systemNames.flatMap((system) => listClusterLeaders(report, system));
@@ -193,6 +194,7 @@ export class ClientWatch {
     return hasRecovered;
   }
 
+  /** Recomputes `#combined`. A bug in the judgement becomes a finding, and does not end the watch. */
   #combine(): void {
     this.#combined = this.#inspected;
     if (this.#polled === null || this.#inspected === null) return;

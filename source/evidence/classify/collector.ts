@@ -215,7 +215,7 @@ export class ErrorCollector {
       if (wanted.some(({ id, name }) => id === log.details.container.id && name === log.name)) continue;
       log.source.stop();
       this.#logs.delete(container);
-      // Its successor may have another configuration.
+      // The container's errors are forgotten, because its replacement may have another configuration.
       this.#list.retain(({ origin }) => origin.container !== container);
     }
 
@@ -233,6 +233,7 @@ export class ErrorCollector {
     }
   }
 
+  /** `peerLostAt` is when the last of the stopped containers with a known role has exited. */
   #createSourceOptions(platform: Platform, details: ContainerDetails) {
     const stopped = (this.#snapshot?.containers ?? []).filter(({ role, state }) => role && state !== 'running');
     const peerLostAt = Math.max(0, ...stopped.map(({ finishedAt }) => finishedAt ?? 0)) || undefined;
@@ -296,8 +297,11 @@ export class ErrorCollector {
     return this.#list.retain(isKept);
   }
 
-  /** Returns the time before which an error may be due to a server that was starting, failing or being replaced. */
-  #findSettledAt({ origin, last }: ErrorGroup): number {
+  /**
+   * Returns the time before which an error may be due to a server that was starting, failing or being replaced. A
+   * recovery does not count for an error of the set-up, which no failure of a server explains.
+   */
+  #findServersUpAt({ origin, last }: ErrorGroup): number {
     return Math.max(isSetupError(last.kind) ? 0 : this.recoveredAt, this.#findReadyAt(last.protocol, origin.skewMs));
   }
 
@@ -315,7 +319,7 @@ export class ErrorCollector {
     if ((log !== undefined && log.details.container.state !== 'running') || this.#awaitsMigration(group)) return false;
     // A client that the user has restarted begins anew, unlike one that the engine keeps restarting.
     const startedAt = log?.details.container.restarts === 0 ? log.startedAt : 0;
-    return isRecurring(group, Math.max(startedAt, group.repairedAt ?? 0, this.#findSettledAt(group)), this.#now());
+    return isRecurring(group, Math.max(startedAt, group.repairedAt ?? 0, this.#findServersUpAt(group)), this.#now());
   }
 
   /** Whether a client's log ends with this error or, if it is an access log, its last failed request had the error. */
@@ -340,7 +344,7 @@ export class ErrorCollector {
 
     const clients = this.listClientLogs().filter(({ name }) => name === (origin.client ?? name));
     const endTimes = clients.flatMap(({ changedAt, requests }) => [changedAt, requests.servedAt]);
-    const endedAt = Math.max(this.#findSettledAt(group), ...endTimes);
+    const endedAt = Math.max(this.#findServersUpAt(group), ...endTimes);
     const failures = seconds.filter(({ at }) => at > endedAt).reduce((sum, { count }) => sum + count, 0);
     return failures >= minFailures;
   }
@@ -367,7 +371,7 @@ export class ErrorCollector {
   #keepsClientDown(group: ErrorGroup): boolean {
     if (!this.#hasMadeClientExit(group)) return false;
     const isRunning = this.#logs.get(group.origin.container)?.details.container.state === 'running';
-    return (isSetupError(group.last.kind) && !isRunning) || group.lastAt > this.#findSettledAt(group);
+    return (isSetupError(group.last.kind) && !isRunning) || group.lastAt > this.#findServersUpAt(group);
   }
 }
 

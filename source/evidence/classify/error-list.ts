@@ -152,7 +152,7 @@ export function toErrorRows(
       continue;
     }
 
-    // If the server goes on logging it, another client has the error too.
+    // The server's group gets no row of its own, unless it went on after the client's: then another client has it too.
     if (atServer.lastAt - group.lastAt < minSpanMs) unmatched.delete(atServer);
     const { side, member } = atServer.origin;
     const { severity, sqlState = row.sqlState } = atServer.last;

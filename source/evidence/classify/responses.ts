@@ -165,7 +165,9 @@ export class Responses {
     if (this.seconds.length > keptSeconds) this.seconds.shift();
   }
 
-  /** A client that gives up may be one that polls, so that is no failure of its route. */
+  /**
+   * Records a request's result for its route. One whose client gave up is left out, because that may be a long poll.
+   */
   #addToRoute(request: FailedRequest & { readonly status: number }): void {
     const hasFailed = request.status >= 500;
     if (request.status === gaveUpStatus || (!hasFailed && this.routes.isEmpty)) return;

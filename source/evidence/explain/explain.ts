@@ -98,7 +98,7 @@ async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> 
     findDifferences(scope, mentions, input),
     listChanges(scope, input),
   ]);
-  // A stopped member has given up its address.
+  // An address that no container has suggests a change only if all members run, because a stopped one has none either.
   const areAllRunning = [...scope.subjects, ...scope.peers, ...scope.dependencies].every(isRunning);
   const vacancies = areAllRunning ? listVacantAddresses(mentions, input.containers) : [];
 

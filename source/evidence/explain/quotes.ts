@@ -78,7 +78,8 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
 /** Whether a message may be presented as the cause of the finding. */
 function mayExplain(message: RankedMessage, { finding, lostAt }: Scope): boolean {
   if (!mayBeExplainedByLog(finding)) return false;
-  // No other finding says that a replica cannot reach its leader, or a cluster its coordinator.
+  // A message that another server does not answer (`absence`) is a cause only where no other finding would say so: for
+  // a replica that does not follow its leader (`detached`), and for a root cause that is about a whole cluster.
   if (message.wording === 'absence')
     return message.mayBeCause && (kindOf(finding) === 'detached' || (finding.cause ?? finding.member) === undefined);
 

@@ -67,7 +67,9 @@ export const isElectionPending = ({ code }: Finding): boolean =>
 export const mayBeExplainedByLog = (finding: Finding): boolean =>
   isElectionPending(finding) || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
 
-/** A member that is cut off from its network counts as stopped: its errors follow from that. */
+/**
+ * A member that is cut off from its network has an `absent` reading. It counts as stopped: its errors follow from that.
+ */
 export const isRunning = ({ details, member }: Source): boolean =>
   details === null || (details.container.state === 'running' && member?.reading.status !== 'absent');
 

@@ -1,6 +1,9 @@
 /**
  * Answers whether each client can work. It draws on the client's links, on its database errors with their outcomes, and
  * on its symptoms, which are the findings that need no database error, such as failing requests.
+ *
+ * A "routine" error is one that healthy applications meet too, such as a violated constraint, so only its outcome can
+ * make it a problem. An error is "ongoing" while it keeps recurring.
  */
 
 import { sanitizeLine } from '../../base/format.ts';
@@ -33,7 +36,7 @@ import { looksTyped } from './outcome.ts';
 
 type Container = StackState['snapshot']['containers'][number];
 
-/** Each follows the client's name. */
+/** What a finding says about each kind of error. The text follows the client's name. */
 const descriptions: Readonly<Partial<Record<ErrorKind, string>>> = {
   name: "cannot resolve its server's name",
   tls: 'cannot agree on TLS with its server',
@@ -128,7 +131,10 @@ function judgeErrors(errors: readonly ErrorRow[], context: ClientContext, sympto
   return { findings, exits };
 }
 
-/** Once they have stopped, a client's failed requests are its finding, and their error only adds the fix. */
+/**
+ * Whether an error has stopped, and its client has a finding about failing requests. The error then gets no finding of
+ * its own, and `withLastCause` adds its fix to that one.
+ */
 const isLeftToRequests = ({ isOngoing }: ErrorRow, client: string, symptoms: readonly Finding[]): boolean =>
   !isOngoing && symptoms.some(({ code, member }) => code === 'containers.requests-failing' && member === client);
 
@@ -167,7 +173,10 @@ function findClient(error: ErrorRow, { evidence }: ClientContext): string | null
   return findOnly(links.map(({ client }) => client));
 }
 
-/** Monitors try catalogs that they may not read, and extensions that are not installed. */
+/**
+ * Whether an error names a statistics view or function, such as pg_stat_statements. It is then taken for that of a
+ * monitoring tool, which routinely tries views that it may not read, and extensions that are not installed.
+ */
 const isFromMonitor = ({ statement, text }: ErrorRow): boolean =>
   /\bpg_(?:stat|ls_|current_wal)\w+/.test(statement ?? text);
 
@@ -178,6 +187,7 @@ function isClientFailing(error: ErrorRow, container: Container | undefined, cont
   if (outcome?.result === 'failing' && member !== null) return true;
   if (log === null) return false;
 
+  // In a crash loop, an error from before the last start has ended a run, so even a routine one may count.
   const hasEndedRun =
     container !== undefined && isCrashLooping(container, context.snapshot.at) && log.at < (container.startedAt ?? 0);
   if (!isFailure(error) && !hasEndedRun) return false;
@@ -221,7 +231,8 @@ function toFinding(subject: string, error: ErrorRow, context: ClientContext): Fi
     ...(isMeasured ? [outcome.text] : []),
     ...describeStrandedClients(stranded),
   ];
-  // No trouble of a server explains a wrong set-up, or a statement that the server has judged.
+  // `dependsOn` lets a server's problem become this finding's cause. It is left out if the client itself is at fault:
+  // its set-up is wrong, or the server has rejected its statement.
   const isOwnFault = isSetupError(kind) ? !isConnectionError(kind) : kind === 'constraint' || kind === 'statement';
   return {
     ...finding,
@@ -247,7 +258,10 @@ function toNote(error: ErrorRow, context: ClientContext): Finding {
   return { ...note, evidence: [quoteError(error, context)] };
 }
 
-/** Whether a client's fault has stopped without any sign that its work succeeds. */
+/**
+ * Whether an error has stopped without any sign that the work now succeeds. Either it still counts as a failure and its
+ * cause is known, or it is a client's last result and is not routine. A connected link ends a connection error.
+ */
 function isLastFault(error: ErrorRow, context: ClientContext): boolean {
   const { isLastResult, isUnresolved, kind, outcome } = error;
   if (isUnresolved && isFailure(error) && outcome?.cause !== undefined) return true;
@@ -282,7 +296,10 @@ function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding
   return [...notes.values()].slice(0, maxNotes);
 }
 
-/** Whether the failing requests are just invalid ones. An application that logs only those seems to fail them all. */
+/**
+ * Whether a symptom about failing requests is due only to invalid input, as the outcome of the client's error shows. An
+ * application that logs no successful requests would otherwise seem to fail them all.
+ */
 const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]): boolean =>
   code === 'containers.requests-failing' &&
   errors.some(({ outcome }) => outcome?.isInvalidInput && outcome.client === member);

@@ -28,7 +28,7 @@ type Streak = {
   readonly hasSucceeded: boolean;
 };
 
-/** The totals have no times. Only this many failures are worth a wait, to see whether they go on. */
+/** Redis's totals do not say when a command failed. From this many failures on, `status` waits to see if they go on. */
 export const minCommandFailures = 5;
 /** With fewer failures for each success, the command mostly works, and `status` does not wait for it. */
 const minFailuresPerSuccess = 0.2;
@@ -44,7 +44,10 @@ const redirections = ['MOVED', 'ASK'];
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 
-/** Whether a command that had failed, perhaps with a client's `error`, has succeeded after this time. */
+/**
+ * Whether any command has succeeded after `failedAt`, and has not failed since. `error` is what a client logged at that
+ * time, and only decides whether the success of a script (EVALSHA) counts.
+ */
 export function hasCommandRecovered(
   samples: Samples,
   error: Pick<ErrorRow, 'kind' | 'text'>,
@@ -61,7 +64,7 @@ export function hasCommandRecovered(
 /** Names the commands that have never succeeded. Their counts have no times, so the failures may be long over. */
 export function listNeverSucceeded(samples: Samples): readonly string[] {
   const errors = Object.entries(samples.at(-1)?.errors ?? {});
-  // READONLY also tells a client to look for the master.
+  // Only errors that show a real failure count. READONLY does not: like a redirection, it sends a client to the master.
   const counts = errors.filter(([code]) => ![...incidentalErrors, ...redirections, 'READONLY'].includes(code));
   const isExplained = (failed: number): boolean => counts.some(([, count]) => count >= failed);
   return listStreaks(samples, 0)

@@ -23,6 +23,7 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
     if (problem === null || state !== 'failing') continue;
 
     const text = `${client} cannot use ${member ?? address}: ${problem.text}`;
+    // The mistake is in a variable of the Compose file, so the fix also says how to apply the edit.
     const isInDefinition =
       isCompose &&
       !problem.isInProxy &&
@@ -35,11 +36,13 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
       text,
       isInDefinition ? `${problem.fix}\n${recreateText}` : problem.fix,
     );
-    // A driver that misreads a URL quotes a part of the password as the host.
+    // The error is not quoted for a malformed URL, because a driver that misreads it shows a part of the password as
+    // the host.
     reasons.push(error === undefined || problem.step === 'url' ? reason : { ...reason, evidence: [error.text] });
   }
 
-  // Services often share their variables, and then share one note.
+  // A problem of a link that is not failing is only "doubtful", and gets a note. Services often share their variables,
+  // so links with the same problem share one note.
   const failures = judged.filter(({ link }) => link.state === 'failing').map(({ link }) => link.problem?.text);
   const doubtful = judged
     .map(({ link }) => link)
@@ -56,7 +59,10 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
   return reasons;
 }
 
-/** A shared login is probed with one client's password. If another client works, only the first one's link is at fault. */
+/**
+ * Whether a probe's login was rejected only because one client has a wrong password. A login that several clients share
+ * is probed with the password of one of them. If another client is connected with it, the entry point itself works.
+ */
 export function isOneClientsPassword(row: EntryPointRow, links: readonly Link[]): boolean {
   if (row.result !== 'failed' || classifyError(row.detail ?? '')?.kind !== 'login') return false;
 

@@ -201,6 +201,9 @@ const countFailures = ({ seconds }: ErrorGroup, from: Pick<Sample, 'at'>, to: Sa
   seconds.filter(({ at }) => at > from.at && at <= to.at).reduce((sum, { count }) => sum + count, 0);
 
 /**
+ * Excuses 5xx answers to an error about a parameter's value. Returns null if they are not excused, and so are a
+ * failure.
+ *
  * Many applications pass an invalid parameter on to the server, and answer its error with 500. Miniflux 2.2 and Gitea
  * 1.25 do so for a search term that is not UTF-8. Only proof that most work succeeds keeps that out of the verdict.
  */
@@ -211,12 +214,14 @@ function judgeInvalidInput(
   const last = history.at(-1);
   if (!group.last.isAboutParameter || last?.cause?.isProof) return null;
 
+  // The latest sample since which there were enough failures to rule out chance.
   const first =
     last && history.findLast((from) => hasStalled(last.at - from.at, countFailures(group, from, last), false));
   const from = first ?? history[0];
   const failures = from && last ? countFailures(group, from, last) : 0;
   const measureGrowth = (field: 'scans' | 'changed'): number =>
     (last?.counters?.[field] ?? 0) - (from?.counters?.[field] ?? 0);
+  // "Most" means more than twice the failures: in the client's answers, or in the table's scans or changed rows.
   const servesMost = sumResponses(responses, 'served') > 2 * sumResponses(responses, 'failed');
   if (servesMost || Math.max(measureGrowth('scans'), measureGrowth('changed')) > 2 * Math.max(1, failures))
     return {
@@ -249,6 +254,7 @@ function judgeProvokedError(input: OutcomeInput): Decision | null {
   const first = samples[0];
   const last = samples.at(-1);
   if (!mayHaveNewRows || isServing || !first?.counters || !last?.counters) return handled;
+  // Something was written to the database, or the table was recreated or truncated (`storage`), so work gets done.
   if (first.counters.changedInDatabase !== last.counters.changedInDatabase) return handled;
   if (first.counters.storage !== last.counters.storage) return handled;
 
@@ -272,7 +278,8 @@ function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decisi
   const { sqlState, statement, context, isBeforeExecution } = group.last;
   if (statement === null) return null;
 
-  // An error that points into a statement without strings cannot be about a value.
+  // The server has rejected the statement before running it. Without a string literal in it, or a `context` that names
+  // a parameter or a function, the fault cannot be in a value, and so is in the statement's text.
   const pointsAtText = isBeforeExecution && !context && !statement.includes("'");
   // PostgreSQL also reports a user's invalid search term as a syntax error.
   const hasInvalidState = isInvalidStatementState(sqlState) && !/tsquery/.test(group.last.text);
@@ -304,7 +311,8 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
     .find(({ responses }) => {
       const answers = responses.filter((second) => second[field] > 0);
       const matched = errors.filter((error) => answers.some(({ at }) => Math.abs(at - error.at) <= sameRequestMs));
-      // A client may try three times before it gives up.
+      // 70 % of the errors' seconds must have such an answer. One answer may stand for up to three errors, because a
+      // client may try three times before it gives up.
       return (
         matched.length >= Math.max(minSeconds, 0.7 * errors.length) && 3 * sumResponses(answers, field) >= errorCount
       );
@@ -372,7 +380,9 @@ function hasSuccess(
   if (last.statement === null || /^commit/i.test(last.statement)) return hasCommitted;
   if (hasCommitted && (operation === 'other' || table === null)) return true;
 
-  // A failed query has scanned the table too, a slow one with two parallel workers. The margin is for late counts.
+  // A query has succeeded if the table had more scans than the failures explain. A failed query makes one scan, none if
+  // it was rejected before it ran, and up to three if it timed out, with two parallel workers. The margin is for late
+  // counts.
   const scansOfFailure = last.kind === 'timeout' ? 3 : Number(!last.isBeforeExecution);
   return after.scans - before.scans > scansOfFailure * (1.25 * failures + 2);
 }

@@ -34,13 +34,16 @@ export type Ending = {
 const minFailedShare = 0.4;
 const comparedSeconds = 12;
 
-/** Whether the log would show a success. A program that logs its failed requests as errors may log no others. */
+/**
+ * Whether the log would show a success: it has shown one, or its last failure is an ordinary line of an access log. If
+ * that line has the word "error", the program may log only its failed requests.
+ */
 const logsSuccesses = ({ lastFailure, requests }: ClassifiedLog): boolean =>
   requests.servedAt > 0 || (requests.failures.at(-1)?.status != null && !/\berror\b/i.test(lastFailure?.text ?? ''));
 
 /**
- * Lists the failed requests after `from`. A 503 during the start does not count towards `hasSeveral`. `servesOthers`
- * means that the failures are those of one route, and that other routes have succeeded since.
+ * Lists the failed requests after `from`. `hasSeveral` means that they are enough for a problem, not counting a 503
+ * during the start. `servesOthers` means that they are those of one route, and that other routes have succeeded since.
  */
 function listFailures(log: ClassifiedLog, from: number, ending: Ending) {
   const isCurrent = ({ at, status }: FailedRequest): boolean =>
@@ -49,6 +52,7 @@ function listFailures(log: ClassifiedLog, from: number, ending: Ending) {
   const unresolved = log.requests.unresolved.filter(isCurrent);
   const hasSeveral = unresolved.filter(isAfterStart).length >= minFailures;
   const failures = hasSeveral ? unresolved : log.requests.failures.filter(isCurrent);
+  // `unresolved` is the very same array as `failures`, unless it holds the failures of a single route.
   const servesOthers = hasSeveral && log.requests.unresolved !== log.requests.failures;
   return { failures, hasSeveral, servesOthers };
 }
@@ -71,6 +75,7 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending
 
   const hasChangedSince = lastAt + 1_000 < ending.changedAt;
   const isFailing = isStreak || mixed !== null;
+  // If the catalog still shows the cause, a restart has repaired nothing, and the failures of one route are enough.
   const isProblem = ending.cause === 'in-place' ? isFailing || hasSeveral : isFailing && !hasChangedSince;
   const mayExpire = !hasSeveral || hasChangedSince;
   if (!isProblem && mayExpire && now - lastAt > unknowableMs) return null;
@@ -105,7 +110,7 @@ function describeStreak(
   return `answered ${requests} with 5xx (${label}: ${status})`;
 }
 
-/** A load test of a page that redirects looks the same, so this is only a note. */
+/** Reports a redirect loop. It is only a note, because a load test of a page that redirects looks the same. */
 export function noteRedirectLoop(log: ClassifiedLog, { now }: Period, changedAt: number): Finding | null {
   const loop = log.requests.findRedirectLoop();
   if (loop === undefined || loop.at < changedAt) return null;

@@ -64,7 +64,8 @@ const findLog = ({ system, container }: Member, { logs }: RestartInput): Classif
 function noteCrashes(server: Member, input: RestartInput): Finding | null {
   const log = findLog(server, input);
   const now = input.snapshot.at + (log?.source.skewMs ?? 0);
-  // Patroni itself ends PostgreSQL without a checkpoint when it must demote it at once (patroni/ha.py, demote).
+  // The kind `server` means that PostgreSQL was killed as a whole. That counts only without a manager, because Patroni
+  // itself ends PostgreSQL without a checkpoint when it must demote it at once (patroni/ha.py, demote).
   const counts = ({ kind }: Crash): boolean => kind !== 'server' || server.system === 'postgres';
   const crashes = (log?.crashes ?? []).filter((crash) => counts(crash) && now - crash.recoveredAt < logWindowMs);
   const last = crashes.at(-1);
@@ -104,13 +105,17 @@ function listAbsences(server: Member, input: RestartInput): readonly Absence[] {
   const crashes = (findLog(server, input)?.crashes ?? []).filter(({ kind }) => kind !== 'server');
   const absences = crashes.map(({ at, recoveredAt }) => ({ server, from: at, to: recoveredAt, isCrash: true }));
   const details = input.details.find(({ container }) => container.name === server.container);
-  // Compose creates a new container just before it stops the old one.
+  // A container that has never exited may be a replacement. Compose creates it just before it stops the old one, so its
+  // creation stands for the start of the absence.
   const from = details?.lastExitAt ?? details?.createdAt;
   const to = details?.container.startedAt;
   return from === undefined || to == null ? absences : [...absences, { server, from, to, isCrash: false }];
 }
 
-/** Docker records 255 after a reboot, which restarts the server too. So that code counts only together with an error. */
+/**
+ * Whether a client may have exited because it lost its server: it logged an error about that server, or has a link to
+ * it. The link is not enough with exit code 255, which Docker records after a reboot that has restarted the server too.
+ */
 const mayHaveLostServer = (
   { exitCode }: ContainerDetails['container'],
   { isLinked, endsWithError }: { readonly isLinked: boolean; readonly endsWithError: boolean },

@@ -77,7 +77,8 @@ export function judgeWait(log: ClassifiedLog, running: readonly ClassifiedLog[],
   // A spare instance waits for its twin's lock, and any service may wait for a migration that is at work.
   if ((awaitsLock && hasWorkingTwin) || working.some((other) => isMigrating(other, period.now))) return null;
 
-  // Any other program may be a worker that pauses between its rounds.
+  // The wait is a problem only if the program is evidently meant to start: it waits for a lock that no working client
+  // can hold, waits for a dependency, or publishes a port. Any other may be a worker that pauses between its rounds.
   const shouldStart =
     (awaitsLock && working.length === 0) ||
     dependencyPattern.test(wait.text) ||

@@ -2,6 +2,9 @@
  * Builds the links of one container from its variables, its connections and its errors. A wrong variable may be unused,
  * so a link counts as failing only if an error of the client fits it. Errors rarely say which variable they came from,
  * so most of this file decides which link an error belongs to.
+ *
+ * A "target" is the server that one variable names. A link's `problem` names the first "step" of connecting that fails,
+ * such as resolving the name or logging in.
  */
 
 import { isIP } from 'node:net';
@@ -65,7 +68,10 @@ const toTarget = (client: ContainerDetails, settings: ClientSettings, stack: Lin
 const formatAddress = ({ servers, protocol }: ClientSettings): string =>
   servers.map(({ host, port }) => joinHostPort(host, port ?? defaultPorts[protocol])).join();
 
-/** Variables that say the same count once. A DB_HOST that has nothing to do with a member may be any database's. */
+/**
+ * Returns a target for each distinct database setting in a client's variables. A variable that does not show its
+ * protocol, such as DB_HOST, may be any database's, so it counts only if it leads to a member.
+ */
 export function listTargets(client: ContainerDetails, stack: LinkStack): readonly Target[] {
   const groups = Map.groupBy(readClientSettings(client.env), (settings) =>
     JSON.stringify([
@@ -93,7 +99,8 @@ export async function judgeApplication(
 ): Promise<readonly JudgedLink[]> {
   const { client, connections } = application;
   const label = formatContainerLabel(client.container);
-  // A pool that cannot connect may only say that it is full. One that is full holds connections.
+  // A pool that cannot connect may only log that it is full. One that really is full holds connections, so an error of
+  // the kind `pool` counts below only if the client has none.
   const isConnected = [...connections.values()].some((count) => count > 0);
   const isOwn = (error: ErrorRow): boolean => {
     const source = error.client ?? (error.outcome?.result === 'failing' ? error.outcome.client : undefined);
@@ -146,6 +153,7 @@ export async function judgeApplication(
     const isCleared = error !== undefined && link.problem === null && explained.has(error);
     return isCleared ? { link: { ...link, state: stateOf(link.connections) } } : { link, error };
   });
+  // Add a link for each connected server that no variable's link accounts for.
   for (const [server, count] of connections) {
     const isListed = links.some(
       ({ link }) =>
@@ -220,11 +228,11 @@ function findErrorOfPresentRun(
   if (container.state !== 'running' || server === null || connections.get(server) !== 0) return undefined;
 
   const startedAt = container.startedAt ?? 0;
-  const settledAt = Math.max(startedAt, server.details?.container.startedAt ?? 0) + startUpMs;
+  const startUpEndsAt = Math.max(startedAt, server.details?.container.startedAt ?? 0) + startUpMs;
   // With a wrong route, any error of this run counts. The engine may note the start after the first line, so the run
   // begins at the last exit. Any other error counts only once the client and its server have had time to start.
-  const since = problem === undefined ? settledAt : lastExitAt;
-  // Any other error may be left from an outage of the server.
+  const since = problem === undefined ? startUpEndsAt : lastExitAt;
+  // The error must name an address, or be about the set-up. Any other may be left from an outage of the server.
   const isSpecific = ({ address, kind }: ErrorRow): boolean => address !== null || isSetupError(kind);
   return errors.find((error) => isSpecific(error) && error.log !== null && error.log.at >= since);
 }
@@ -345,7 +353,6 @@ async function judgeTarget(
 ): Promise<JudgedLink> {
   const { client, connections } = application;
   const route = chooseRoute(routes, connections);
-  // A client that reaches the server has got over a rejection, and an error without a port is about another local service.
   const reachesServer = route.server !== null && Boolean(connections.get(route.server));
   // A client that reaches the server has got over its past errors. One about `localhost` without a port is then about
   // another local service.

@@ -27,7 +27,9 @@ type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPoi
 const maxClients = 30;
 /** A client that has not reconnected by then may just be idle. */
 const lostForMs = 60_000;
-/** No check begins later, so that a hung server does not hold up the inspection once for each client. */
+/**
+ * No check of a server begins later than this after its first, so that a hung one does not cost a timeout per client.
+ */
 const maxChecksMs = 2_500;
 const outOfTime: LinkCheck = { problem: null, detail: 'there was no time to check it' };
 

@@ -87,7 +87,8 @@ export function isServerOut(
   server: Pick<Server, 'system' | 'name'>,
   { snapshot, report, hasKnownProblem }: Pick<LinkContext, 'snapshot' | 'report' | 'hasKnownProblem'>,
 ): boolean {
-  // `network-lost` does not tell, because it is also reported for a member that its clients still find.
+  // A member that has lost its network or address is "cut off", unless its clients still find it. The finding
+  // `network-lost` is reported in both cases, so it cannot be used here.
   const cutOff = listCutOffMembers(discountCutOffMembers(snapshot), server.system);
   if (cutOff.some(({ name }) => name === server.name)) return true;
 

@@ -98,7 +98,11 @@ function stopIfNotRunning(_attempt: Attempt, server: Server): LinkCheck | null {
   return isRunning(server) ? null : { problem: null, detail: `${server.name} is not running` };
 }
 
-/** Reading the listeners of a remote container takes an exec, so it needs a suspicion. */
+/**
+ * Checks the server's listening sockets, but only on suspicion: the port is not a known one, or the client cannot reach
+ * it. A problem of the server is enough only on this machine, because reading a remote container's sockets takes an
+ * exec.
+ */
 async function checkPort(attempt: Attempt, server: Server, stack: LinkStack): Promise<LinkCheck | null> {
   const isLocalServerOut = stack.hasKnownProblem(server.system, server.name) && stack.platform.local;
   const isSuspect = !server.ports.includes(attempt.route.port) || isUnreached(attempt.error) || isLocalServerOut;
