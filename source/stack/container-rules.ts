@@ -95,7 +95,7 @@ export const formatContainerLabel = (
 
 type Remark = ServiceRemark & { readonly container: SnapshotContainer };
 
-/** More than three containers with the same problem and fix share one reason. */
+/** Turns the remarks about containers into findings. More than three with the same text and fix share one finding. */
 function toReasons(remarks: readonly Remark[], snapshot: Snapshot): readonly Finding[] {
   return [...Map.groupBy(remarks, ({ text, fix }) => `${text}\n${fix}`).values()].flatMap((group) => {
     const [first] = group;

@@ -1,6 +1,7 @@
 /**
  * Groups the timeline's events into incidents: the periods in which a component, such as etcd or the engine, was not
- * ok.
+ * ok. An event's "signal" is what it means for an incident (incident-signals.ts). Its `at` is when it happened, and
+ * `seenAt` is when paws-top received it.
  */
 import type { StackComponent, StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
@@ -30,6 +31,7 @@ const maxEventsScanned = 1_000;
  * returns the same array if nothing changed.
  */
 export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
+  // Only the event that the project has stopped has `stoppingSince`.
   if (event.stoppingSince !== undefined) return endWithProject(incidents, event.stoppingSince, event.at);
   if (isEndOfGap(event))
     return incidents.map((incident) => (incident.to === null ? withGap(incident, event.at) : incident));
@@ -206,7 +208,8 @@ function precedingEvents(incidents: Incidents, event: StackEvent, component: Sta
       break;
 
     const signal = toIncidentSignal(earlier);
-    // A start or stop that ended well has no incident, but its events are used up all the same.
+    // The search ends where the component last became ok. After an expected start or stop, no incident has claimed the
+    // earlier events, but they are no symptoms of this one.
     if (signal.component === component && signal.level === 'ok') break;
     if (signal.component !== component || signal.level !== null || isAnnouncedActionOver(earlier, log, event.at))
       continue;

@@ -84,7 +84,7 @@ export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot
   if (!isOrderly && !wasEndedFromOutside(snapshot)) return findings;
 
   const code = 'containers.project-stopped';
-  // A container whose own failure is known would fail again, so that stays a cause.
+  // After an end from outside, a finding with its own evidence stays a root cause: its container would fail again.
   const explainsItself = (finding: Finding): boolean =>
     !isOrderly && finding.cause === undefined && hasEvidence(finding);
   const effects = findings

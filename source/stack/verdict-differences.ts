@@ -1,4 +1,10 @@
-/** Turns changes of verdicts into timeline events, which open and close incidents. */
+/**
+ * Turns changes of verdicts into timeline events, which open and close incidents. A "component" is the engine, a
+ * system, or `containers`, which stands for the containers that run no member.
+ *
+ * Each event states a `fact`: a topic such as `verdict.etcd`, with the new level as its value. The event log drops an
+ * event whose topic already has that value, unless the event is marked `isRepeatable`.
+ */
 import type { ChangeEvent, StackComponent, StackEvent } from '../base/events.ts';
 import { findWorstLevel, type Level } from '../base/levels.ts';
 import type { Report } from '../model/report.ts';
@@ -61,18 +67,22 @@ export function verdictDifferences(previous: Report, next: Report, previousLevel
 }
 
 /**
- * Repeats a system's unchanged verdict when it loses a member. A system that was not ok from the start has had no verdict
- * event, and so has no incident; this event opens one. In any other case, the event log drops it as a duplicate.
+ * Returns an event such as "etcd remains degraded: …" for each newly lost member whose system keeps its level.
+ *
+ * Only a verdict event opens an incident. A system that was already degraded when paws-top started has had no such
+ * event, so without this one the loss would open no incident. If the level has been logged before, the event log drops
+ * this event as a duplicate.
  */
 export function restatedVerdicts(previous: Report, next: Report): readonly ChangeEvent[] {
-  const losses = next.verdict.reasons.filter(
+  const newLosses = next.verdict.reasons.filter(
     ({ system, member, code }) =>
       isLoss(code) &&
       !previous.verdict.reasons.some((old) => old.system === system && old.member === member && isLoss(old.code)),
   );
   const events: ChangeEvent[] = [];
-  for (const { system, member = null, text } of losses) {
+  for (const { system, member = null, text } of newLosses) {
     const level = computeLevels(next)[system];
+    // If the level has changed, `verdictDifferences` returns the event.
     if (level === undefined || level !== computeLevels(previous)[system]) continue;
     const event = componentChange(previous, next, system, level, level);
     events.push({ ...event, subject: member, text: `${system} remains ${level}: ${text}` });
@@ -80,7 +90,13 @@ export function restatedVerdicts(previous: Report, next: Report): readonly Chang
   return events;
 }
 
-/** Repeats a component's verdict to open an incident, after its change was taken for an expected start or stop. */
+/**
+ * Returns an event such as "etcd remains down: …" with the component's current level and its root cause.
+ *
+ * start-and-stop.ts calls this when a start or a stop no longer explains why a component is not ok. The change to that
+ * level was logged as expected, and opened no incident. This event opens one, and `isRepeatable` keeps the event log
+ * from dropping it as a duplicate.
+ */
 export function restateVerdict(report: Report, component: StackComponent): ChangeEvent {
   const level = computeLevels(report)[component] ?? 'unknown';
   const event = componentChange(report, report, component, level, level);
@@ -89,6 +105,7 @@ export function restateVerdict(report: Report, component: StackComponent): Chang
   return { ...event, subject: reason?.member ?? null, text, isRepeatable: true };
 }
 
+/** Whether a finding's code says that a member is down, or has lost its network. */
 const isLoss = (code: string): boolean => /\.(?:member-down|leader-down|network-lost)$/.test(code);
 
 /** Whether the displayed data is stale: the assessment has failed, or the unreachable engine is the only reason given. */
@@ -120,7 +137,9 @@ function sumTolerance(report: Report, component: StackComponent): number {
 const redundancyCodes =
   /\.(member-|network-lost|no-sync-standby|not-streaming|stream-dropped|link-down|replica-lagging)/;
 
-/** Says what ended when a database became ok. */
+/**
+ * Words what has improved when a database becomes ok; null if it had no known problem, and tolerates no more losses.
+ */
 function describeRecovery(previous: Report, next: Report, component: StackComponent): string | null {
   const ended = previous.verdict.reasons.find(({ system, level }) => system === component && level !== 'ok');
   const tolerance = sumTolerance(next, component);
@@ -164,6 +183,7 @@ const componentRemoved = (component: StackComponent): ChangeEvent => ({
   fact: { topic: `verdict.${component}`, value: null },
 });
 
+/** `reported` are the components with an event of their own. Their reason is not repeated in this event's text. */
 function stackChange(previous: Report, next: Report, reported: ReadonlySet<StackComponent>): ChangeEvent {
   const { level, reasons } = next.verdict;
   const [first] = reasons;

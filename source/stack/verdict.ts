@@ -44,7 +44,10 @@ function createUntrustedReason(path: string): Finding {
   return createReason('engine.untrusted-file', 'unknown', null, text, fix);
 }
 
-/** Puts a cause before the problems that it explains, and links them to it. The worst level stays the same. */
+/**
+ * Inserts a cause that an inspection has found before the problems that it explains, and links them to it. The cause
+ * takes the level of the worst of them, so the verdict's level stays the same.
+ */
 function addCause(sorted: readonly Finding[], found: FoundCause): readonly Finding[] {
   const effects = sorted.filter((finding) => isExplainedBy(finding, found));
   const [worst] = effects;

@@ -63,7 +63,7 @@ const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
 /** Puts a finding's first evidence after what is wrong, and before any remark such as the remaining tolerance. */
 export function textWithEvidence(finding: Finding): string {
   const { text, member, evidence = [] } = finding;
-  // Where the line is cut off, a client's error says more than our description of it.
+  // A client's error goes first, because it says more than our description, and the screen may cut the line off.
   const error = findQuotedError(finding);
   if (error !== undefined && !finding.isAccepted) return `${member}: ${error}; ${text}`;
 

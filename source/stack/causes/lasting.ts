@@ -21,6 +21,9 @@ const lastingCodes: readonly string[] = `
 /** A container that its restart policy will start again is `restarting`, and one that Compose has yet to start is `created`. */
 const abandonedStates: readonly ContainerState[] = ['exited', 'paused', 'dead', 'missing'];
 
+/**
+ * Whether a finding is about a container that is stopped or disconnected, and that nothing will bring back by itself.
+ */
 function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
   // Docker never connects a container to a network again by itself.
   if (kindOf(finding) === 'disconnected') return true;
@@ -44,12 +47,15 @@ export function listLastingCauses(
   snapshot: Snapshot,
   supervision: Supervision = 'none',
 ): readonly Finding[] {
-  // The answer of a member that is still starting may change what its cluster's state means.
-  const unsettled = problems.filter(({ code }) => ['member-starting', 'member-not-polled'].includes(conditionOf(code)));
-  const isSettled = ({ system }: Finding): boolean => !unsettled.some((other) => other.system === system);
+  // A lasting code counts only once every member of its system has answered, because the answer of one that is still
+  // starting may change what the cluster's state means.
+  const unanswered = problems.filter(({ code }) =>
+    ['member-starting', 'member-not-polled'].includes(conditionOf(code)),
+  );
+  const haveAllAnswered = ({ system }: Finding): boolean => !unanswered.some((other) => other.system === system);
   const isLasting = (finding: Finding): boolean =>
     (supervision === 'none' && isLeftDown(finding, snapshot)) ||
-    ((finding.isLasting === true || lastingCodes.includes(finding.code)) && isSettled(finding));
+    ((finding.isLasting === true || lastingCodes.includes(finding.code)) && haveAllAnswered(finding));
 
   return groupByCause(problems)
     .filter(({ roots, consequences }) => [...roots, ...consequences].some(isLasting))

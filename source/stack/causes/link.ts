@@ -50,16 +50,20 @@ const coordinatorIsDown: Explains = (cause, effect) => isDown(cause) && overlap(
 const serverIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.servers);
 const serversHaveNoLeader: Explains = (cause, effect) => hasNoLeader(cause) && overlap(cause.cluster, effect.servers);
 const serverIsOut: Explains = (cause, effect) => isOut(cause) && overlap(cause.cluster, effect.servers);
-/** The loss of a replica or of one of several proxies explains no more than a degraded route. */
+/**
+ * Applies only to an effect that is not down: the loss of a replica, or of one of several proxies, explains no outage.
+ */
 const replicaIsOut: Explains = (cause, effect) => !isDown(effect) && serverIsOut(cause, effect);
-/** Only a proxy or an application has `servers`. */
+/** These two rules recognise a proxy by its `servers`, which only a proxy or an application has. */
 const proxyIsDown: Explains = (cause, effect) => cause.servers.length > 0 && serverIsDown(cause, effect);
 const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serverIsOut(cause, effect);
 
 const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
 
 const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && isSameContainer(cause, effect);
-/** A gateway passes on the failures of the services that it depends on, or that its error names. */
+/**
+ * The effect is a failing or waiting service, such as a gateway, that depends on the cause's service or quotes its URL.
+ */
 const upstreamIsOut: Explains = (cause, effect) => {
   const service = cause.container?.service;
   if (!/requests-failing|client-waiting/.test(effect.finding.code) || service == null) return false;
@@ -100,14 +104,20 @@ const isAwaited: Explains = ({ container }, { awaitedServices }) =>
   container !== undefined && container.waitsFor === undefined && awaitedServices.has(container.service);
 const awaitedHasFailed: Explains = (cause, effect) =>
   cause.container !== undefined && hasFailed(cause.container) && isAwaited(cause, effect);
-/** Compose starts no container that depends on one that has failed. Without the files, any failure may be that one. */
+/**
+ * The effect's container was never started, and what it waits for is unknown, as without the Compose files. Compose
+ * starts no container whose dependency has failed, so any failed container is taken for the cause.
+ */
 const dependencyHasFailed: Explains = ({ container }, effect) =>
   effect.container?.state === 'created' &&
   effect.awaitedServices.size === 0 &&
   container !== undefined &&
   (container.health === 'unhealthy' || container.state === 'restarting' || Boolean(container.exitCode));
 
-/** In maintenance mode, Patroni leaves the finding's `members` stopped, and elects no leader. */
+/**
+ * The cause is Patroni's maintenance mode, in which it leaves the cause's `members` stopped, and elects no leader. That
+ * explains a finding about one of those members, a shortage of members, and the lack of a leader.
+ */
 const isLeftByMaintenance: Explains = (cause, effect) => {
   const { code, members = [] } = cause.finding;
   if (code !== 'patroni.maintenance') return false;
