@@ -126,7 +126,9 @@ function delayAbort(signal: AbortSignal | undefined): AbortSignal {
   return delayed.signal;
 }
 
-/** A condition of `depends_on` says nothing about ports. The wait after the change judges those. */
+/**
+ * Lets the wait for a `depends_on` condition ignore a service's closed ports. The wait after the change judges those.
+ */
 const acceptClosedPorts = async (): Promise<boolean> => true;
 
 const findAwaited = ({ awaits }: ComposeCall, containers: readonly ContainerDetails[]): readonly AwaitedContainer[] =>

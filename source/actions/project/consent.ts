@@ -1,8 +1,10 @@
-/** Which starts need no consent. Pure. */
+/** Decides which starts may run without asking the user. Pure. */
 import type { PreparedChange } from './prepare.ts';
 import type { PlannedChange } from './types.ts';
 
-/** Leaves out the changes to jobs whose answer is `always`, because the user has already agreed to every run of those. */
+/**
+ * Leaves out the changes to the jobs that the user has chosen to run at every start (`always`), and so has agreed to.
+ */
 export function withoutRoutineJobs(
   { facts }: Pick<PreparedChange, 'facts'>,
   changes: readonly PlannedChange[],

@@ -30,6 +30,7 @@ export function planDepartures(
   const { project, services, orphans } = launch;
   const staying = selectStaying(launch, request);
   const mayClash = request.removes !== undefined && !traitsOf(project).hasOneProfile;
+  // A holder is a service that has a port or a container name which a starting service needs.
   const holders = mayClash ? findHolders(launch, start) : [];
   const existing = [...services.flatMap(({ containers }) => containers), ...orphans];
   const departures = listDepartures(project, staying, existing).map((departure) => ({
@@ -50,7 +51,10 @@ export function planDepartures(
   };
 }
 
-/** Returns the names of the services that are not removed. `ProjectRequest.removes` describes the rules. */
+/**
+ * Returns the names of the services that are not removed. Of those outside the active `profiles`, `removes` takes none,
+ * all, or those of the profiles that it names. Its `includesServers` adds the others, except jobs.
+ */
 function selectStaying(
   launch: ProjectLaunch,
   { removes, profiles = launch.profiles }: ProjectRequest,

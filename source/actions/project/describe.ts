@@ -133,7 +133,10 @@ function describeWarnings(draft: Draft): readonly string[] {
   return sentences;
 }
 
-/** Words the question about one of a plan's unclear variables. */
+/**
+ * Words the question about an "unclear" variable: one whose value in a container may come from a shell or predate an
+ * edit.
+ */
 export function describeUnclearValue({ services }: ProjectFacts, variable: string): string {
   const users = formatNames(services.filter(({ unclearVariables }) => unclearVariables.includes(variable)));
   return sanitizeLine(
@@ -301,7 +304,9 @@ function describeLosses({ request, selection, created }: Draft): readonly string
   return sentences;
 }
 
-/** Names each exception of `select.ts` that applies, except those for jobs. */
+/**
+ * Says where the plan differs from `docker compose up`: the values, scales, profiles and dependencies that it keeps.
+ */
 function describeExceptions({ facts, request, selection, created, explained }: Draft): readonly string[] {
   const sentences: string[] = [];
   const keptVariables = explained.flatMap((service) => service.keptVariables);

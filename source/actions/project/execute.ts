@@ -52,7 +52,9 @@ export type Execution = {
     readonly isChosen: boolean;
     around(index: number, apply: () => Promise<void>): Promise<unknown>;
   };
-  /** Removes the departures that are in the way. `executeSwitch` supplies it. */
+  /**
+   * Removes the containers of switched-off profiles whose port or name the start needs. `executeSwitch` supplies it.
+   */
   makeWay?(change: PreparedChange): Promise<void>;
   /** Replaces `waitForChange`, for a caller that promises more or waits later. */
   wait?(applied: AppliedChange): Promise<void>;

@@ -134,7 +134,8 @@ function explainDifferences(
   const hiddenVariables = service.hiddenVariables.filter((name) => usedVariables.includes(name));
   // The kind `settings` means that Compose's hash of the service differs, but the comparison cannot say in what.
   const hasUnnamedDifference = differences.some(({ kind }) => kind === 'settings');
-  // Such a difference may be due to this shell's variables. With `volumes_from`, it proves nothing, because the hash then
+  // Such a difference counts only if something explains it: a reset of the values, newer files, or the request to take
+  // this shell's values (`followsThisShell`). The last does not apply with `volumes_from`, because the hash then
   // includes container ids that `docker compose config` cannot be given.
   const followsThisShell =
     request.values === 'update' && hiddenVariables.length === 0 && resolved.volumes_from === undefined;
@@ -142,7 +143,7 @@ function explainDifferences(
     hasUnnamedDifference && request.values !== 'reset' && !followsThisShell && !service.hasNewerFiles;
 
   const goneWithContainer = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
-  // While the hash is unchanged, so are the values that do not show in the container.
+  // A hidden value can be lost only if the definition differs. While Compose's hash is unchanged, so are those values.
   const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
   const isRebuilt = request.builds === true && containers.length > 0;
   const buildArguments = isRebuilt ? service.hiddenVariables.filter((name) => buildVariables.includes(name)) : [];
@@ -163,7 +164,11 @@ function explainDifferences(
   };
 }
 
-/** Lists the variables that a new container would lack. `ServiceFacts` explains the three kinds. */
+/**
+ * Lists the variables that a new container would lack. It is not given a *withheld* one, whose value in other
+ * containers may come from a shell or from before an edit ("unclear"). It cannot be created without a *missing* one.
+ * Compose gives a *blank* one an empty value.
+ */
 function findUnsetVariables(
   service: ResolvedLaunchService,
   { unclear }: Context,

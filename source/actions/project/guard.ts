@@ -42,7 +42,10 @@ export const toRemoval = (platform: Platform, project: string, departures: reado
 
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
-/** Describes a plan as one change for the guard, because all its containers may go down at once. */
+/**
+ * Describes a plan as one change for the guard, because all its containers may go down at once. The result lists the
+ * containers that go down, and the risks that are known already: `dangers` refuse the plan, and `doubts` only warn.
+ */
 export async function describeToGuard({
   plan,
   services,
@@ -62,6 +65,7 @@ export async function describeToGuard({
     const { container, kind, service: name } = change;
     const service = services.find(({ declared }) => declared.name === name);
     const nextOptions = { ...request, awaitsBuild: builtImages.includes(service?.imageName ?? '') };
+    // `reads.platform` records a failed read of the engine, which becomes a danger below.
     const reads = checkReads(engine.platform);
     if (service) {
       const answer = await checkPlannedStart(reads.platform, service, change, nextOptions);
@@ -92,7 +96,10 @@ async function askGuard(
   describe: (containers: readonly ContainerDetails[]) => StackChange,
   openDependencies: ActionDependenciesOpener,
 ): Promise<GuardAnswer> {
-  const all = await platform.list(omitsUninspected ? [] : project);
+  // `list` returns the containers of all projects. Its argument only says which of them it must be able to inspect: it
+  // throws if it cannot inspect one of those, and leaves out any other that it cannot inspect.
+  const mustBeInspected = omitsUninspected ? [] : project;
+  const all = await platform.list(mustBeInspected);
   const containers = all.filter(({ container }) => container.project === project);
   const change = describe(containers);
   const changed = containers.filter(({ container }) =>
@@ -106,7 +113,8 @@ async function askGuard(
   // An invalid project file must not keep a stack from being changed; the containers' own settings then decide.
   const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
   const storage = await readStackStorage(platform, containers, access);
-  const isAnyLost = change.containers.some((planned) =>
+  // Data is at risk if it would go with its container, or if the next container would not load it or not find it.
+  const mayLoseData = change.containers.some((planned) =>
     Object.values(storage[planned.container]?.data ?? {}).some(
       (data) =>
         !data.isEmpty &&
@@ -115,11 +123,15 @@ async function askGuard(
           findDetachedData(planned, data) !== null),
     ),
   );
-  const state = isAnyLost ? await pollProject(project, openDependencies).catch(fallbackOnStackError(null)) : null;
+  const state = mayLoseData ? await pollProject(project, openDependencies).catch(fallbackOnStackError(null)) : null;
   return guardChanges([change], state, storage);
 }
 
-/** Whether a changed container runs a member. A discovery would make a rebuild wait for Compose and for logins. */
+/**
+ * Whether one of the `changed` containers runs a member, judging by its details, its processes and the project file.
+ * `runStackDiscovery` could tell that too, but it runs Compose and looks for logins, which would slow down every
+ * rebuild of an application.
+ */
 async function includesMember(
   platform: Platform,
   all: readonly ContainerDetails[],

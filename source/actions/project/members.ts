@@ -73,7 +73,10 @@ export const listStartedMembers = (change: PreparedChange): readonly MemberServi
     change.plan.changes.some(({ service, outcome }) => service === member.service && outcome === 'runs'),
   );
 
-/** Whether a member starts or makes way while a system has several members, before or after the change. */
+/**
+ * Whether a member starts, or is removed to free its port or name (`makesWay`), while a system has several members
+ * before or after the change.
+ */
 export function switchesClusterMembers(change: PreparedChange): boolean {
   const { departures, staying } = change.plan;
   const members = listMemberServices(change);
@@ -140,7 +143,9 @@ export async function waitForMembers(
   });
 }
 
-/** A container in which no member was found is not waited for. */
+/**
+ * Whether all of a service's containers exist, and each running member in them has answered a poll. There may be none.
+ */
 function hasAnswered({ service, system }: MemberService, { snapshot }: StackState): boolean {
   const rows = snapshot.containers.filter((row) => row.service === service);
   if (rows.length === 0 || rows.some(({ state }) => state === 'missing' || state === 'created')) return false;

@@ -59,7 +59,10 @@ export async function planProjectChange(
 const findServices = ({ services }: ProjectFacts, changes: readonly PlannedChange[]): readonly ServiceFacts[] =>
   services.filter(({ name }) => changes.some(({ service }) => service === name));
 
-/** A new container gets its networks from Compose. */
+/**
+ * Lists the lost networks of the containers that the plan keeps and runs. A new container gets its networks from
+ * Compose.
+ */
 function listPlannedReconnections(facts: ProjectFacts, changes: readonly PlannedChange[]): readonly Reconnection[] {
   const kept = changes.filter((change) => !makesContainer(change) && change.outcome !== 'stopped');
   const all = facts.services.flatMap(({ reconnections = [] }) => reconnections);

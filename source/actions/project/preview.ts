@@ -1,6 +1,7 @@
 /**
  * Chooses the Compose commands that create a plan's containers. It tries them with `--dry-run`, the simplest first, and
- * takes those that change no service which `select.ts` leaves out.
+ * takes those that change no service which `select.ts` leaves out. A *call* is one Compose command. The *plain* call is
+ * a single `up` in which Compose decides what to replace, and *explicit* calls name each service.
  */
 import { formatList } from '../../base/format.ts';
 import { type ComposeSteps, parseComposeSteps } from '../../platform/compose/project/dry-run.ts';
@@ -110,7 +111,10 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
   return mayBeReplaced || service.containers.length !== selection.scaleOf(service);
 }
 
-/** If the `up` that fetches images would touch anything else, such as a changed network, `pull` and `build` stand in. */
+/**
+ * Returns the calls to run for one call that fetches images. That call is an `up` that should change nothing else. If
+ * it might, as with a changed network or a paused container, Compose's `pull` and `build` replace it.
+ */
 export async function checkImageCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<readonly ComposeCall[]> {
   if (call.step !== 'pull') return [call];
   const { steps, blocker } = await previewCall(draft, call, dryRun);

@@ -26,13 +26,13 @@ export async function waitForQuorum(
 ): Promise<void> {
   await dependencies.refresh();
   let problem: string | null = null;
-  function isSettled(state: StackState): boolean {
+  function hasNoQuorumProblem(state: StackState): boolean {
     // A poll without answers leaves the earlier evidence standing.
     if (!isOutOfReach(system, state)) problem = findQuorumProblem(system, state);
     return problem === null;
   }
   const options = { timeoutMs: quorumTimeoutMs, what: `${system} has a quorum`, signal };
-  const state = await dependencies.waitUntil(isSettled, options).catch((error: unknown) => {
+  const state = await dependencies.waitUntil(hasNoQuorumProblem, options).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'timeout' || problem === null) throw error;
     throw new StackError(error.code, `${error.message}: ${problem}; \`paws-top status\` shows the cause`);
   });

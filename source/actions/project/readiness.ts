@@ -67,7 +67,8 @@ function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
     return failingMs >= (hasKnownCause(service) ? closedPortMs.withKnownCause : closedPortMs.afterError);
   if (container.state === 'restarting') return container.restarts >= maxRestarts || failingMs > recoveryMs;
   if (container.state !== 'running' || container.health === 'unhealthy') return true;
-  // The present run of a crash loop may be the one that lasts, so a slow loop is given up just after a crash.
+  // What is left is a crash loop whose container runs at the moment. This run may be the one that lasts, so the wait
+  // gives up only while the uptime is short, which means that it has just crashed again.
   return failingMs > recoveryMs && (observed?.uptimeMs ?? 0) < settleMs.afterCrash;
 }
 

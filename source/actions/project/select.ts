@@ -11,7 +11,8 @@
  * | a value from an earlier shell                | stays                          | the environment        |
  * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
  *
- * The user's answer about a job overrides the table: `always` runs it, and `manual` leaves it out even if it has changed.
+ * The user may have answered whether a job should run at each start (`jobAnswer`). That overrides the table: `always`
+ * runs it, and `manual` leaves it out even if it has changed.
  * `recovery/` adds the order of members, lost networks and held faults.
  */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
@@ -66,13 +67,14 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const isRepeated = (service: ServiceFacts): boolean =>
     (request.repeatsJobs === true && targets.includes(service)) || (runsAlways(service) && isComposeTarget(service));
   const isDeclined = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'manual' && request.runsJobs !== true;
-  // A job that failed is tried again if it is part of the project's start.
+  // A job is *done* if it need not run for its own sake. One whose profile is on must have succeeded for that, so a
+  // failed one is tried again. One whose profile is off only needs to have ended.
   const isDone = (service: ServiceFacts): boolean =>
     !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
 
   const wanted = targets.filter((service) => !isDone(service));
   const dependencies = dependenciesOf(wanted);
-  // A job that is done is not run again, unless it has failed and a wanted service waits for it.
+  // A job that is done is *kept* as it is, unless it has failed and a wanted service waits for it.
   const isKept = (service: ServiceFacts): boolean =>
     isDone(service) && (hasFinished(service) || !dependencies.includes(service));
   const scope = [...new Set([...targets, ...dependencies.filter((service) => service.isJob || !isUp(service))])];
@@ -83,7 +85,8 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const replaced = selectReplaced(facts, request, targets, replaceable);
 
   const awaitedJobs = dependencies.filter(isKept);
-  // A job runs again after a job that it depends on, which may undo its work, as a reset does with a seed's.
+  // A job runs again if a job that it depends on runs, because that may undo its work. For example, a job that resets
+  // the database deletes the rows of the job that seeds it.
   const followsJob = (job: ServiceFacts): boolean =>
     dependenciesOf([job]).some(
       (other) => other.isJob && (replaced.has(other) || !hasFinished(other) || runsAlways(other)),

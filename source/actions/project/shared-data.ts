@@ -79,8 +79,8 @@ async function readRunningSetup(
 ): Promise<DataSetup | null> {
   const setup = await readDataSetup(details, createRestartReader(platform, details));
   const ask = findSystemRules(details)?.askSetup;
-  const isSettled = setup === null || (setup.isCertain && setup.source === null);
-  if (ask === undefined || isSettled || details.container.project !== project) return setup;
+  const isKnownWithoutAsking = setup === null || (setup.isCertain && setup.source === null);
+  if (ask === undefined || isKnownWithoutAsking || details.container.project !== project) return setup;
 
   const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
   const server = access.find(({ member }) => member.container === details.container.name);
@@ -109,7 +109,10 @@ function haveSameData({ place, files }: DataUser, other: DataUser): boolean {
   return files.includes(other.files[0] ?? '') || other.files.includes(files[0] ?? '');
 }
 
-/** A replica saves the same keys as its master. Any replica counts, as it may reach `other` under an alias. */
+/**
+ * Whether one server may be the other's replica, which saves the same keys, so that sharing their data only gets a
+ * warning. Any replica counts, because it may reach its master under an alias.
+ */
 const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.isReplica || other.isReplica);
 
 /** Returns a warning if two servers can reach the same mount, and the files of at least one of them are unknown. */
@@ -125,7 +128,10 @@ function describeDoubt(user: DataUser, other: DataUser): string | null {
   );
 }
 
-/** A renamed service leaves its container behind, whichever database it runs. Returns a clause about that container. */
+/**
+ * Returns a clause if an orphan, which is a container that the files no longer define, has the same data mount. A
+ * renamed service leaves such a container behind. Only the mounts are compared, so this works for any database.
+ */
 function describeOrphanUse({ mounts }: DataUser, orphan: DataUser): string | null {
   for (const path of [...mounts.keys()].filter(
     (target) => isCustomaryDataPath(target) || target === orphan.place?.target,

@@ -82,7 +82,9 @@ type TakeDownSubject = Stack & {
   /** How the project was started; null if its files cannot be used. `setup` is then null too. */
   readonly launch: ProjectLaunch | null;
   readonly setup: ComposeSetup | null;
-  /** Any container or network with the project's label is removed, whether or not Compose would. */
+  /**
+   * Whether all containers and networks with the project's label count as its own, and go even if Compose spares them.
+   */
   readonly ownsLabel: boolean;
 };
 
@@ -172,7 +174,10 @@ const listRemoved = ({ containers, uninspected }: TakeDownSubject): readonly Lis
   ...uninspected,
 ];
 
-/** Returns null if the files cannot be used. A failed request proves no such thing, so it needs `allowDataLoss`. */
+/**
+ * Runs a read of the project's files, and returns null if they cannot be used. A failed request to the engine says
+ * nothing about the files, so it is tried once more, and then thrown unless `allowDataLoss` is set.
+ */
 async function readIfUsable<T>(read: () => Promise<T>, { allowDataLoss }: TakeDownQuery): Promise<T | null> {
   const retry = (error: unknown): Promise<T> => (isFailedRequest(error) ? read() : Promise.reject(error));
   return read()
@@ -372,7 +377,8 @@ async function removeEverything(plan: TakeDownPlan, options: TakeDownOptions): P
   const hasWork = before.containers.length + before.networks.length + plan.volumes.length > 0;
   if (hasWork) await removeProject(plan, before, options);
   const after = hasWork ? await listResources(plan) : before;
-  // The stored passwords go once no volume needs them. A volume of another project with the same name does not.
+  // `forgetStack` deletes the stored passwords, so it must wait until no volume needs them. With `ownsLabel`, a volume
+  // that the plan spares is that of another project with the same name, and does not count.
   const remaining = after.volumes.filter((volume) => !plan.ownsLabel || plan.volumes.includes(volume));
   if (options.volumes && remaining.length === 0) await forgetStack(plan);
   return summariseRemoval(before, after);

@@ -64,7 +64,8 @@ export async function findTakenPorts(
       containers,
       hasLocalPorts: publishesOnThisMachine(platform),
     });
-    // An engine that has just started may be starting this very container.
+    // For an existing container, a port that docker-proxy holds is no conflict: an engine that has just started may be
+    // starting this very container.
     conflicts.push(...found.filter(({ isHeldByDockerProxy }) => isCreated || !isHeldByDockerProxy));
   }
   return conflicts;
