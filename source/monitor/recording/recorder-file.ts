@@ -1,7 +1,7 @@
 import { close, closeSync, fdatasync, fstatSync, openSync, stat, write } from 'node:fs';
 import { promisify } from 'node:util';
 import { ignoreError } from '../../base/debug.ts';
-import { errorCodeOf, StackError } from '../../base/errors.ts';
+import { StackError } from '../../base/errors.ts';
 
 const movedProblem = 'the file was moved or removed';
 
@@ -72,7 +72,8 @@ export function createRecorderFile(
       const { ino } = await statFile(path);
       if (ino !== inode) fail(movedProblem);
     } catch (error) {
-      fail(errorCodeOf(error) === 'ENOENT' ? movedProblem : describeFileError(error), error);
+      const isGone = (error as NodeJS.ErrnoException).code === 'ENOENT';
+      fail(isGone ? movedProblem : describeFileError(error), error);
     }
   }
 
