@@ -97,8 +97,9 @@ export class Expectation {
   }
 
   /**
-   * Whether `request` is unusual only in a further run of `cut`, the statement at which the previous request was cut.
-   * That run is a late retry without the id. As a sample, it would make the statement look like a loop.
+   * Whether `request` seems to include the previous request's late retry. `cut` is the statement at which that one was
+   * cut. If it has no id, as in `UPDATE stock SET sold = 8`, its retry is counted for `request`, which then has one run
+   * too many but the usual rows. As a sample, such a request would make the statement look like a loop.
    */
   holdsRetry(request: TracedRequest, cut: TracedStatement | null): boolean {
     if (cut === null || cut.carriesId || request.rows.unread.length > 0) return false;

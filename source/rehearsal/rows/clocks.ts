@@ -1,6 +1,7 @@
 /**
  * Learns which cells are *clocks*: values that follow the time, such as `updated_at`, and so differ in every request
- * without being damage. A balance may look like a Unix time too, but it moves differently. The code is pure.
+ * without being damage. A balance of 1800000000 looks like a Unix time too, but it moves differently. A *cell* is a
+ * column, or a field of a JSON column. The code is pure.
  */
 import { findTimes, isNumber, listSteps, toSeconds } from '../trace/values.ts';
 import { type Cell, generalizeField, listCells } from './cells.ts';
@@ -9,7 +10,10 @@ import { type StoredChange, toTableId } from './types.ts';
 /** Tells for each cell with a time or a counter, by `toClockId`, whether it follows the clock. */
 export type Clocks = ReadonlyMap<string, boolean>;
 
-/** A new value that looks like a time. `step` is null if the cell had none, and `readAt` is in seconds. */
+/**
+ * A new value that looks like a time. `step` is its distance from the cell's previous value, or null if there was none.
+ * `readAt` is when paws-top read the row, in seconds.
+ */
 type Move = { readonly text: string; readonly step: number | null; readonly readAt: number | null };
 
 /** A value within this distance of its reading is the current time. */
@@ -57,7 +61,8 @@ function listMoves(changes: readonly StoredChange[]): Map<string, Move[]> {
 /** `moves` are those of one value, in the requests that changed it. */
 function followsClock(moves: readonly Move[], requestCount: number): boolean {
   const steps = moves.map(({ step }) => step).filter((step) => step !== null);
-  // A value with the same step in every request is no clock, because a pause precedes the first clean request.
+  // A value that moves equally far in every request, as with `+ interval '1 day'`, is no clock. A clock's first step
+  // would be longer, because a pause precedes the first clean request.
   if (requestCount > 1 && steps.length === requestCount && measureRange(steps) === 0) return false;
   // Only a number can be something other than a time. A formatted date cannot.
   if (!moves.every(({ text }) => isNumber(text))) return true;
@@ -68,7 +73,7 @@ function followsClock(moves: readonly Move[], requestCount: number): boolean {
   const offsets = moves.map(({ text, readAt }) => toSeconds(text) - readAt);
   if (offsets.every((offset) => Math.abs(offset) < presentSeconds)) return true;
 
-  // An expiry advances, and keeps its distance from the present.
+  // An expiry, such as "now plus one hour", is a clock too: it advances, and keeps its distance from the present.
   const seconds = moves.map(({ text }) => toSeconds(text));
   const hasAdvanced = steps.some((step) => step > 0) || measureRange(seconds) > 0;
   const rounding = seconds.every(Number.isInteger) ? 1 : 0;

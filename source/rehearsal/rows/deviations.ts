@@ -1,6 +1,8 @@
 /**
- * Finds the *deviations* of a request: the measures (see measure.ts) whose amounts lie outside the range of clean
- * requests. It describes them without the application's data. judge.ts decides what they mean. The code is pure.
+ * Finds the *deviations* of a request: the amounts in its rows that lie outside the range of clean requests, such as
+ * "stock.sold up by 2" where they had 1. It describes them without the application's data. judge.ts decides what they
+ * mean. A *measure* is one such amount, and a *cell* is a column or a field of a JSON column; measure.ts lists the
+ * quantities. The code is pure.
  */
 import { plural } from '../../base/format.ts';
 import type { WriteDifference } from '../../model/drills/rehearsal.ts';
@@ -20,14 +22,20 @@ export const isStep = ({ quantity }: ExpectedMeasure): boolean =>
 export const countsRows = ({ quantity }: { quantity: Quantity }): boolean =>
   ['added', 'removed', 'updated'].includes(quantity);
 
-/** Whether the cell has the value that it always gets, so that its step depends only on what it was before. */
+/**
+ * Whether the cell has the value that it always gets. Its step then means nothing: `SET credits = 100` moves the number
+ * by however much had been spent.
+ */
 function hasUsualValue({ cell }: Deviation, table: TableProfile, actual: Measures): boolean {
   const usual = [...table.measures].filter(([, measure]) => measure.cell === cell && measure.quantity === 'set');
   const rows = usual.reduce((sum, [id, { min }]) => sum + Math.min(min, actual.get(id)?.amount ?? 0), 0);
   return rows > 0 && rows === actual.get(toMeasureId(cell, 'updated'))?.amount;
 }
 
-/** Whether the cell refers to a new row, as it always does. A rolled-back attempt leaves a gap in such numbers. */
+/**
+ * Whether the cell holds the key of a new row, as it does in clean requests. Its step then means nothing:
+ * `users.last_order` rises by 2 instead of 1 if a rolled-back attempt has used up a number of the sequence.
+ */
 export function isUsualLink({ cell }: Deviation, table: TableProfile | undefined, actual: Measures): boolean {
   const id = toMeasureId(cell, 'linked');
   return actual.has(id) && table?.measures.get(id)?.min === actual.get(id)?.amount;

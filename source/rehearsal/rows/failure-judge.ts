@@ -50,8 +50,9 @@ function compareTraceable(profile: Profile, { id = '', statements, rows }: Obser
 }
 
 /**
- * If each request is stored whole or not at all, every write is stored for the same number of requests. Returns the
- * writes without an id of which that cannot be shown.
+ * Looks for half-stored requests among the writes that carry no id, and so cannot be given to one request. If each
+ * request is stored whole or not at all, 10 stored `INSERT INTO orders` come with 10 stored `UPDATE stock`. Returns the
+ * writes whose count differs, and those whose count varies anyway if a failed request may have stored something.
  */
 function listUnattributed(profile: Profile, requests: readonly FaultRequest[]): WriteDifference[] {
   const stored = Map.groupBy(requests.flatMap(listStoredWrites), ({ key }) => key);

@@ -11,6 +11,10 @@
  *
  * Equal rows prove nothing about a write that leaves none, such as a job, or a value that the row had already. Nor do
  * they where clean requests differ among themselves, or where a table cannot be read. The statements decide there.
+ *
+ * A *run* is one execution of a write, and a *reading* is one query for the rows that have changed. A *cell* is a
+ * column, or a field of a JSON column. A *step* is the amount by which a cell's value moves. A table is *exact* if
+ * clean requests agree on its changes, so that a second effect of a write would show.
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
@@ -128,6 +132,7 @@ class Comparison {
     if ([...this.#change.tables].some(([tableId, measures]) => this.#holdsWork(tableId, measures))) return 'some';
     // What only some requests write, such as a periodic clean-up, is no part of this one's work.
     const required = this.listStored().filter((write) => write.isJudged && write.isRequired);
+    // The rows show no work, so only the writes that rows cannot show, such as a job, may still have stored some.
     const unseen = required.filter((write) => !this.#leavesRows(write));
     const doubts = this.#findings.filter(({ difference }) => difference.weight === 'unknown');
     const mayBeTakenBack = ({ target }: Write): boolean =>
@@ -186,9 +191,11 @@ class Comparison {
   /** No clean request makes this change. It may be a log of the error, a compensation, or another client's work. */
   #judgeUnexpected(deviation: Deviation, findings: readonly StatementFinding[]): Judgement | null {
     const tableId = toTableId(deviation);
+    // No statement of this request can reach the table, so the change is not its work.
     if (!this.#request.statements.some(({ tables }) => tables?.includes(tableId))) return null;
     const writers = this.#listWriters(tableId);
     if (writers.some(({ purpose }) => purpose === 'transient')) {
+      // The table holds jobs or locks, which a request should remove again. Only a row that will stay matters.
       const expires = this.#request.rows?.changes.some((change) => toTableId(change) === tableId && change.ttlMs);
       const isLeft = deviation.quantity === 'added' && !expires;
       return isLeft ? { kind: 'left', weight: 'unknown' } : null;
@@ -219,13 +226,14 @@ class Comparison {
 
     if (isStep(deviation) && cause === undefined && amount > 0) {
       if (isUsualLink(deviation, this.#profile.tables.get(toTableId(deviation)), measures)) return null;
-      // An ORM's object keeps its new value after a rollback, so one statement can store two steps.
+      // No statement is missing or repeated, so only a step of exactly twice the usual size is damage. It arises if a
+      // retry repeats `user.credits += 5` on an ORM's object that has kept its new value after the rollback.
       if (amount !== 2 * max) return { kind: 'changed', weight: 'unknown' };
     }
     // If the statements were the usual ones, surplus rows may be another client's.
     if (countsRows(deviation) && kind === 'repeated' && findings.length === 0)
       return { kind: 'unexpected', weight: 'unknown' };
-    // A switch that is toggled twice seems untouched.
+    // After two runs of `SET active = NOT active`, the row looks as if the write were missing, but it is repeated.
     const isToggled = this.#isAcknowledged && cause === 'repeated' && quantity === 'updated' && amount === 0;
     return { kind: isToggled ? cause : kind, weight: 'damage' };
   }
@@ -329,6 +337,8 @@ class Comparison {
     return [write, ...runs].flatMap(listTables).some((tableId) => {
       const table = this.#profile.tables.get(tableId);
       if (this.#change.findExcuse(tableId) !== null) return false;
+      // A trigger's effect can hide in another table that is unread or not exact, or else in a column of the write's own
+      // table that varies although no statement assigns it.
       if (!isTarget(write, tableId)) return !this.#change.isReadable(tableId) || table?.isExact === false;
       const assigned = this.#listWriters(tableId).flatMap(({ example }) => example.columns);
       return table?.inexactColumns.some((column) => !assigned.includes(column));
@@ -336,8 +346,8 @@ class Comparison {
   }
 
   /**
-   * Whether the finding concerns only clocks or numbers of attempts. Those cells are not compared, so equal rows cannot
-   * refute it.
+   * Whether the finding concerns only cells that follow the time (*clocks*) or count attempts, as a missing
+   * `SET paid_at = now()` does. Those cells are not compared, so equal rows cannot refute the finding.
    */
   #concernsIgnoredCell({ write, difference, isReplaced }: StatementFinding, runs: readonly Write[]): boolean {
     if (isReplaced) return false;
@@ -347,6 +357,7 @@ class Comparison {
     if (adjustsAttempts(write) && columns.every(countsAttempts) && !this.#hasWorker) return true;
     const { clocks } = this.#profile;
     if (difference.kind === 'repeated' && write.action === 'set') {
+      // Setting a clock twice matters only if the second value has moved as no clock does, as an extended expiry has.
       const hasClock = (column: string): boolean =>
         listTables(write).some((tableId) => containsClock(clocks, tableId, column));
       return [keyValueColumn, ...columns].some(hasClock) && runs.some((run) => outrunsClock(runs[0] ?? run, run));

@@ -1,6 +1,7 @@
 /**
  * Turns the rows that a request has changed into *measures*, such as "3 rows added to orders" or "stock.sold up by 1".
- * Unlike the rows, these can be compared with those of another request. The code is pure.
+ * Unlike the rows, these can be compared with those of another request. A *cell* is a column, or a field of a JSON
+ * column. A *clock* is a cell that follows the time, such as `updated_at`. The code is pure.
  */
 import { countsAttempts, isActivityColumn } from '../trace/purpose.ts';
 import { listSteps } from '../trace/values.ts';
@@ -95,8 +96,8 @@ class Measurement {
       const value = cell.value && generalize(cell.value, this.#id, this.#isClock(change, cell));
       this.#add(change, cell, 'initial', 1, value);
       if (!emptyValues.includes(value)) this.#add(change, cell, 'filled');
-      const isFirst = this.#isFirst(toTableId(change), cell.column, cell.field, cell.value);
-      if (isFirst && !value?.includes('{time}')) this.#add(change, cell, 'distinct');
+      const isNewValue = this.#isFirst(toTableId(change), cell.column, cell.field, cell.value);
+      if (isNewValue && !value?.includes('{time}')) this.#add(change, cell, 'distinct');
     }
   }
 
@@ -111,14 +112,16 @@ class Measurement {
   }
 
   /**
-   * A time in whole seconds may change in no clean request, so that nothing was learned about it. Such a cell counts as
-   * a clock unless its number falls.
+   * Whether to read a number such as 1800000000 in this cell as a time. That holds unless the number has fallen, or
+   * clean requests have shown that the cell is no clock. They may have shown nothing: if they all ran within one second,
+   * a time in whole seconds never changed.
    */
   #isClock(change: StoredChange, cell: Cell, earlier: string | null = null): boolean {
     const hasFallen = Number(cell.value) < Number(earlier);
     return !hasFallen && this.#rules.clocks.get(toClockId(toTableId(change), cell)) !== false;
   }
 
+  /** Measures a cell of an existing row, whose value has changed from `earlier`. */
   #measureCell(change: StoredChange, cell: Cell, earlier: string | null): void {
     const isClock = this.#isClock(change, cell, earlier);
     const time = parseTime(cell.value, isClock);
@@ -129,9 +132,11 @@ class Measurement {
       if (isMeasured) this.#add(change, cell, seconds > 0 ? 'postponed' : 'down', Math.abs(seconds));
       return;
     }
+    // A cell such as `last_seen` has got its first time, which is ignored like its later ones.
     if (time !== null && isActivityColumn(cell.column + cell.field)) return;
 
     const value = cell.value && generalize(cell.value, this.#id, isClock);
+    // A row that has changed twice counts once. Rows without a primary key cannot be recognised, so each change counts.
     if (change.key === null || this.#isFirst(toRowId(change), cell.column, cell.field)) {
       this.#add(change, cell, 'updated');
       this.#add(change, cell, 'set', 1, value);
@@ -171,7 +176,7 @@ class Measurement {
   }
 }
 
-/** `changes` are net changes. */
+/** `changes` are net changes (net-change.ts). `id` is the unique value that the request carried. */
 export const measureChanges = (
   changes: readonly StoredChange[],
   id: string | undefined,

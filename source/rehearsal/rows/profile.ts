@@ -1,7 +1,17 @@
 /**
- * Learns the *profile* of a request from clean requests (its *samples*): the writes that it makes and, for each table,
- * the range of each measure (see measure.ts). That shows which values are constant, which move by a step, and which are
- * new each time (*fresh*). Trials are compared with the profile.
+ * Learns what a request normally stores, so that trials can be compared with it. This *profile* comes from clean
+ * requests (the *samples*), which met no fault. It has their writes and, for each table, the range of each measure.
+ *
+ * A *measure* is the amount of one quantity in one *cell*, which is a column or a field of a JSON column. measure.ts
+ * lists all quantities. These are some that a statement yields:
+ *
+ *     INSERT INTO orders (state) VALUES ('new')   `added`: 1 row; `initial`: 1 new row has the value 'new'
+ *     UPDATE orders SET state = 'paid'            `updated`: 1 row; `set`: 1 existing row got the value 'paid'
+ *     UPDATE stock SET sold = sold + 2            `up`: 2, which is called a *step*
+ *     UPDATE users SET notes = notes || 'abc'     `grown`: 3 characters, which is a step too
+ *     UPDATE users SET last_order = 17            `linked`: 1 row, if the same request has added order 17
+ *
+ * A *fresh* value is new in each request, as a token is. A *clock* is a cell that follows the time, as `updated_at` does.
  */
 import { keyValueColumn } from '../../systems/contract/relay/rows.ts';
 import { type ExpectedWrite, learnWrites } from '../trace/expected.ts';
@@ -13,6 +23,7 @@ import { type Measure, type MeasureRules, type Measures, measureChanges, type Qu
 import { listNetChanges } from './net-change.ts';
 import { allTables, type ObservedRequest, type StoredChange, toTableId } from './types.ts';
 
+/** A measure with the lowest and the highest amount that a clean request had. */
 export type ExpectedMeasure = Omit<Measure, 'amount'> & { readonly min: number; readonly max: number };
 
 export type TableProfile = {
@@ -38,15 +49,21 @@ export type Profile = MeasureRules & {
   readonly accepted: readonly string[];
 };
 
-/** Measures of these quantities are kept even if their amounts vary between clean requests. */
-const variableQuantities: readonly Quantity[] = ['added', 'removed', 'updated', 'up', 'down', 'grown'];
-/** Matches a generated value, such as a token. A shorter value that varies may be a state that each run advances. */
+/** Counts of rows, and steps. For these, even a range such as "2 to 5 rows added" is worth comparing with a trial. */
+const rangeQuantities: readonly Quantity[] = ['added', 'removed', 'updated', 'up', 'down', 'grown'];
+/**
+ * Matches a value that looks generated: it has a hidden id or time, 8 characters or more with a digit, or 16 or more of
+ * any kind. A shorter value that varies, such as 'silver' and then 'gold', may be a state that each run advances.
+ */
 const tokenPattern = /\{(id|uuid|time)\}|(?=.*\d).{8}|.{16}/s;
 
 export const isConstant = ({ min, max }: ExpectedMeasure): boolean => min === max;
 
-/** Each request postpones the time, though by a varying period, as a month is. */
-const isVaryingExtension = (measure: ExpectedMeasure): boolean =>
+/**
+ * Whether each request moves the date in this cell forward, but not always equally far. For example,
+ * `SET paid_until = paid_until + interval '1 month'` adds 28 to 31 days. A column such as `last_seen` does not count.
+ */
+const isPostponedUnevenly = (measure: ExpectedMeasure): boolean =>
   measure.quantity === 'postponed' &&
   measure.min > 0 &&
   !isConstant(measure) &&
@@ -60,17 +77,20 @@ export function hasRead({ rows }: ObservedRequest, tableId: string): boolean {
   return isUnread === false;
 }
 
-/** Tells what a table or a Redis key is for, from its name and from one of its changes. */
+/** Tells what a table or a Redis key is for, from its name and from one of its changes. `id` is that of the request. */
 export function findTablePurpose(
   change: StoredChange,
   id: string | undefined,
   { accepted, clocks }: Pick<Profile, 'accepted' | 'clocks'>,
 ) {
   const { table, exactKey, ttlMs, isElement, after } = change;
-  const steps = measureChanges([change], id, { fixedRows: new Set(), clocks });
+  const measures = measureChanges([change], id, { fixedRows: new Set(), clocks });
   const isNumber = /^-?\d+$/.test(after?.[keyValueColumn] ?? '');
-  const addsUp = [...steps.values()].some(({ quantity }) => quantity === 'up');
-  const isExpiringCopy = ttlMs != null && (!(addsUp || isElement) || ttlMs <= maxRateWindowMs);
+  const hasIncreased = [...measures.values()].some(({ quantity }) => quantity === 'up');
+  // A Redis key that expires is taken for a cached copy of other data. One that accumulates, as a counter or a cart's
+  // list does, is data of its own, unless it expires as soon as a rate limit would.
+  const accumulates = hasIncreased || isElement;
+  const isExpiringCopy = ttlMs != null && (!accumulates || ttlMs <= maxRateWindowMs);
   const object = { name: table, exactKey: exactKey && hideId(exactKey, id) };
   return findPurposeByName(object, accepted, { isExpiringCopy, isCounter: isNumber && !isElement });
 }
@@ -82,19 +102,22 @@ function findFixedRows(requests: readonly (readonly StoredChange[])[]): Readonly
   return new Set(others.length === 0 ? [] : [...(first ?? [])].filter((row) => others.every((rows) => rows.has(row))));
 }
 
-/** Whether a second run of the write would either show in this cell, or do no harm. */
+/**
+ * Whether a second run of the write would either show in this cell, or do no harm. `measures` are those of the cell. If
+ * `sold` always rises by 1, a rise of 2 shows the second run. If it rises by 1 to 3, the second run can hide.
+ */
 function isCellExact(measures: readonly ExpectedMeasure[]): boolean {
   const select = (...wanted: Quantity[]) => measures.filter(({ quantity }) => wanted.includes(quantity));
-  if (!select('added', 'removed', 'updated').every(isConstant) || measures.some(isVaryingExtension)) return false;
-  // The cell always gets the same value, or the key of a new row.
+  if (!select('added', 'removed', 'updated').every(isConstant) || measures.some(isPostponedUnevenly)) return false;
+  // The cell always gets the same value (`state = 'paid'`), or the key of a new row, so a second run adds nothing to it.
   if (select('set').every(isConstant) || select('linked').some(isConstant)) return true;
   const steps = [...select('up', 'down'), ...select('grown').filter(({ min }) => min > 0)];
   if (steps.length > 0) return steps.every(isConstant);
-  // The value varies without a step, which is safe only for a switch or a generated value.
+  // The value varies without a step, which is safe only for a boolean or a generated value.
   return select('set').every(({ value }) => value === 'true' || value === 'false' || tokenPattern.test(value ?? ''));
 }
 
-/** `samples` are the requests that could read the table. */
+/** `samples` has the measures of each clean request for which the table could be read. */
 function learnTable(tableId: string, purpose: WritePurpose, samples: readonly Measures[]): TableProfile {
   const all = new Map<string, ExpectedMeasure>();
   for (const [id, measure] of samples.flatMap((sample) => [...sample])) {
@@ -103,13 +126,15 @@ function learnTable(tableId: string, purpose: WritePurpose, samples: readonly Me
     all.set(id, { ...measure, min: Math.min(...seen), max: Math.max(...seen) });
   }
 
-  // One request does not tell which values differ between any two.
-  const isKept = (measure: ExpectedMeasure): boolean =>
-    variableQuantities.includes(measure.quantity) ||
-    isVaryingExtension(measure) ||
+  // Trials are compared only with what clean requests predict. "1 new row has the token 'x7f3'" holds for one sample and
+  // not for the next, so such a measure must be constant. A single sample cannot show that, since all its measures are
+  // constant. `linked` needs no second sample, because it names no value.
+  const isPredictable = (measure: ExpectedMeasure): boolean =>
+    rangeQuantities.includes(measure.quantity) ||
+    isPostponedUnevenly(measure) ||
     (isConstant(measure) && (samples.length > 1 || measure.quantity === 'linked'));
-  const measures = new Map([...all].filter(([, measure]) => isKept(measure)));
-  const fresh = [...all.values()].filter((measure) => measure.quantity === 'initial' && !isKept(measure));
+  const measures = new Map([...all].filter(([, measure]) => isPredictable(measure)));
+  const fresh = [...all.values()].filter((measure) => measure.quantity === 'initial' && !isPredictable(measure));
   const inexact = [...Map.groupBy(all.values(), ({ cell }) => cell).values()].filter((cell) => !isCellExact(cell));
   return {
     purpose,
@@ -121,14 +146,17 @@ function learnTable(tableId: string, purpose: WritePurpose, samples: readonly Me
   };
 }
 
-/** One run of a write shows only the tables that changed then, and none if its reading failed, so all runs count. */
+/**
+ * Gives the write's example the tables that any run of its statement has reached. One run lists only the tables that
+ * changed that time, and none if the rows could not be read.
+ */
 function addTablesOfAllRuns(write: ExpectedWrite, runs: ReadonlyMap<string, TracedStatement[]>): ExpectedWrite {
   const { statement } = write.example;
   const tables = new Set(runs.get(toStatementKey(statement))?.flatMap((run) => run.tables ?? []));
   return { ...write, example: { ...write.example, statement: { ...statement, tables: [...tables] } } };
 }
 
-/** `knownClocks` take precedence over what these samples show. */
+/** `knownClocks` says which cells are clocks, as learned earlier. It takes precedence over what these samples show. */
 export function learnProfile(
   samples: readonly ObservedRequest[],
   accepted: readonly string[] = [],

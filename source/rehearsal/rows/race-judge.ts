@@ -1,4 +1,8 @@
-/** Judges two equal requests that overlapped. They must store what they would have stored in sequence. It is pure. */
+/**
+ * Judges a *race*: two equal requests that overlapped. They must store what they would have stored in sequence. If both
+ * read `sold = 7` and write back 8, the rows show a rise of 1 where two requests in sequence make 2. Such an unusual
+ * amount is a *deviation* (deviations.ts). The code is pure.
+ */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { listStoredWrites } from '../trace/stored.ts';
 import { idValue } from '../trace/values.ts';
@@ -83,6 +87,7 @@ const countSerious = (differences: readonly WriteDifference[]): number =>
  */
 export function compareRace(profiles: RaceProfiles, race: ObservedRequest, acknowledged: number): WriteComparison {
   const { single, pair } = profiles;
+  // The differences from each allowed outcome: both requests are stored, one is, or neither is.
   const candidates = [listDifferences(pair, race)];
   if (acknowledged < 2) candidates.push(listDifferences(single, race));
   if (acknowledged === 0) candidates.push(listDifferences({ ...single, tables: new Map() }, race));

@@ -1,6 +1,6 @@
 /**
  * Tells which tables a write *reaches*: its target, and any that it may change through a trigger, a function or a
- * cascade, as far as the readings have shown. The code is pure.
+ * cascade, as far as paws-top's readings of the changed rows have shown. The code is pure.
  */
 import { timeValue } from '../../systems/contract/relay/effects.ts';
 import type { Write } from '../trace/stored.ts';
@@ -15,8 +15,9 @@ export const reaches = (write: Write, tableId: string): boolean =>
   listTables(write).includes(tableId) || isTarget(write, tableId);
 
 /**
- * Whether these runs of a write may have fired a trigger, for a request whose own rows cannot tell. That is ruled out
- * if a reading has followed each run, and clean requests change no data in its reach but what their statements set.
+ * Whether these runs of a write may have fired a trigger. Use it if the request's own rows cannot tell, so that the rows
+ * of clean requests must. If `UPDATE orders SET state = 'paid'` changed only `orders.state` in those, the answer is no.
+ * It is yes if another column or another table of data changed too, or if the tables of a run are unknown.
  */
 export function mayFireTrigger(profile: Profile, runs: readonly Write[]): boolean {
   function hasOtherEffect(run: Write, tableId: string): boolean {
@@ -25,9 +26,12 @@ export function mayFireTrigger(profile: Profile, runs: readonly Write[]): boolea
     if (!isTarget(run, tableId)) return table.purpose === 'data';
     const writers = profile.writes.filter(({ example }) => isTarget(example, tableId));
     const assigned = writers.flatMap(({ example }) => example.columns);
-    const others = [...table.measures.values()].filter(({ column }) => column !== null && !assigned.includes(column));
-    // A trigger may count up from a constant default, but not from a generated key or a time.
-    return others.some(
+    const ofUnassignedColumns = [...table.measures.values()].filter(
+      ({ column }) => column !== null && !assigned.includes(column),
+    );
+    // Such a column is suspect if it changes in an existing row, or has a constant value in new rows (`initial`): a
+    // trigger may count up from a default of 0, but not from a generated key or a time.
+    return ofUnassignedColumns.some(
       ({ quantity, value }) => quantity === 'updated' || (quantity === 'initial' && value !== timeValue),
     );
   }

@@ -1,4 +1,8 @@
-/** Decides whether a statement that ran twice had the same effect twice, or two different effects. It is pure. */
+/**
+ * Decides whether a statement that ran twice had the same effect twice, or two different effects. Two runs of
+ * `INSERT INTO messages` are a duplicate if both store the receipt, but not if one stores a warning about the retry.
+ * *Usual* values are those that all clean requests had. The code is pure.
+ */
 import type { StatementFinding } from '../trace/compare.ts';
 import { hasUsualValues, type Matching } from '../trace/match.ts';
 import { listAllValues } from '../trace/stored.ts';
@@ -47,8 +51,9 @@ export function mayRecordAttempt({ difference, write, expected }: StatementFindi
 const toKind = ({ value }: Pick<Measure, 'value'>): string | undefined => value?.replace(/-?\d[\d.]*/g, '0');
 
 /**
- * Whether the surplus rows are of another kind: they lack a value that marks each row of a clean request. A value with
- * the id marks no kind, because an application may alter it to make a copy unique.
+ * Whether the surplus rows are of another kind: they lack a value that marks each row of a clean request, as when those
+ * all have `type = 'receipt'` and the extra row has 'warning'. A value with the request's id marks no kind, because an
+ * application may alter it to make a copy unique. An `initial` measure counts the added rows that have one value.
  */
 export function addsOtherKind(deviation: Deviation, table: TableProfile | undefined, actual: Measures): boolean {
   if (deviation.quantity !== 'added' || deviation.amount <= deviation.max || !isConstant(deviation)) return false;

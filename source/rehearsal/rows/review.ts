@@ -35,6 +35,7 @@ type Rule = readonly [decision: Decision, applies: (facts: ReviewFacts) => boole
 
 const generalRules: readonly Rule[] = [
   ['drop', ({ isShownByRows }) => isShownByRows],
+  // A second `SET state = 'paid'` stores the same value, but fires the table's triggers again.
   ['doubt', ({ difference, mayHideEffect }) => difference.reason === 'same-result' && mayHideEffect],
   ['keep', ({ isRead }) => !isRead],
   // The rows alone judge a write that no clean request makes.
@@ -43,6 +44,7 @@ const generalRules: readonly Rule[] = [
   // Rows without damage prove nothing about what they cannot show.
   ['keep', ({ isExact, concernsIgnoredCell }) => !isExact || concernsIgnoredCell],
   ['keep', ({ expected, mayDeliverJob }) => expected?.purpose === 'transient' || mayDeliverJob],
+  // The statement had unusual values, but the rows show no damage from them.
   ['drop', ({ difference }) => difference.kind === 'changed'],
 ];
 
@@ -57,7 +59,8 @@ const rulesForRepetitions: readonly Rule[] = [
 const rulesForOtherKinds: readonly Rule[] = [
   ['keep', ({ leavesRows }) => !leavesRows],
   ['drop', ({ difference, isReplaced }) => difference.kind === 'unobserved' || isReplaced],
-  // Another write has stored its values.
+  // The rows are as usual without this UPDATE, so another write has stored its values. That cannot be seen in a column
+  // that is not compared, unless a similar UPDATE did run.
   [
     'drop',
     ({ write, hasSimilarRun, setsFreshColumn }) => write.verb === 'UPDATE' && (hasSimilarRun || !setsFreshColumn),

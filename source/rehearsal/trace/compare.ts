@@ -63,7 +63,10 @@ function judgeRepetition(expected: ExpectedWrite, first: Write, others: readonly
   return toRepeated(expected, !effects.includes('unknown'));
 }
 
-/** Returns how many times over the write is stored. A batch may be stored row by row, and then only in part. */
+/**
+ * Returns how many times over the write is stored, where 1 is correct. An INSERT is counted by its rows: if clean
+ * requests add 4 rows at once, and a retry adds 2 of them one by one, the result is 0.5.
+ */
 function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly Write[]): number {
   if (example.action !== 'add' || !isRegular || !rows) return runs.length;
   return runs.reduce((sum, run) => sum + (run.rows ?? rows), 0) / rows;
@@ -132,9 +135,11 @@ function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, une
   const onTarget = [...runs].filter(([other]) => other.example.target === example.target);
   const isRepeated = (action: Write['action']): boolean =>
     onTarget.some(([other, stored]) => other.example.action === action && stored.length > 1);
+  // A second DELETE may have removed what a second INSERT added.
   if (kind === 'repeated' && isRepeated('add') && isRepeated('remove')) return true;
 
-  // Runs of one statement are told apart by their values, which a cut can change.
+  // Two uses of one statement, such as a debit and a credit, are told apart by their values, which a cut can change. If
+  // their total number of runs is right, one run may only have been matched with the wrong use.
   const alike = onTarget.filter(([other]) => other.example.key === example.key);
   const hasUnusualRun = alike.some(
     ([other, stored]) => stored.length > 1 && !haveEqualValues(stored) && other.isRegular,

@@ -1,4 +1,8 @@
-/** Learns from clean requests which writes a request makes, which of their values are constant, and what they are for. */
+/**
+ * Learns from clean requests, which met no fault, which writes a request makes, which of their values are constant, and
+ * what they are for. In `UPDATE stock SET sold = 8 WHERE id = 3`, the *target* is `stock`, the *selector* is 3, and the
+ * stored value is 8. Only a write to Redis has an `exactKey`. "The id" is the unique value that each request carries.
+ */
 
 import { computedValue, timeValue } from '../../systems/contract/relay/effects.ts';
 import { type Loop, learnLoop } from './loops.ts';
@@ -62,6 +66,7 @@ function isTransient(writes: readonly Write[]): boolean {
   if (isByWorker && removed.exactKey !== undefined) return true;
   const countRows = (wanted: Write['action']): number =>
     writes.filter(({ action }) => action === wanted).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
+  // A table that gains more rows than it loses holds data.
   if (removed.exactKey === undefined && countRows('add') > countRows('remove')) return false;
   // A request that adds its own row and removes another one, such as the oldest, leaves data.
   const isSameField =
@@ -76,6 +81,7 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
   const expiry = writes.find(({ expires }) => expires);
   if (expiry === undefined || writes.some(({ action }) => action === 'add')) return false;
   if (!writes.some(({ action }) => action === 'adjust')) return true;
+  // The key is a counter (INCR and EXPIRE), which is a rate limit only if it expires soon.
   return Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000) <= maxRateWindowMs;
 }
 

@@ -40,7 +40,8 @@ class Matcher implements Matching {
     const related = onTarget.filter(({ example }) => example.statement.server === write.statement.server);
     const best = this.#findBest(write, related);
 
-    // After an error, an application may store the same data with another statement, such as an upsert.
+    // After an error, an application may store the same data with another statement, such as an upsert for an INSERT.
+    // That may stand in for an expected write that has no run (no execution) yet.
     const canReplace = (expected: ExpectedWrite): boolean =>
       this.#listRuns(expected).length === 0 &&
       write.action !== 'remove' &&

@@ -1,6 +1,8 @@
 /**
  * Judges two runs of a write that sets values, such as `SET balance = 90`. That is harmless to repeat, unless the
- * application has calculated the second value from the first, and so applied its change twice. The code is pure.
+ * application has calculated the second value from the first, and so applied its change twice: a retry that reads 90
+ * and sends `SET balance = 80` has charged 10 again. A *run* is one execution of the write, and a *step* is the
+ * difference between two of its values, here -10. The code is pure.
  */
 import type { ExpectedWrite } from './expected.ts';
 import { countsAttempts } from './purpose.ts';
@@ -80,7 +82,7 @@ export function judgeRewrite(
   if (listValueSteps(first, second).some((step, index) => step !== 0 && step === usualSteps[index]))
     return 'applied-again';
 
-  // A counter may happen to equal the Unix time.
+  // A value that looks like a time has moved by exactly its usual step, so it may be a counter near the Unix time.
   const usualTimeSteps = listTimeSteps(example, successor);
   if (listTimeSteps(first, second).some((step, index) => step !== 0 && step === usualTimeSteps[index]))
     return 'unknown';

@@ -1,4 +1,13 @@
-/** Decides what a second run of `SET column = expression` does. A use of the old value is harmless only in known forms. */
+/**
+ * Decides what a second run of `SET column = expression` does, and so whether an application's retry does harm. An
+ * expression that uses the column's old value is harmless only in known forms.
+ *
+ *     n = 5, n = greatest(n, 5)    `set`: a second run changes nothing
+ *     n = n + 1, n = NOT n         `adjust`: it changes the value again
+ *     n = round_up(n)              `opaque`: the SQL does not tell
+ *
+ * A *term* is a token, or a pair of brackets with its content. Each symbol is a term, so `::` and `||` are two each.
+ */
 import type { ChangeAction } from '../../contract/relay/effects.ts';
 import { flatten, isName, isSyntax, readClause, splitAt, type Terms } from './sql-terms.ts';
 
@@ -16,6 +25,7 @@ function readsAny(columns: readonly string[], expression: Terms): boolean {
   });
 }
 
+/** Turns `n::int` into `n`, but leaves `n::int + 1` as it is. */
 function removeCast(expression: Terms): Terms {
   const castAt = expression.findIndex((term) => isSyntax(term, ':'));
   const isOnlyType = expression.slice(castAt).every(({ kind, text }) => kind !== 'symbol' || text === ':');
@@ -60,8 +70,8 @@ function accumulates(terms: Terms): boolean {
 
 /**
  * Returns `set` if a second run changes nothing, `adjust` if it changes the value again, and `opaque` if that is
- * unknown. `otherColumns` are assigned by the same command, so a second run reads their new values. `values` are the
- * expression's constants.
+ * unknown. `otherColumns` are assigned by the same command, so a second run reads their new values, as `a` does in
+ * `SET a = b, b = 0`. `values` are the expression's constants.
  */
 export function classifyAssignment(
   columns: readonly string[],

@@ -1,7 +1,8 @@
 /**
  * Reads from an SQL command which tables it changes, and what a second run would do, because a rehearsal must know
- * whether an application's retry does harm. `ChangeAction` defines the answers; `opaque` means that the SQL does not
- * tell.
+ * whether an application's retry does harm. A second run may `add` another row (INSERT), `adjust` a value again
+ * (`SET n = n + 1`), `set` the same value (`SET n = 1`) or `remove` rows. `opaque` means that the SQL does not tell.
+ * A *term* is a token, or a pair of brackets with its content (a `group`).
  */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../contract/relay/effects.ts';
 import { removeSchema } from '../../contract/relay/rows.ts';
@@ -78,6 +79,7 @@ function listCalls(terms: Terms, context: SqlContext): readonly string[] {
     if (term.kind !== 'group') continue;
     const name = terms[index - 1];
     const before = terms[index - 2];
+    // In `AS t(a, b)` or `::numeric(8, 2)`, the name before the bracket is no function.
     const isAlias = before?.kind === 'group' || isSyntax(before, 'as', 'with', 'recursive', 'ordinality', ':');
     if (name !== undefined && isName(name) && term.text === '(' && !isAlias) names.push(name.text);
     names.push(...listCalls(term.content, context));
@@ -128,7 +130,7 @@ function keepsValue([column, , table, dot, source, ...rest]: Terms): boolean {
 
 /**
  * Classifies a SET list as a whole: `adjust` wins over `opaque`, and that over `set`. A version column counts only if
- * it is alone.
+ * it is alone, so `SET state = 'paid', version = version + 1` is a `set`.
  */
 function readAssignments(
   all: readonly Terms[],
@@ -158,7 +160,9 @@ function readAssignments(
  * Reclassifies an UPDATE whose rows a subquery chooses, as in "the first free coupon". If the subquery has a limit and
  * filters by a column that the UPDATE sets, a second run changes other rows (`adjust`). With only one of the two, it
  * may do so (`opaque`). So may an UPDATE whose `sources` (FROM or WITH) read the updated table, because they can pass
- * on its old values.
+ * on its old values. This example is an `adjust`:
+ *
+ *     UPDATE coupons SET owner = 7 WHERE id = (SELECT id FROM coupons WHERE owner IS NULL LIMIT 1)
  */
 function reclassifyIfRowsAreQueried(update: Change, sources: Terms, conditions: Terms): Change {
   if (update.action !== 'set') return update;
@@ -173,6 +177,7 @@ function reclassifyIfRowsAreQueried(update: Change, sources: Terms, conditions: 
 function readUpdate(terms: Terms, context: SqlContext): Change {
   const joined = readClause(terms, 'from', ['where']);
   const conditions = splitAt(readClause(terms, 'where', ['returning']), 'and');
+  // The `AND version = 3` of an optimistic lock does not choose the row, and differs in a retry.
   const selecting = conditions.filter((condition) => !condition.some(({ text }) => versionColumn.test(text))).flat();
   const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
@@ -199,6 +204,8 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const key = flatten(keyColumns.flatMap((name) => firstRow[order.indexOf(name)] ?? []));
   if (listNames(key).some((name) => generators.test(name))) return insert;
 
+  // `DO UPDATE SET n = t.n + 1` changes data again in any case. Other assignments tell what a second run does only if it
+  // is certain to conflict, so the statement must give the key, in a VALUES list that computes nothing.
   const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
   const changing = listAssignments(conflict).filter((assignment) => !keepsValue(assignment));
   const assignments = readAssignments(changing, context);

@@ -85,7 +85,8 @@ function mayHaveReader(queue: Queue, sample: QueueSample): boolean {
   // while a rate limit holds the list back.
   if (consumers.some(({ isBlocked, command }) => !isBlocked || command.startsWith('bz'))) return true;
 
-  // One client is assumed to fill the queue. A further one that is no producer may be a worker in the middle of a job.
+  // A worker in the middle of a job shows no consuming command. So a client that neither consumes nor produces may be
+  // one. If no producer is seen, one such client is assumed to be the application that fills the queue.
   const nonConsumers = listNames(local).filter((name) => !listNames(consumers).includes(name));
   const producers = listNames(local.filter(({ command }) => producingCommand.test(command)));
   return nonConsumers.length > Math.max(1, producers.length);
@@ -104,9 +105,13 @@ export const listUnreadQueues = (sample: QueueSample): readonly Queue[] =>
     .filter((queue) => listWorkers(queue, sample).length > 0 && !mayHaveReader(queue, sample))
     .toSorted((a, b) => b.length - a.length);
 
-/** Returns what shows that a queue grows while its oldest item stays; null if nothing does. */
+/**
+ * Describes the evidence that a queue grows and nothing is taken from it; null if there is none. Either it has grown
+ * since the `earlier` sample and kept its oldest item, or a producer is active and the server has every item ever added.
+ */
 function describeGrowth(queue: Queue, sample: QueueSample, earlier: QueueSample | undefined): string | null {
   const before = earlier?.queues.find((other) => isSamePlace(other, queue) && other.key === queue.key);
+  // The oldest item may be at either end of a list, depending on whether it is filled with LPUSH or RPUSH.
   const keepsOldest = queue.type === 'stream' || queue.ends.some((end, index) => end === before?.ends[index]);
   if (before !== undefined && queue.length > before.length && keepsOldest)
     return `it grew from ${before.length} to ${queue.length} items, and the oldest is still there`;

@@ -122,6 +122,7 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   }
 
   const copies = others.filter((node) => !candidates.includes(node) && holdsKeys(node));
+  // If every Sentinel has saved its state, and the newest names this master, no later failover has happened.
   const isConfirmed = saved?.node === lastMaster && saved.isComplete;
   const { yes: ahead, maybe: doubtful } = Object.groupBy(copies, (copy) => isAhead(copy, lastMaster, isConfirmed));
   if (ahead !== undefined) return pickNewestCopy(ahead, lastMaster);
@@ -232,6 +233,7 @@ function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes
     return isLiveCopy(copy) && !filesOf(copy)?.isAppendOnly ? 'maybe' : 'no';
   }
 
+  // The copy can now be ahead only if a failover happened after the master had stopped.
   const hasCopiedOnlyThisMaster = copiedAt !== null && copiedAt <= (master.run?.endedAt ?? 0);
   return !isConfirmed && !hasCopiedOnlyThisMaster && wasWrittenLater(copy, stored) ? 'maybe' : 'no';
 }

@@ -341,11 +341,15 @@ const isNamedByAllSentinels = (source: NodeFacts, { sentinels, isIncluded }: Gro
 /** Whether the source is, or will be, the master in whatever order the others return. */
 function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
   const { nodes, sentinels } = group;
+  // Without Sentinels, nothing changes the roles in which the nodes start.
   if (sentinels.length === 0) return source.startsAsMaster === true;
+  // Until the source runs as the master, the Sentinels may promote any other node that runs.
   if (!isRunningMaster(source)) return nodes.filter(isActive).length < 2 && source.startsAsMaster === true;
 
+  // The source runs as the master. A running Sentinel that names it, or no other node, is expected to keep it so.
   const running = sentinels.filter(({ state }) => state === 'running');
   if (running.length > 0) return running.some(({ master }) => master === source.container || master === null);
+  // No Sentinel runs, so nothing that starts may claim the role, or name another master from its saved state.
   const mayMislead = (sentinel: SentinelFacts): boolean => sentinel.isStarted && sentinel.master !== source.container;
   return (
     source.startsAsMaster === true &&

@@ -218,8 +218,11 @@ export class RoleKeeper {
    */
   #mayPromote(view: GroupView, node: Node, silentSentinels: readonly string[]): boolean {
     const { successors, isRoutine, findsOwnRoles, canSentinelsDecide } = this.#group;
+    // Too few Sentinels will run to appoint a master.
     if (findsOwnRoles && !canSentinelsDecide) return true;
+    // The start script takes the role by itself.
     if (findsOwnRoles && isRoutine) return false;
+    // No replica runs that the Sentinels could be promoting at the same time.
     if (findsOwnRoles && successors.length === 0) return true;
     return silentSentinels.length === 0 && !view.needsFailover(node);
   }
