@@ -29,7 +29,8 @@ export async function requestPatroniSwitchover({ access, leader, candidate }: Sw
   const nodes = await fetchNodeStatuses(access);
   const from = findPatroniName(nodes, leader);
   const to = candidate === null ? findSyncStandby(nodes) : findPatroniName(nodes, candidate);
-  return sendLeaderChange(nodes, leader, '/switchover', { leader: from, ...(to === null ? {} : { candidate: to }) });
+  const body = { leader: from, ...(to === null ? {} : { candidate: to }) };
+  return sendLeaderChange(nodes, leader, '/switchover', body, (name) => name !== from);
 }
 
 /**
@@ -60,7 +61,11 @@ export async function requestPatroniFailover({
   const nodes = await fetchNodeStatuses(access);
   const leader = nodes.find(({ status }) => status !== null && isLeader(status));
   const recipient = leader?.access.member.name ?? candidate;
-  return sendLeaderChange(nodes, recipient, '/failover', { candidate: findPatroniName(nodes, candidate) });
+  const from = leader?.status?.name;
+  const to = findPatroniName(nodes, candidate);
+  // A leader that did not answer may still lead, so only the candidate is then known to be new.
+  const isNewLeader = (name: string): boolean => (from ? name !== from : name === to);
+  return sendLeaderChange(nodes, recipient, '/failover', { candidate: to }, isNewLeader);
 }
 
 type PatroniNodeStatus = { readonly access: MemberAccess; readonly status: PatroniProbeResult | null };
@@ -110,32 +115,28 @@ async function sendLeaderChange(
   recipient: string,
   path: string,
   body: object,
+  isNewLeader: (name: string) => boolean,
 ): Promise<string> {
   const answering = nodes.filter(({ status }) => status !== null);
   const node = answering.find(({ access }) => access.member.name === recipient) ?? answering[0];
   if (node === undefined) throw new StackError('unreachable.no-member', 'no Patroni member answers');
 
-  const previousLeader = findLeaderName(nodes);
   const { status, text } = await requestPatroniWithTimeout(node.access, requestTimeoutMs, (client, signal) =>
     client.postForText(path, body, signal),
   );
   if (status === 200) return text.trim();
 
   const isResultUnknown = status === 503 && /unknown/.test(text);
-  if (isResultUnknown && (await waitForLeaderChange(node.access, previousLeader))) return text.trim();
+  if (isResultUnknown && (await waitForLeaderChange(node.access, isNewLeader))) return text.trim();
   throw patroniRejectionError(node.access, { status, text });
 }
 
-const findLeaderName = (nodes: readonly PatroniNodeStatus[]): string | null =>
-  nodes.find(({ status }) => status !== null && isLeader(status))?.status?.name ?? null;
-
 /** Polls the member's view of the cluster. Returns true if a new leader appears before the timeout. */
-function waitForLeaderChange(access: MemberAccess, previousLeader: string | null): Promise<boolean> {
+function waitForLeaderChange(access: MemberAccess, isNewLeader: (name: string) => boolean): Promise<boolean> {
   const hasNewLeader = async (): Promise<boolean> => {
     const [node] = await fetchNodeStatuses([access]);
-    return (
-      node?.status?.cluster?.members.some(({ role, name }) => role === 'leader' && name !== previousLeader) === true
-    );
+    const leader = node?.status?.cluster?.members.find(({ role }) => role === 'leader' || role === 'standby_leader');
+    return leader !== undefined && isNewLeader(leader.name);
   };
   return waitUntil(hasNewLeader, { intervalMs: 500, timeoutMs: lateResultTimeoutMs });
 }

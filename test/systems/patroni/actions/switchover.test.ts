@@ -5,6 +5,7 @@ import {
   requestPatroniSwitchover,
   switchOverWithRetry,
 } from '../../../../source/systems/patroni/actions/switchover.ts';
+import { fakePatroni } from '../../../actions/fake-patroni.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { expectWithinMs } from '../../../helpers/time-limits.ts';
@@ -76,6 +77,36 @@ test('keeps polling after "status unknown" and succeeds when a new leader appear
   const { access } = await cluster(unknown, { leader, requests });
   expect(await requestPatroniSwitchover({ access, leader: 'patroni1', candidate: 'patroni2' })).toBe(unknown.text);
   expect(requests).toHaveLength(1);
+});
+
+/** Fakes a cluster whose leader does not answer, and is replaced only at the second poll after "status unknown". */
+async function clusterWithSilentLeader(leaderRole: string) {
+  let hasRequest = false;
+  let polls = 0;
+  const leader = () => (polls < 2 ? 'patroni1' : 'patroni2');
+  const { access } = await fakePatroni({
+    onGet(name, path) {
+      if (name === 'patroni1') return null;
+      if (path === '/patroni') return { state: 'running', role: 'replica', patroni: { name, version: '4.0.7' } };
+      if (hasRequest) polls += 1;
+      return { members: [{ name: leader(), role: leaderRole }] };
+    },
+    onChange() {
+      hasRequest = true;
+      return { status: 503, body: 'status unknown' };
+    },
+  });
+  return { access, leader };
+}
+
+test.each([
+  ['switchover', 'leader', requestPatroniSwitchover],
+  ['switchover', 'standby_leader', requestPatroniSwitchover],
+  ['failover', 'leader', requestPatroniFailover],
+])('after "status unknown", a %s succeeds only once a silent %s is replaced', async (_, role, request) => {
+  const { access, leader } = await clusterWithSilentLeader(role);
+  await request({ access, leader: 'patroni1', candidate: 'patroni2' });
+  expect(leader()).toBe('patroni2');
 });
 
 test('does not keep polling after a failed switchover', async () => {
