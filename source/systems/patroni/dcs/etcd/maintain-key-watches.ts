@@ -118,6 +118,7 @@ class KeyWatchSupervisor {
     this.#watching.clear();
     this.#brokenSince.clear();
     this.#firstRecovered = null;
+    this.#missedChangesNote = null;
 
     const text = 'the etcd cluster was replaced: Patroni events may have been missed';
     this.#emitNote('patroni.etcd-replaced', 'warning', text);
@@ -135,13 +136,16 @@ class KeyWatchSupervisor {
     await this.#watcher.isBehind(); // detects a replaced etcd cluster, which resets all state
 
     const since = this.#brokenSince.get(member);
-    const missed = this.#missedChangesNote ?? 'no changes were missed';
-    const level = this.#missedChangesNote === null ? 'info' : 'warning';
-    this.#missedChangesNote = null;
     // The watch was never broken, or another member's note has already covered its recovery.
     if (since === undefined) return;
 
     this.#brokenSince.delete(member);
+    // The note of the first recovered member will cover this one.
+    if (this.#firstRecovered !== null && member !== this.#firstRecovered) return;
+
+    const missed = this.#missedChangesNote ?? 'no changes were missed';
+    const level = this.#missedChangesNote === null ? 'info' : 'warning';
+    this.#missedChangesNote = null;
     const restored = "watch on Patroni's keys restored";
     if (member === this.#firstRecovered) {
       this.#firstRecovered = null;
@@ -149,8 +153,7 @@ class KeyWatchSupervisor {
       this.#brokenSince.clear();
       const seconds = ((performance.now() - since) / 1_000).toFixed(1);
       this.#emitNote('patroni.watch-restored', level, `${restored} after ${seconds} s; ${missed}`);
-    } else if (this.#firstRecovered === null)
-      this.#emitNote('patroni.watch-restored', level, `${member}: ${restored}; ${missed}`, member);
+    } else this.#emitNote('patroni.watch-restored', level, `${member}: ${restored}; ${missed}`, member);
   }
 
   #scheduleCheck(ms: number, wasBehind = false): void {

@@ -149,6 +149,18 @@ test('reports compacted revisions and reads the current values instead', async (
   expect(pushes[1]?.event).toMatchObject({ level: 'warning', text: expect.stringContaining('101 to 200') });
 });
 
+test('reports compacted revisions even if the watch of another member becomes stable first', async () => {
+  const [first, second] = await twoMembers();
+  const { pushes, follow } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.onWatch({ revision: 300, compacted: 201 });
+  first.drop();
+  await expect.poll(() => first.watches.length, { timeout: 5_000, interval: 10 }).toBeGreaterThanOrEqual(4);
+  follow(etcd(first.port, 1), etcd(second.port, 2));
+  await expect.poll(() => pushes[0]?.event?.code, { timeout: 5_000 }).toBe('patroni.watch-restored');
+  expect(pushes[0]?.event).toMatchObject({ level: 'warning', text: expect.stringContaining('101 to 200') });
+});
+
 test("resumes from the last revision when a member's address changes", async () => {
   const [first, second] = await twoMembers();
   const { events, next, follow } = await startWatching(etcd(first.port, 1));
