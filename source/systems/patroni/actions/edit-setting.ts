@@ -147,9 +147,9 @@ async function run(context: ActionRunContext): Promise<string> {
 
 const pendingRestartText = 'restart pending';
 
-/** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter's value. */
-type MemberBaseline = { readonly lastSeen: number; readonly displayValue: string | null };
-const unknownBaseline: MemberBaseline = { lastSeen: 0, displayValue: null };
+/** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter, if read. */
+type MemberBaseline = { readonly lastSeen: number; readonly parameter: PostgresParameter | null };
+const unknownBaseline: MemberBaseline = { lastSeen: 0, parameter: null };
 
 /**
  * Reads what `waitUntilApplied` compares with. If the member's Patroni does not answer, this throws, so that no change
@@ -161,7 +161,7 @@ async function readBaseline(access: MemberAccess, name: string | null): Promise<
       ? null
       : await readPostgresParameter(access, name).catch(ignoreError('read a PostgreSQL parameter', null));
   const { dcs_last_seen: lastSeen } = await fetchPatroniJson(access, '/patroni');
-  return { lastSeen: Number(lastSeen ?? 0), displayValue: parameter?.displayValue ?? null };
+  return { lastSeen: Number(lastSeen ?? 0), parameter };
 }
 
 /**
@@ -175,17 +175,19 @@ function waitUntilApplied(
   before: MemberBaseline,
   settleSeconds: number,
 ): Promise<string> {
+  // `pending_restart` does not name the parameter, so it may be left from an earlier change.
+  const mayNeedRestart = before.parameter === null || before.parameter.context === 'postmaster';
   const check = async (): Promise<string | null> => {
     signal.throwIfAborted();
     const status = await fetchPatroniJson(access, '/patroni');
     // `dcs_last_seen` advances whenever the member reads the store that holds the configuration, once per cycle.
     const elapsedSeconds = Number(status.dcs_last_seen ?? 0) - before.lastSeen;
     if (name === null) return elapsedSeconds > 0 ? 'applied' : null;
-    if (status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
+    if (mayNeedRestart && status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
 
     const parameter = await readPostgresParameter(access, name);
     const hasChanged =
-      before.displayValue !== null && parameter !== null && parameter.displayValue !== before.displayValue;
+      before.parameter !== null && parameter !== null && parameter.displayValue !== before.parameter.displayValue;
     if (!hasChanged && elapsedSeconds < settleSeconds) return null;
     return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.displayValue)}`;
   };
