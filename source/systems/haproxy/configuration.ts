@@ -142,9 +142,14 @@ function parseBackend(section: HaproxySection, all: readonly HaproxySection[]): 
 
 /** `timeout tunnel` overrides the client and server timeouts. A separate frontend's `timeout client` is ignored. */
 function parseIdleTimeout({ kind, lines }: HaproxySection): Pick<ProxyRoute, 'idleTimeoutMs'> {
-  const read = (name: string): number => parseDurationMs(directiveArguments(lines, 'timeout', name).at(-1)?.[0] ?? '0');
+  const read = (name: string): number | null =>
+    parseDurationMs(directiveArguments(lines, 'timeout', name).at(-1)?.[0] ?? '0');
   const sides = kind === 'listen' ? ['client', 'server'] : ['server'];
-  const idleTimeoutMs = read('tunnel') || Math.min(...sides.map(read).filter((ms) => ms > 0));
+  const timeouts = (read('tunnel') === 0 ? sides : ['tunnel']).map(read);
+  // A value that cannot be read, such as an unknown variable, may be the shortest.
+  if (!timeouts.every((ms) => ms !== null)) return {};
+
+  const idleTimeoutMs = Math.min(...timeouts.filter((ms) => ms > 0));
   // If no timeout is set, `Math.min` has no arguments and returns Infinity.
   return Number.isFinite(idleTimeoutMs) ? { idleTimeoutMs } : {};
 }

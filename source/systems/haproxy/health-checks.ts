@@ -74,17 +74,17 @@ const msPerUnit = { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_4
 export function maxTimeToMarkUpMs(options: HaproxyConfigLine): number {
   // Both intervals default to `inter` (configuration manual, "inter").
   const interval = (name: string): number =>
-    parseDurationMs(lastOptionValue(options, name) ?? lastOptionValue(options, 'inter'));
+    parseDurationMs(lastOptionValue(options, name) ?? lastOptionValue(options, 'inter')) ?? defaultIntervalMs;
   const rise = Number(lastOptionValue(options, 'rise')) || defaultRise;
   return interval('downinter') + (rise - 1) * interval('fastinter');
 }
 
 /**
- * Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). A missing or
- * invalid value gives HAProxy's default interval between checks.
+ * Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). Returns null
+ * for a missing or invalid value.
  */
-export function parseDurationMs(text: string | undefined): number {
+export function parseDurationMs(text: string | undefined): number | null {
   const [, amount, unit = 'ms'] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(text ?? '') ?? [];
-  if (amount === undefined) return defaultIntervalMs;
+  if (amount === undefined) return null;
   return Number(amount) * msPerUnit[unit as keyof typeof msPerUnit];
 }

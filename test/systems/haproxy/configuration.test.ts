@@ -120,6 +120,9 @@ test.each([
   ['timeout client 5s\ntimeout server 1m', 5_000],
   ['timeout client 5s\ntimeout tunnel 1h', 3_600_000],
   ['timeout server 0', undefined],
+  ['timeout client 1m\ntimeout server "$UNKNOWN"', undefined],
+  ['timeout client 1m\ntimeout tunnel "$UNKNOWN"', undefined],
+  ['timeout client "$UNKNOWN"\ntimeout tunnel 1h', 3_600_000],
 ])('the idle timeout of %j', (lines, ms) => {
   expect(route(lines)?.idleTimeoutMs).toBe(ms);
 });
