@@ -23,7 +23,7 @@ export type AdminConsole = ProbeConnection & {
   read(hints?: PollHints): Promise<PgbouncerStatus>;
 };
 
-/** How long the result of SHOW CONFIG is cached. It has about a hundred rows and rarely changes. */
+/** How long the results of SHOW CONFIG and SHOW USERS are cached. They can be long, and their settings rarely change. */
 const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
@@ -36,7 +36,7 @@ export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoi
   });
   const run = (command: string) => client.query<UnknownRecord>(command);
   let supportsShowState: boolean | undefined;
-  let config: { readonly rows: readonly UnknownRecord[]; readonly at: number } | undefined;
+  let config: Readonly<{ rows: readonly UnknownRecord[]; users: readonly UnknownRecord[]; at: number }> | undefined;
 
   return {
     run,
@@ -46,7 +46,7 @@ export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoi
         supportsShowState = hasShowState(stringOrEmpty(row?.version));
       }
       if (config === undefined || performance.now() - config.at > configMaxAgeMs) {
-        config = { rows: await run('show config'), at: performance.now() };
+        config = { rows: await run('show config'), users: await run('show users'), at: performance.now() };
       }
 
       const results = {
@@ -55,8 +55,9 @@ export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoi
         servers: await run('show servers'),
         state: supportsShowState ? await run('show state') : null,
         config: config.rows,
+        users: config.users,
       };
-      // Clients and users are needed only to explain a pool that is full or has waiting clients.
+      // Clients, and the users' current limits, are needed only to explain a pool that is full or has waiting clients.
       if (!hasContention(results)) return parsePgbouncerStatus(results);
       return parsePgbouncerStatus({ ...results, clients: await run('show clients'), users: await run('show users') });
     },

@@ -64,9 +64,9 @@ export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'serv
   /** null if this version has no SHOW STATE. */
   readonly state: readonly UnknownRecord[] | null;
   readonly config?: readonly UnknownRecord[];
+  readonly users?: readonly UnknownRecord[];
   /** Read only if `hasContention`. */
   readonly clients?: readonly UnknownRecord[];
-  readonly users?: readonly UnknownRecord[];
 };
 
 /** Times are printed to the second, so a shorter silence cannot be measured. */
