@@ -82,8 +82,16 @@ export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Pro
 async function stopHolder(lock: string): Promise<void> {
   const holder = await findLockHolder(lock);
   if (holder === null) return;
-  process.kill(holder.pid, 'SIGTERM');
+  signalUnlessExited(holder.pid, 'SIGTERM');
   const hasExited = async () => !(await isProcessAlive(holder));
   const hasExitedInTime = await waitUntil(hasExited, { intervalMs: pollIntervalMs, timeoutMs: timeoutMs.stop });
-  if (!hasExitedInTime) process.kill(holder.pid, 'SIGKILL');
+  if (!hasExitedInTime) signalUnlessExited(holder.pid, 'SIGKILL');
+}
+
+function signalUnlessExited(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
 }

@@ -19,13 +19,13 @@ import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
  * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
 export async function metricsCommand(dependencies: CommandDependencies): Promise<number> {
-  const { flags, env, stderr, createInterruptSignal } = dependencies;
+  const { flags, env, program, stderr, createInterruptSignal } = dependencies;
   const receivers = await loadSelectedAlertReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0)
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
 
   const log = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
-  const monitor = openMonitor({ flags, env, isContinuous: true, keepsMetrics: false });
+  const monitor = openMonitor({ flags, env, program, isContinuous: true, keepsMetrics: false });
   const { store } = monitor;
   const stopLoggingErrors = internalErrors.subscribe((text) => text !== null && log(text));
   const counters = createMetricCounters();
