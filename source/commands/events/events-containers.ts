@@ -185,6 +185,7 @@ function describeExit(exitCode: number | null): Description {
 
 /** Describes an exit whose exit code is unknown, using the fault of the drill that caused it, if any. */
 function describeEarlierExit(fault: string): Description {
-  const text = pastTenseOfFault[fault] ?? 'exited';
+  // A pause does not end a container, so it does not explain the exit.
+  const text = fault === 'pause' ? 'exited' : (pastTenseOfFault[fault] ?? 'exited');
   return { level: 'warning', code: `container.${text}`, text };
 }

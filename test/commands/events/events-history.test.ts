@@ -198,6 +198,15 @@ test('a drill’s fault and result are reported, and container events are attrib
   ]);
 });
 
+test('an exit during a pause drill is not reported as the pause', () => {
+  const containers = [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 45_000)];
+  expect(pastEvents({ reports: [drill({ fault: 'pause' })], containers })).toContainEqual([
+    -45,
+    'container.exited patroni1',
+    'drill patroni-leader-kill',
+  ]);
+});
+
 test('a slow stop is reported once, as is a kill without an exit event', () => {
   const by = 'drill patroni-leader-kill';
   const of = (fault: string) => ({
