@@ -3,6 +3,7 @@ import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts
 import { warnOnce } from '../../base/warnings.ts';
 import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
+import type { ListedContainer } from '../../platform/container.ts';
 import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
@@ -28,22 +29,19 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   const all = await listAllContainersOn(platform, flags.project);
   const intended = flags.project ?? (await findIntendedProjectOn(platform, all)) ?? findLargestPossibleStack(all);
   const { name, containers } = chooseStack(all.filter(isInspected), intended);
+  const inspected = containers.map(({ details }) => toLogOrigin(details));
   // Warn about a container that cannot be inspected, and read the others, unless the user asked for that one.
   const uninspectedContainers = selectUninspected(all, name);
-  const isAskedFor = uninspectedContainers.some(({ container }) =>
-    services.includes(container.service ?? container.name),
-  );
+  const isAskedFor = assignLogReplicaNames([...uninspectedContainers.map(toLogOrigin), ...inspected])
+    .slice(0, uninspectedContainers.length)
+    .flatMap(namesOfOrigin)
+    .some((sourceName) => services.some((service) => selectsName(service, sourceName)));
   if (uninspectedContainers.length > 0 && (isAskedFor || containers.length === 0))
     throw createInspectionError(uninspectedContainers, 'try again');
   for (const { container, failure } of uninspectedContainers)
     warnOnce(describeFailedInspection(container.name, failure));
 
-  const available = assignLogReplicaNames(
-    containers.map(({ details: { container } }) => ({
-      container: container.name,
-      service: serviceWithHostSuffix(container) ?? container.name,
-    })),
-  );
+  const available = assignLogReplicaNames(inspected);
   if (available.length === 0) {
     const where = name === '' ? '' : ` in project "${name}"`;
     throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
@@ -59,6 +57,16 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   };
 }
 
+const toLogOrigin = ({ container }: ListedContainer): LogOrigin => ({
+  container: container.name,
+  service: serviceWithHostSuffix(container) ?? container.name,
+});
+
+const namesOfOrigin = (origin: LogOrigin): readonly string[] => [origin.service, logSourceName(origin)];
+
+/** A name without `@host` selects that service on every host. */
+const selectsName = (wanted: string, name: string): boolean => name === wanted || withoutHostSuffix(name) === wanted;
+
 /** Wraps `connect` so that its first call returns an engine that is already connected. */
 export function reuseFirstConnection(platform: Platform, connect: () => Promise<Platform>): () => Promise<Platform> {
   const unused = [platform];
@@ -67,10 +75,8 @@ export function reuseFirstConnection(platform: Platform, connect: () => Promise<
 
 /** Returns the source names that `wanted` selects, or null (all) if it is empty. @throws StackError `usage` for an unknown name */
 export function resolveLogServiceNames(wanted: readonly string[], available: readonly LogOrigin[]): string[] | null {
-  const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
-  // A name without `@host` selects that service on every host.
-  const matchingNames = (service: string) =>
-    names.filter((name) => name === service || withoutHostSuffix(name) === service);
+  const names = [...new Set(available.flatMap(namesOfOrigin))].sort();
+  const matchingNames = (service: string) => names.filter((name) => selectsName(service, name));
   const unknown = wanted.find((service) => matchingNames(service).length === 0);
   if (unknown !== undefined)
     throw new StackError('usage.unknown-service', `unknown service "${unknown}"; available: ${names.join(', ')}`);

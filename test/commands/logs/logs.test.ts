@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { StackError } from '../../../source/base/errors.ts';
+import { StackError, toProblem } from '../../../source/base/errors.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
@@ -419,4 +419,28 @@ test('a multi-file archive resumes without duplicates, even if all lines fall wi
   const archived = run(expect.fail, { from: dir });
   expect(await archived.code).toBe(0);
   expect(archived.text.out).toBe(lines.map(([, text]) => `web | ${text}\n`).join(''));
+});
+
+test.each([
+  ['api', ''],
+  ['api-2', ''],
+  ['api', '@east'],
+  ['api@east', '@east'],
+  ['api-2', '@east'],
+  ['api-2@east', '@east'],
+])('asking for %s gives the error of its container that cannot be inspected (host "%s")', async (name, host) => {
+  const replica = (number: number) => {
+    const base = details(`api-${number}`);
+    return { ...base, container: { ...base.container, service: 'api', name: `paws-api-${number}${host}` } };
+  };
+  const error = new StackError('timeout', 'no answer');
+  const listed = [replica(1), { ...replica(2), failure: toProblem(error) }];
+  const platform = {
+    ...(await engineWith({}).connect()),
+    listAll: async () => listed,
+    inspect: () => Promise.reject(error),
+  };
+  await expect(run(async () => platform, {}, [name]).code).rejects.toMatchObject({
+    code: 'precondition.container-not-inspected',
+  });
 });
