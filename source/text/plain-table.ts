@@ -116,7 +116,7 @@ export function joinBlocks(blocks: readonly (readonly string[])[], { ascii }: Pi
 
 /** Replaces each non-ASCII character with an ASCII substitute of the same width. */
 export const toAsciiText = (text: string): string =>
-  text.replace(/[^\x00-\x7f]/gu, (sign) => asciiSubstitutes[sign] ?? '?');
+  text.replace(/[^\x00-\x7f]/gu, (sign) => asciiSubstitutes[sign] ?? '?'.repeat(displayWidth(sign)));
 
 const asciiSubstitutes: Readonly<Record<string, string>> = {
   '–': '-',

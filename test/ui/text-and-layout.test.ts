@@ -1,6 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { createTextFilter, fuzzyScore } from '../../source/text/filter.ts';
+import { toAsciiText } from '../../source/text/plain-table.ts';
 import { alignLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, type SortOrder } from '../../source/text/table.ts';
@@ -231,4 +232,8 @@ test.each([
   [['orders-service', 'orders-service', 'users-service', 'db'], []],
 ])('long names stay distinct: %j', (names, expected) => {
   expect([...shortenSimilarNames(names, 11).values()]).toEqual(expected);
+});
+
+test('ASCII substitutes keep the width of the text', () => {
+  expect(toAsciiText('数据 é e\u0301 →')).toBe('???? ? e >');
 });
