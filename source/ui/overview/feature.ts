@@ -1,4 +1,5 @@
 import { useEffect, useRef } from 'react';
+import { reportInternalError } from '../../base/internal-errors.ts';
 import type { StackView } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
@@ -33,7 +34,10 @@ export const overviewFeature: Feature = {
       if (ui !== 'refresh') return false;
       setState({ ...state(), refreshing: true });
       // Discovery also reads the project file again.
-      monitor.refresh({ rediscovers: true }).finally(() => setState({ ...state(), refreshing: false }));
+      monitor
+        .refresh({ rediscovers: true })
+        .catch((error: unknown) => reportInternalError('refresh the screen', error))
+        .finally(() => setState({ ...state(), refreshing: false }));
       return false;
     },
     useFrame({ state: drawn, shown }) {

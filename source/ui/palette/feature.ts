@@ -1,5 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import { actionBusyReason } from '../actions/state-actions.ts';
+import { withStatusMessage } from '../connections/state-connections.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
 import { type StackListing, toggleLayer, updateTopLayer } from '../layers.ts';
@@ -21,8 +22,9 @@ export const paletteFeature: Feature = {
   },
   scopes: { palette: () => ['text', 'dialog', 'global'], dialog: () => ['dialog', 'list', 'global'] },
   createEffects({ state, setState, layout, dependencies: { stacks, drills, actions } }) {
+    const findBusyReason = (): string | null => drillBusyReason(drills) ?? actionBusyReason(actions);
     async function listStacks(): Promise<StackListing> {
-      const busyReason = drillBusyReason(drills) ?? actionBusyReason(actions);
+      const busyReason = findBusyReason();
       if (busyReason !== null) return { state: 'failed', message: busyReason };
       return { state: 'listed', choices: (await stacks?.list()) ?? [] };
     }
@@ -33,8 +35,14 @@ export const paletteFeature: Feature = {
         if (intent.ui === 'stacks')
           listStacks().then(showStacks, (error) => showStacks({ state: 'failed', message: toProblem(error).message }));
         if (intent.ui === 'switch') {
+          const busyReason = findBusyReason();
+          if (busyReason !== null) {
+            setState(withStatusMessage(state(), busyReason, true));
+            return true;
+          }
+          // The restart cannot be cancelled, and `quit` would only close a page that lies under the picker.
           stacks?.restartOnExit(intent.flags);
-          return { ui: 'quit' };
+          return { ui: 'quit-now' };
         }
 
         const topLayer = state().layers.at(-1);

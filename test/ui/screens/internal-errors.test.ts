@@ -104,3 +104,10 @@ test('while the whole screen fails, q heals a running drill and restores the ter
   expect(await screen.ended).toBe(0);
   await expect.poll(screen.activeModes).toEqual([]);
 });
+
+test('a refresh that fails is reported by name, not as an unhandled rejection', async () => {
+  const reported = allowInternalErrors();
+  const screen = await openScreen({ refresh: throwBug });
+  screen.type('\x12');
+  await expect.poll(() => reported).toEqual(['internal error: cannot refresh the screen: planted bug']);
+});

@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { fakeActions } from './fake-actions.ts';
-import { fakeDrills } from './fake-drills.ts';
+import { fakeDrills, progress } from './fake-drills.ts';
 import { openScreen } from './screen.ts';
 
 /** Returns the names of the palette's entries for the typed text. */
@@ -55,4 +55,36 @@ test.each([':', 'x', 'P'])('the end of a long search stays visible in the menu o
   await screen.until(/: ▏/);
   screen.type(`\x1b[200~${'数a'.repeat(300)}end\x1b[201~`);
   expect(await screen.until(/end▏/)).toMatch(/: ….*end▏/);
+});
+
+const fakeStacks = () => ({
+  list: async () => [{ label: 'other-shop', flags: ['--project', 'other-shop'] }],
+  restartOnExit: vi.fn(),
+});
+
+test.each([
+  ['the overview', ''],
+  ['a page', '?'],
+  ['a zoomed pane', 'z'],
+])('choosing a stack above %s ends the screen', async (_, keys) => {
+  const stacks = fakeStacks();
+  const screen = await openScreen({ stacks });
+  screen.type(`${keys}C`);
+  await screen.until(/other-shop/);
+  screen.type('\r');
+  expect(await screen.ended).toBe(0);
+  expect(stacks.restartOnExit.mock.calls).toEqual([[['--project', 'other-shop']]]);
+});
+
+test('a stack cannot be chosen if a drill has started since the list was shown', async () => {
+  const stacks = fakeStacks();
+  const drills = fakeDrills();
+  const screen = await openScreen({ stacks, drills });
+  screen.type('C');
+  await screen.until(/other-shop/);
+  drills.setProgress(progress());
+  screen.type('\r');
+  await screen.until((shown) => !shown.includes('other-shop'));
+  expect(stacks.restartOnExit).not.toHaveBeenCalled();
+  expect(drills.calls).not.toContain('stop');
 });

@@ -17,6 +17,7 @@ import type { ActionController } from '../../../source/systems/contract/actions/
 import type { Doctor } from '../../../source/systems/contract/diagnosis/check.ts';
 import type { DrillController } from '../../../source/systems/contract/drills/types.ts';
 import type { SessionMonitor } from '../../../source/systems/contract/sessions.ts';
+import type { StackSwitcher } from '../../../source/ui/dependencies.ts';
 import type { Clock } from '../../../source/ui/frame/use-view.ts';
 import { loadUiModules, runTerminalUi } from '../../../source/ui/run.tsx';
 import { createJobControl } from '../../../source/ui/terminal/job-control.ts';
@@ -57,6 +58,8 @@ export type ScreenTestOptions = {
   readonly reportAt?: (at: number) => DrillReport | null;
   readonly recording?: RecordingControls;
   readonly notify?: NotificationMethod;
+  readonly stacks?: StackSwitcher;
+  readonly refresh?: Monitor['refresh'];
   readonly readPlatform?: Monitor['readPlatform'];
 };
 
@@ -163,6 +166,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     start: () => {},
     refresh: async () => {
       calls.refresh += 1;
+      await options.refresh?.();
     },
     sampleOnly: (names: ReadonlySet<string> | null) => calls.sampled.push(names),
     readPlatform: options.readPlatform ?? (() => null),
