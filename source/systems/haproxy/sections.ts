@@ -1,4 +1,5 @@
 /** Splits haproxy.cfg into its proxy sections (`frontend`, `backend` and `listen`), and looks up their directives. */
+
 /** One tokenised line of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
 export type HaproxyConfigLine = readonly string[];
 export type HaproxyEnvironment = Readonly<Record<string, string>>;

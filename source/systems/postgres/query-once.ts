@@ -20,8 +20,8 @@ export const inDatabase = (access: MemberAccess, database: string): MemberAccess
 });
 
 /**
- * Uses a new connection with the address and login that a client would use, and closes it afterwards. @throws
- * StackError
+ * Uses a new connection with the address and login that a client would use, and closes it afterwards.
+ * @throws StackError
  */
 export const withPostgresClient = <T>(
   { member, postgres }: MemberAccess,
@@ -30,8 +30,8 @@ export const withPostgresClient = <T>(
 ): Promise<T> => withMonitoringClient({ member, postgres }, timeoutMs, use);
 
 /**
- * Like `withPostgresClient`, but may log in as a local superuser instead (see `openMonitoringClient`). @throws
- * StackError
+ * Like `withPostgresClient`, but may log in as a local superuser instead (see `openMonitoringClient`).
+ * @throws StackError
  */
 export async function withMonitoringClient<T>(
   access: Pick<MemberAccess, 'member' | 'postgres'> & PeerAccess,
