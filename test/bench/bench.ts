@@ -9,6 +9,7 @@ const names = [
   'total',
   'memory',
   'compare',
+  'notice',
   'goals',
   'logs',
   'flood',

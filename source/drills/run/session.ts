@@ -20,14 +20,18 @@ import type { DrillSafetyNet } from './safety-net.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;
-  /** Rechecks for faults left by other processes; concurrent drills are detected by the lock instead. Never rejects. */
+  /** Reads the journal again, so that `replan` sees the faults that other processes have left since. Never rejects. */
   readonly refreshFacts: () => Promise<void>;
-  /** Plans the same drill against the current state, so that roles are up to date before any fault is injected. */
-  readonly replan: (state: StackState, last: Partial<DrillFacts>) => DrillPlan;
+  /**
+   * Plans the same drill against the current state, so that roles are up to date before any fault is injected.
+   * `latestFacts` replace those that the first plan was made with.
+   */
+  readonly replan: (state: StackState, latestFacts: Partial<DrillFacts>) => DrillPlan;
   readonly context: DrillContext;
   readonly journal: Journal;
   /** The command line that starts this program as the watchdog. */
   readonly watchdogArgv: readonly string[];
+  /** The rate of the test writes. */
   readonly perSecond: number;
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   readonly workload?: WorkloadSettings | undefined;
@@ -44,7 +48,10 @@ export type DrillSession = DrillRunOptions & {
   onUnmeasured(text: string): void;
 };
 
-/** One stream of test writes: to a database, through a proxy, or through the Kubernetes Service `service`. */
+/**
+ * One stream of test writes: to a database, through a proxy, or through the Kubernetes Service `service`. `durability`
+ * is the report's sentence about which acknowledged writes the server's settings may lose.
+ */
 export type Writer = { readonly ledger: Ledger; readonly service?: string; readonly durability: string };
 
 /** A drill whose test writes are flowing. */

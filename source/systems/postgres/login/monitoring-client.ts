@@ -10,7 +10,7 @@ type Login = Parameters<typeof openPostgresClient>[1];
 /** `peerDatabase` replaces `postgres` as the database. A caller that sets it must use a safe search_path in its queries. */
 export type PeerAccess = Pick<MemberAccess, 'peerEndpoint'> & {
   readonly peerDatabase?: string;
-  /** A built-in database to try first, because the usual one is locked. */
+  /** A built-in database to try first, while a user drops, renames or copies the usual one (probes/make-way.ts). */
   readonly detour?: string | undefined;
 };
 
