@@ -1,7 +1,6 @@
 /** Turns the differences between two reports of a system into timeline events. */
 import type { ChangeEvent, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { majorityOf } from '../base/tolerance.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ReportsBySystem } from '../model/by-system.ts';
 import type { MemberRowBase, Report } from '../model/report.ts';
@@ -89,10 +88,12 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
 
 /** Whether a quorum that was lost is no longer known to be lost, although too few voters answer to prove it restored. */
-function isRecoveryUnproven(current: SystemTypes['report'], last: SystemTypes['report'] | undefined): boolean {
+function isRecoveryUnproven(current: SystemReport, last: SystemReport | undefined): boolean {
   if (last?.verdict !== 'down' || current.verdict === 'down' || !('quorum' in current)) return false;
-  const { healthy, needed, size } = current.quorum;
-  return healthy < Math.max(needed, majorityOf(size));
+  // etcd's leader is proof of its quorum, even if only a minority of the voters is monitored.
+  if ('leader' in current) return false;
+  const { healthy, needed, majority } = current.quorum;
+  return healthy < Math.max(needed, majority);
 }
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */

@@ -307,6 +307,18 @@ describe("while a system's state is unknown", () => {
   });
 });
 
+test('a new etcd leader is reported even if only one of the three members is monitored', () => {
+  const reportOfOne = (...modifiers: h.Modifier[]): Report => {
+    const snapshot = h.withChanges(healthy, ...modifiers);
+    return assessSnapshot({ ...snapshot, etcd: snapshot.etcd?.slice(0, 1) ?? null });
+  };
+  const leaderless = reportOfOne(h.withMemberStatus('etcd', 'etcd1', (status) => ({ ...status, leaderId: null })));
+  const elected = reportOfOne();
+  expect(leaderless.etcd?.verdict).toBe('down');
+  expect(elected.etcd?.quorum).toMatchObject({ healthy: 1, needed: 2 });
+  expect(between(leaderless, elected).map(({ code }) => code)).toContain('etcd.leader-changed');
+});
+
 test('a stale reading of the old master is not reported as a split brain with the new master', () => {
   const before = h.withChanges(healthy, h.stopped('redis1'));
   const after = h.withChanges(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
