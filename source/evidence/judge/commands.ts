@@ -45,8 +45,8 @@ const redirections = ['MOVED', 'ASK'];
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 
 /**
- * Whether any command has succeeded after `failedAt`, and has not failed since. `error` is what a client logged at that
- * time, and only decides whether the success of a script (EVALSHA) counts.
+ * Whether a command that had failed has succeeded after `failedAt`, and has not failed since. `error` is what a client
+ * logged at that time, and only decides whether the success of a script (EVALSHA) counts.
  */
 export function hasCommandRecovered(
   samples: Samples,
