@@ -44,7 +44,7 @@ async function timeFault(screens: readonly PtyTerminal[], fault: Fault, round: n
 await ensureStack();
 const { patroni, redis } = await okReport();
 const hung = patroni?.members.find(({ role }) => role === 'replica')?.name ?? '';
-const killed = await containerOf(redis?.members.find(({ role }) => role === 'replica')?.name ?? '');
+const killed = await containerOf(redis?.members.find(({ role }) => role === 'slave')?.name ?? '');
 const signalPatroni = (signal: string) => execInService(hung, `pkill -${signal} -x patroni`);
 const faults: readonly Fault[] = [
   { name: 'a hung Patroni', inject: () => signalPatroni('STOP'), undo: () => signalPatroni('CONT') },
