@@ -79,6 +79,7 @@ function listOutages(alert: Alert, closedAt: number | null): readonly OutageFact
     const outage = alert.outages[system];
     if (outage === undefined) continue;
 
+    // `since` is null once writes succeed again. `lostMs` is the time span of the lost writes, or null if unknown.
     const { since, longestMs, lostMs } = outage;
     const ms = Math.round(since === null ? longestMs : (closedAt ?? alert.seenAt) - since);
     outages.push({ system, ms, ongoing: since !== null && closedAt === null, lostMs });

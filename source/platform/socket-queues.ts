@@ -53,7 +53,8 @@ function hasQueueMoved(previous: Queue, current: Queue): boolean {
   if (current.count < previous.count) return true;
 
   const hasAnyLeft = [...previous.peers].some((peer) => !current.peers.has(peer));
-  // A client that has gone may have been reset, and then still counts. Only a count that falls short proves an accept.
+  // A reset client also leaves `peers`, but stays in `count`. So an accept is proven only if the count has grown by
+  // less than the number of new clients.
   const arrivals = [...current.peers].filter((peer) => !previous.peers.has(peer));
   return hasAnyLeft && current.count < previous.count + arrivals.length;
 }

@@ -1,4 +1,7 @@
-/** Runs a plan that switches profiles: what is in the way goes first, and a failed start brings the old profiles back. */
+/**
+ * Runs a plan that switches profiles. Its *departures* are the containers that it removes. One that holds a port or a
+ * name that a starting service needs *makes way*: it is removed first. A failed start brings the old profiles back.
+ */
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
@@ -55,7 +58,8 @@ export async function executeSwitch(
 
 /**
  * Stores which profiles are active. Call it both before and after a removal, because a screen that watches the stack must
- * know that a profile is off before its containers disappear.
+ * know that a profile is off before its containers disappear. After a rollback, `undone` has the services as they were
+ * before the failed start, so that the containers of that start are not remembered.
  */
 export async function rememberProfiles(
   engine: ProjectEngine,

@@ -17,7 +17,7 @@ export function listStackChoices(all: readonly ContainerDetails[], current: Sele
 
   const [plain] = listStacks(all.filter(({ container }) => container.project === null));
   if (plain !== undefined) {
-    // Plain containers are named after their network, and a Compose project may have that name too.
+    // The stack of plain containers is named after their network, and a Compose project may have that name too.
     const isNameTaken = all.some(({ container }) => container.project === plain.name);
     choices.push(...listPlainChoices(plain, isNameTaken ? plainStackName : plain.name));
   }
@@ -31,6 +31,7 @@ export function listStackChoices(all: readonly ContainerDetails[], current: Sele
 function listPlainChoices({ containers }: ContainerGroup, project: string): readonly Choice[] {
   const choices: Choice[] = [];
   for (const entry of containers) {
+    // Only a system whose servers may also run on their own has `replicationSets`.
     const canStandAlone = systemByName(entry.role ?? '')?.replicationSets !== undefined;
     const { name } = entry.details.container;
     if (canStandAlone) choices.push({ label: markIfStopped(`container ${name}`, [entry]), project, cluster: name });

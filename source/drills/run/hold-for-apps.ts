@@ -8,7 +8,7 @@ import { appLimitMs } from '../../systems/contract/drills/durations.ts';
 import { isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
 import type { WritingSession } from './session.ts';
 
-/** In a drill of fixed length, an application is unproven if it still fails after this long of steady test writes. */
+/** In a drill of fixed length, an application should work again once the test writes have succeeded for this long. */
 const appFollowMs = 5_000;
 /** A gap in the test writes up to this long is no outage. */
 const toleratedGapMs = 1_000;
@@ -21,14 +21,15 @@ export async function holdFaultForApps(session: WritingSession, faultAt: number)
   if (probes.length === 0 || signal.aborted || plan.breaks.every(({ fault }) => isNetworkDegradation(fault))) return;
 
   const rules = { faultAt, to: performance.now(), toleratedGapMs, steadyMs: appFollowMs };
+  // Each database's state now: `steady` if its test writes have succeeded for `steadyMs`, `down` in a lasting outage.
   const endings = writers.map(({ ledger }) => assessAvailability(ledger.attempts(), rules).ending);
   if (plan.drill.hold === 'recovered' && !endings.includes('down')) {
     recorder.enter('recovering', 'the application to recover while the fault holds');
     return proveAppWork(probes, { limitMs: appLimitMs(plan), faultAt, signal });
   }
 
-  // Otherwise the fault is not prolonged. An application that has not worked by now is only marked as unproven, provided
-  // that its databases have been steady for long enough for it to follow them.
+  // Otherwise the fault is not prolonged. An application that has not worked by now is only marked as `unproven` (not
+  // shown to survive the fault), provided that its databases have been steady for long enough for it to follow them.
   if (endings.some((ending) => ending !== 'steady')) return;
   const checks = probes.map(async (probe) => {
     const hasWorked = await hasWorkedSince(probe, faultAt, signal);

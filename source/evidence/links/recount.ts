@@ -12,7 +12,10 @@ import { findServerOf, type LinkStack, type Server } from './stack.ts';
 /** Returns null if no link is due to be counted again. */
 export type Recount = (report: Report, links: readonly Link[]) => Promise<readonly Link[] | null>;
 
-/** Each count delays the next, which bounds the cost of clients that reconnect all the time. */
+/**
+ * Each count delays the next, which bounds the cost of clients that reconnect all the time. On a local engine, each
+ * counted link adds the pause for its state. On a remote one, the pause is fixed.
+ */
 const pauseMs = { idle: 1_000, connected: 5_000, remote: 10_000 };
 
 function countClients(report: Report, { system, name }: Server): number {

@@ -27,7 +27,10 @@ export function formatPredictedRange({ minMs, maxMs }: Pick<DowntimePrediction, 
 export const formatLostWrites = (lost: number | null): string =>
   lost === null ? 'unknown' : `${formatCount(lost)} ${lost === 1 ? 'write' : 'writes'}`;
 
-/** Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. */
+/**
+ * Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. `crashLosses` names what the
+ * fault discards by design, such as unlogged tables. If there are any, "no data loss" would claim too much.
+ */
 export function describeLostWrites(lost: number | null, crashLosses?: readonly string[]): string {
   if (lost === 0 && crashLosses !== undefined) return 'no test write lost';
   if (lost === null) return 'data loss unknown';

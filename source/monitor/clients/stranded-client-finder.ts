@@ -76,6 +76,7 @@ export function createStrandedClientFinder() {
   /**
    * Finds clients that are connected to a former leader but not to the current one, because their pool keeps stale
    * connections or they know no other address. A client that has found the new leader may still read from the old one.
+   * With `catchesBrief`, later calls can also name the local program behind a connection that lasts only milliseconds.
    */
   async function locate(
     changes: readonly LeaderChange[],

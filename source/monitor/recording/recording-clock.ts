@@ -13,7 +13,7 @@ const maxTimestamp = 1e14;
  * set back, all times are shifted later by whole minutes so that they do not overlap earlier ones. The shift shrinks
  * again when the clock is corrected or the recording has a gap.
  */
-export function createPlaybackClock(onClockSetBack: (from: number, to: number, laterMs: number) => void) {
+export function createPlaybackClock(onClockSetBack: (from: number, to: number, shiftMs: number) => void) {
   /** The last record's time as it was recorded, and as it is played. */
   let previousAt = Number.NEGATIVE_INFINITY;
   let playbackAt = Number.NEGATIVE_INFINITY;

@@ -31,6 +31,7 @@ export type ExpectedWrite = {
   readonly constants: readonly (string | null)[];
   /** The same write in the next clean request, which shows how its numbers move. */
   readonly successor: Write;
+  /** How often, and in what way, one clean request repeats the write. */
   readonly loop: Loop;
   /** The number of affected rows; null if it varies. */
   readonly rows: number | null;
@@ -85,6 +86,10 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
   return Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000) <= maxRateWindowMs;
 }
 
+/**
+ * `accepted` has the user's patterns for the tables and keys whose differences do not matter. `ofTables` has, by table
+ * id, the purposes that were learned from the changed rows.
+ */
 type PurposeContext = { readonly accepted: readonly string[]; readonly ofTables: ReadonlyMap<string, WritePurpose> };
 
 /**
@@ -169,7 +174,7 @@ function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
   return writes.map((write) => ({ ...write, isJudged: isJudged(write) }));
 }
 
-/** `ofTables` has the purposes that the rows have shown. Returns the writes in the order in which they were first seen. */
+/** Learns the writes of the clean requests in `traces`, and returns them in the order in which they were first seen. */
 export function learnWrites(
   traces: readonly RequestTrace[],
   accepted: readonly string[],

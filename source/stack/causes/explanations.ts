@@ -77,6 +77,7 @@ export function withServerRestart(finding: Finding, snapshot: Snapshot): Finding
   const restart = snapshot.evidence?.restartEffects?.find(({ client }) => client === finding.member);
   if (restart === undefined) return finding;
 
+  // `adviseOnFailure` gives the generic fix for a container that has failed for an unknown reason.
   const hasOwnFix = finding.fix !== undefined && finding.fix !== adviseOnFailure(restart.client);
   // A link to the restart that is only suspected is mentioned just for failing requests that have no better fix.
   if (restart.isUnconfirmed && (hasOwnFix || finding.code !== 'containers.requests-failing')) return finding;

@@ -7,7 +7,10 @@ import type { OwnTrouble } from '../../model/drills/outage.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import type { ConnectionPurpose } from '../clients/connection-budget.ts';
 
-/** The lengths of the pauses, by the purpose of the login. Each rejection doubles the pause, from `first` to `longest`. */
+/**
+ * The lengths of the pauses, by the login's *owner*. That is `application` when paws-top tests an application's own
+ * login. Each rejection doubles the pause, from `first` to `longest`.
+ */
 const pausesMs = {
   // The first pause is short, because a new server may still be creating its roles.
   monitor: { first: 2_000, longest: 300_000 },

@@ -13,6 +13,7 @@ function likelyServersIn(snapshot: Snapshot): readonly string[] {
 export const describeTopology: DescribeTopology<PgbouncerReport> = ({ members }, { snapshot, report }) => ({
   kind: 'proxy',
   members: members.map(({ name, to, clients, waiting, servers, paused }) => {
+    // `to` lists where the pooler has connections now, and `servers` counts those connections.
     const configured = listConfiguredHosts(snapshot, name);
     // A pool may rightly connect to replicas. Mark its connections as meant for writes only if a finding says so.
     const missesLeader = report.verdict.reasons.some(

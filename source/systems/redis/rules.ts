@@ -5,6 +5,9 @@
  * A node's `reading.value` is its last answer, however old, and its `status` is that answer only while it is recent.
  * Its `presence` is `current` if it answers, and `gone` if its container is stopped, paused or cut off. `status.full`
  * says why it rejects writes. `sentinels` is what most Sentinels say, or null if the stack has none.
+ *
+ * In a `ReplicationState`, `all` is split into the `standalone` servers, outside the replication set, and the `nodes`.
+ * `expected` names the node that should be master, and `liveMaster` is the master unless it is known to be down.
  */
 
 import { formatBytes, formatList, plural, sanitizeLine } from '../../base/format.ts';

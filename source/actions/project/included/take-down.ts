@@ -19,7 +19,10 @@ export type Stack = {
   readonly containers: readonly ContainerDetails[];
 };
 
-/** Whether `project` is only the fallback: a name without any known files gets the included stack's, which may be wrong. */
+/**
+ * Whether `project` has the included stack's files only because none were found for its name. No container and no
+ * secrets file then shows that it really is the included stack.
+ */
 export const isStandIn = ({ engine, name, containers }: Stack, project: ComposeProject): boolean =>
   project.isShipped && containers.length === 0 && !existsSync(secretsFilePath(engine.env, name));
 
@@ -53,6 +56,7 @@ export function describeObservers(all: readonly ContainerSummary[], stack: strin
 /** This must run first, because these containers are attached to the stack's network. */
 export async function removeObservers(remover: ResourceRemover, stack: string, options: RemovalOptions): Promise<void> {
   const resources = await remover.list(observabilityProjectName(stack), observabilityLabel);
+  // The second argument is what will remain after the removal.
   const summary = summariseRemoval(resources, {
     containers: [],
     networks: [],

@@ -69,7 +69,7 @@ export async function isApplicationMissing(
   running: RunningClient,
 ): Promise<boolean> {
   if (application === undefined || running.commands.length >= application.processCount) return false;
-  // A container that the user has restarted may still be starting.
+  // A container that the user has restarted may still be starting. `coversRestarts` means that paws-top restarts it.
   if (running.startedAt !== startedAt && !application.coversRestarts) return false;
   if (application.ports.length === 0) return running.commands.some((command) => fileWatcher.test(command));
   const ports = await running.readPorts();
@@ -89,6 +89,7 @@ export async function hasApplicationExited(client: Client): Promise<boolean> {
   return !isBack;
 }
 
+/** Resolves with false if the signal aborts, or at once if `undo` records no application to watch. */
 export async function waitForApplicationExit(client: Client, signal: AbortSignal): Promise<boolean> {
   const { application, startedAt } = client.undo;
   if (application === undefined) return false;

@@ -10,7 +10,10 @@ export type ProtocolReader = Pick<RelayTarget, 'startSession' | 'describe'>;
 
 /** A system's protocol code. It also runs in the relay's helper container, on Node.js 20 and without any client library. */
 export type AttachedProtocol = {
-  /** Reads how the client begins. It leaves the socket paused, and the client's first request unread. */
+  /**
+   * Reads how the client begins. It leaves the socket paused, and the client's first request unread. If the client asks
+   * for encryption first, as in PostgreSQL's protocol, it declines that and calls `onTlsDeclined`.
+   */
   greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting>;
   /** Connects without logging in. `onSocket` receives each new socket at once. */
   connect(server: HostAndPort, asksForTls: boolean, onSocket: (socket: Socket) => void): Promise<Socket>;

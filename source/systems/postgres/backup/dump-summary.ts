@@ -206,7 +206,8 @@ export class DumpScanner {
       );
     }
 
-    // Check every line from the first CREATE DATABASE on. The earlier lines define roles and tablespaces.
+    // The confiner refuses SQL that would act outside its database. It checks every line from the first CREATE DATABASE
+    // on, because the earlier lines define roles and tablespaces.
     const isGlobal = this.#currentDatabase === null && parseDatabaseStatement(line) === null;
     const text = isGlobal ? line : this.#confiner.push(line);
     if (text.startsWith('--')) this.#readComment(text);
