@@ -59,7 +59,10 @@ export function extendActions(actions: readonly Action[], watch: WatchSwitch): r
   ];
 }
 
-/** Adds "start, and watch" after the plain start, which stays the default. It is not offered if the start would lose data. */
+/**
+ * Adds "start, and watch" after the plain start (`go`), which stays the default. It is not offered if the start would
+ * do harm, such as losing data: the guard then gives that choice another id.
+ */
 function offerWatching(start: Action, watch: WatchSwitch): Action {
   return {
     ...start,

@@ -6,7 +6,9 @@ export type QueuedLogLine = {
   readonly source: number;
   readonly kind: LineKind;
   readonly at: LogTimestamp;
+  /** The time of the first line of the message that this line belongs to. */
   readonly entry: LogTimestamp;
+  /** The number of bytes that were cut off the end of an overlong line. */
   readonly cut: number;
   /** The text is `chunk[start, end)`. */
   readonly chunk: Buffer;
@@ -75,7 +77,7 @@ const beginning: LogTimestamp = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 /**
  * Merges the nearly sorted logs of several sources into one sorted stream, for the `logs` command, using bounded
  * memory. Each source has a sorted queue, and a heap picks the queue with the earliest line. Lines are ordered by
- * `entry` (the time of a message's first line), then source, then arrival.
+ * `entry`, then source, then arrival.
  *
  * A line is held back for as long as another source may still send an earlier one; see `windowMs`.
  */

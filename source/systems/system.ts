@@ -301,6 +301,7 @@ export type SystemRequestContext = {
   readonly platform: Platform;
   readonly access: MemberAccessList;
   readonly stackState: StackState;
+  /** Adds an entry to the drill's timeline. */
   readonly note: (source: string, text: string, at: number) => void;
 };
 

@@ -35,6 +35,7 @@ import { isChangingStack } from './state.ts';
 
 type ModelProps = { readonly model: ScreenModel };
 
+/** A draft is not sent to the terminal. It only updates the layout that the next key needs. */
 export function Screen({ model, isDraft = false }: ModelProps & { readonly isDraft?: boolean }) {
   const { columns, rows, theme, internalErrors = [] } = model;
   return (

@@ -15,8 +15,9 @@ import type { ContainerFacts, ProjectRequest, ServiceFacts } from './types.ts';
 type Context = {
   readonly engine: ProjectEngine;
   readonly request: ProjectRequest;
+  /** Services with the same number have the same files and values, so one Compose command can serve them. */
   readonly input: number;
-  /** The variables whose unclear values any service keeps. */
+  /** The variables of which some service keeps an *unclear* value: one from either a shell or earlier files. */
   readonly unclear: readonly string[];
   readonly differences: readonly Difference[];
 };
@@ -106,6 +107,7 @@ function findScale({
   appliedScale,
 }: ResolvedLaunchService): Pick<ServiceFacts, 'scale' | 'editedScale' | 'declaredScale'> {
   const declaredScale = resolved.scale ?? resolved.deploy?.replicas ?? 1;
+  // `appliedScale` is what the file asked for when the containers were started.
   const isEdited = appliedScale !== declared.scale;
   if (containers.length === 0) {
     const scale = isEdited ? declaredScale : remembered?.scale || remembered?.lastScale || declaredScale;
@@ -166,8 +168,7 @@ function explainDifferences(
 
 /**
  * Lists the variables that a new container would lack. It is not given a *withheld* one, whose value in other
- * containers may come from a shell or from before an edit ("unclear"). It cannot be created without a *missing* one.
- * Compose gives a *blank* one an empty value.
+ * containers is unclear. It cannot be created without a *missing* one. Compose gives a *blank* one an empty value.
  */
 function findUnsetVariables(
   service: ResolvedLaunchService,

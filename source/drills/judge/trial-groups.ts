@@ -79,7 +79,10 @@ export function groupByDamage<Item>(
   return [...groups.values()].map((group) => group.map(({ item }) => item));
 }
 
-/** Returns the key to group by. Failures to recover are kept apart by fault, and missing columns from missing rows. */
+/**
+ * Returns the key to group by, which is usually the outcome. A trial that has no statement injects a fault, and gets a
+ * group of its own if the application did not recover. Missing columns are kept apart from missing rows.
+ */
 function identifyProblem({ id, outcome, statement, health, data }: TrialResult): string {
   if (health !== 'working') return statement === undefined ? id : outcome;
   const lacksOnlyColumns =

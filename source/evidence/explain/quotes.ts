@@ -52,7 +52,8 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
     readAll(healthyPeers),
     readAll([...healthyPeers, ...dependencies]),
   ]);
-  // By the log's clock. For both `lostAt` and `healthyAt`, 0 means that no such time is known.
+  // Returns the last time without the problem, by the log's clock. For an overdue election that is `lostAt`, when the
+  // last member stopped. For both `lostAt` and `healthyAt`, 0 means that no such time is known.
   const findHealthyAt = ({ skewMs }: MessageLog): number => lostAt || (input.healthyAt && input.healthyAt + skewMs);
   const countsLogins = loginFindingPattern.test(finding.code);
   const rankOwn = (log: MessageLog) => rankOngoing(log, { healthyAt: findHealthyAt(log), healthyLogs, countsLogins });
@@ -105,6 +106,7 @@ function rankOtherLog(
 ): readonly RankedMessage[] {
   const entries = log.entries.filter(({ head }) => namesAny(head, subjects));
   const isPeer = log.source.system === finding.system;
+  // A dependency is either a coordinator, such as etcd for Patroni, or one of a proxy's servers.
   const isBehindProxy = !isPeer && coordinatorsOf(finding.system).length === 0;
 
   const naming = rankOngoing(

@@ -1,4 +1,4 @@
-/** Explains a service's error in three steps: find its subject, observe that, and judge the facts. */
+/** Explains a service's error by observing and judging its *subjects*: the files and addresses that it is about. */
 import { existsSync } from 'node:fs';
 import { isApplication } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -45,6 +45,7 @@ export class Diagnostician {
       } else {
         const observe = () => this.#observeFile(subject, service, input);
         const facts = await input.unchecked.attempt(`the files of ${service.name}`, observe, lookTimeoutMs);
+        // `hidden` lists the image's files that a mount covers. It is null if the image could not be searched.
         if (facts?.hidden === null)
           input.unchecked.add(`the image of ${service.name}: --read-only allows no temporary container`);
         diagnosis = facts && judgeFile({ ...subject, ...facts, origin, service });
@@ -55,6 +56,7 @@ export class Diagnostician {
     return first;
   }
 
+  /** Judges whether the service can reach an address, without an error line to go by. */
   async checkAddress(subject: NetworkSubject, service: FailingService, input: NetworkInput) {
     const observed = await this.#observeNetwork(subject, service, input);
     const facts = { ...subject, ...observed, origin: 'log', text: '', service } as const;
@@ -81,7 +83,7 @@ export class Diagnostician {
     return this.#files(key, snapshot.at, () => observeFile(subject, details, access));
   }
 
-  /** Reads which ports the service and its peers listen on, and lists those that it depends on. */
+  /** Reads which ports the service and its peers listen on, and lists the peers that it depends on. */
   async #observeNetwork({ kind, host }: NetworkSubject, service: FailingService, input: NetworkInput) {
     const { platform, unchecked, snapshot, allContainers = input.containers } = input;
     const { details, peers } = service;

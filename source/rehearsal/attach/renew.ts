@@ -1,6 +1,7 @@
 /**
- * Makes a client reconnect through the agent. An open connection cannot be redirected, so it is reset: between two
- * transactions if possible, and after `transactionGraceMs` in any case.
+ * Makes a client reconnect through the agent, which is the part of paws-top in the client's network namespace. An open
+ * connection cannot be redirected, so it is reset: between two transactions if possible, and after `transactionGraceMs`
+ * in any case.
  */
 import { waitUntil } from '../../base/wait.ts';
 import { transactionGraceMs } from '../../platform/attach/attacher.ts';
@@ -20,7 +21,8 @@ export async function renewConnections(
   servers: readonly Server[],
   signal: AbortSignal,
 ): Promise<void> {
-  // This call spares every connection, and so only counts them.
+  // `renew` spares the connections that are `busy` or were used within `minQuietMs`, and returns how many are left.
+  // This call spares them all, and so only counts them.
   const openCount = await call('renew', { busy: [], minQuietMs: Number.MAX_SAFE_INTEGER });
   if (openCount === 0) return;
   const probes = await Promise.all(servers.map(async (server) => ({ ...server, ...(await openSessions(server)) })));

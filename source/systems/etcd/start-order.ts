@@ -1,6 +1,7 @@
 /**
  * Orders the start of etcd members of which some have lost their data. The danger is that the empty members form a
  * majority, create a new cluster, and so hide the keys that the others (the "survivors") still have.
+ * A member's `isStarted` means that the planned change will start it, and not that it runs now.
  */
 import { posix } from 'node:path';
 import { formatList, sanitizeLine } from '../../base/format.ts';
@@ -69,7 +70,7 @@ async function orderCluster(cluster: readonly ConfiguredMember[]): Promise<Start
   const areEmpty = await Promise.all(cluster.map(isEmpty));
   const survivors = cluster.filter((_, index) => !areEmpty[index]);
   const empty = cluster.filter((member, index) => areEmpty[index] && member.isStarted);
-  // A member that is set to join an existing cluster never creates a new one.
+  // Founders could create a new cluster. A member that is set to join an existing one (a joiner) never does.
   const founders = empty.filter(({ config }) => etcdSetting(config, 'initial-cluster-state') !== 'existing');
   const [survivor] = survivors;
   if (survivor === undefined) return anyOrder;

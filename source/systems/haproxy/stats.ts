@@ -20,7 +20,7 @@ export type HaproxyServer = {
 
 export type HaproxyBackend = {
   readonly name: string;
-  /** The role that passes the backend's health check. */
+  /** Which servers pass the health check: the primary (`writes`) or replicas (`reads`); null if both or unknown. */
   readonly wants: BackendRole;
   readonly sessions: number;
   readonly queued: number;

@@ -17,6 +17,7 @@ export type DrillSystemRow = {
   /** Time since the fault was injected. Null before the injection and after the drill has ended. */
   readonly elapsedMs: number | null;
   readonly isFinished: boolean;
+  /** The write attempts per time slice, for the system's chart. */
   readonly lane: WriteHistogram | undefined;
   readonly counts: WriteCounts | undefined;
 };

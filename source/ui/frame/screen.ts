@@ -27,7 +27,9 @@ export type LazyUiParts = {
   /** The configuration and the processes of the container whose details are open. */
   readonly description?: { readonly container: string; readonly blocks: readonly DescriptionBlock[] } | undefined;
   readonly trace?: TraceModel | undefined;
+  /** Computes the model's `start`. */
   readonly findOwnStart?: (model: ModelPart<'actions'>) => OwnStart | null;
+  /** The functions that build the content of the clients, statements and errors panes. */
   readonly activityContents?: Readonly<Record<PaneId, Pane['content']>>;
 };
 
@@ -80,6 +82,7 @@ export type PlaybackState = Pick<PlaybackControls, 'name' | 'speed'> & TimePosit
 export type DrillsModel = {
   /** Returns a plan for each drill, or null while the prerequisites are being checked. Called only for the menu. */
   readonly plans: (member?: string) => readonly DrillPlan[] | null;
+  /** When the leader's lease ends. */
   readonly lease?: LeaseReading | null;
   readonly progress: DrillProgress | null;
   /** Returns the applications that are health-checked during a drill. Defaults to none. */
@@ -124,6 +127,8 @@ export type TraceModel = {
   readonly Dialog: ComponentType<AttachDialog>;
   /** Returns the fault or the rehearsal that is active, and how to end it; null if there is none. */
   describeActiveFault(): string | null;
+  /** Returns the notice below the header, such as `ATTACHED to web`; null if there is no trace or rehearsal. */
   describeBanner(model: ScreenModel): string | null;
+  /** While a client is traced, replaces the polled statements with the trace's own counts. */
   withExactFigures(polled: SessionsState | null, view: StackView | null, state: UiState): SessionsState | null;
 };

@@ -45,6 +45,7 @@ export const paletteFeature: Feature = {
           return { ui: 'quit-now' };
         }
 
+        // Enter returns the selected entry's intent, which is dispatched next. False leaves the key to other features.
         const topLayer = state().layers.at(-1);
         if (intent.ui !== 'accept' || topLayer?.kind !== 'palette') return false;
         return layout().commands[topLayer.index] ?? false;

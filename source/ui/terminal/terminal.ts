@@ -188,6 +188,7 @@ class ExitHandler implements TerminalExitHandler {
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
   end(reason: ExitReason): void {
+    // While our job is stopped, the terminal belongs to the shell, and must be left alone.
     const mayReclaim = !this.#hasExited && !this.#isReclaiming && !this.job.isStopped();
     const reclaimed = mayReclaim ? this.#handover.reclaim() : null;
     if (reclaimed === null) {

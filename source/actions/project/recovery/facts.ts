@@ -9,6 +9,7 @@ import { listReconnections } from './networks.ts';
 export type RecoveryFacts = {
   /** The engine's networks; null if no container needed them to be read. */
   readonly networks: readonly EngineNetwork[] | null;
+  /** Returns the networks that the service's containers must join again, and whether a drill holds a fault on one. */
   describe(service: ResolvedLaunchService): Pick<ServiceFacts, 'reconnections' | 'isHeld'>;
 };
 
@@ -18,10 +19,10 @@ export async function readRecoveryFacts(
   services: readonly ResolvedLaunchService[],
   { held = [] }: ProjectRequest,
 ): Promise<RecoveryFacts> {
-  const list = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
+  const listLost = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
     service.containers.flatMap((details) => listReconnections(service, details, networks, isEdited));
   // A first pass needs no request. The networks and the edits are read only if it finds that something may be missing.
-  const suspects = services.filter((service) => list(service, null, false).length > 0);
+  const suspects = services.filter((service) => listLost(service, null, false).length > 0);
   // Only a stopped container has the id of its network, which may have been removed since.
   const attachments = services.flatMap(({ containers }) => containers).flatMap(({ networks }) => networks);
   const mayBeRemoved = attachments.some(({ id }) => id !== undefined);
@@ -37,7 +38,7 @@ export async function readRecoveryFacts(
       const isHeld = service.containers.some(
         ({ container }) => held.includes(container.id) || held.includes(container.name),
       );
-      return { reconnections: list(service, networks, isEdited), isHeld };
+      return { reconnections: listLost(service, networks, isEdited), isHeld };
     },
   };
 }

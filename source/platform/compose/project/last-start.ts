@@ -26,8 +26,9 @@ export type RememberedService = {
   readonly unclearVariables?: readonly string[];
   /** For each of `shellVariables`, a digest of the value that the env files gave it. */
   readonly fileDigests?: Readonly<Record<string, string>>;
-  /** The variables that do not show in that container, and were unset when paws-top created it. */
+  /** The variables whose values cannot be read back from that container, and were unset when paws-top created it. */
   readonly unsetVariables?: readonly string[] | undefined;
+  /** The named volumes that it mounts. */
   readonly volumes: readonly string[];
   /** How the container ended, because the engine soon forgets its events. */
   readonly exit: { readonly at: number; readonly cause: ExitCause } | null;

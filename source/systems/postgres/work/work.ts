@@ -26,7 +26,8 @@ export const statementWork: StatementWork<Catalog> = {
       access,
       buildSessionSql(Number.parseInt(pid ?? '', 10) || 0),
     );
-    // If the session has ended, take the likeliest database that has the table, or else the likeliest of all.
+    // `pid` is from the logged error. If its session has ended, `databases` has the candidates, with the most rollbacks
+    // first. Take the first that has the table, or else the first of all.
     let likeliest: WorkReading<Catalog> | undefined;
     for (const database of session === null ? databases : [session.database]) {
       const row = await queryRow<WorkRow>(inDatabase(access, database), buildWorkSql(target));

@@ -25,6 +25,7 @@ export async function countRedisCommands(access: MemberAccess): Promise<CommandC
   return parseCommandCounts(replies.join('\n'), access.endpoint);
 }
 
+/** Returns only the commands that have failed. `endpoint` serves to subtract the errors that paws-top has caused. */
 export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoint']): CommandCounts {
   const { errorCounts: errors = {} } = parseErrorCounts(info, endpoint);
   const commands: Record<string, CommandCounts['commands'][string]> = {};

@@ -13,6 +13,7 @@ type ReturnedMaster = {
   readonly project: string | null;
   /** The name of the node that it is about to copy. */
   readonly leader: string;
+  /** The node's state before its start. A comparison with it shows the writes since then. */
   readonly baseline: Baseline;
   /** The user has chosen the leader's data. */
   readonly isChosen: boolean;
@@ -27,6 +28,7 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
   const { name } = node.member;
   // A Sentinel may have demoted the node since the poll. Its statistics would then include its master's writes.
   if ((await readReplicationStatus(node)).role !== 'master') return;
+  // This makes it a replica of nothing, so that it rejects writes, but keeps its data.
   await fence(node);
   const problem = await describeWrites(context, request);
   if (problem === null) return;
