@@ -26,8 +26,10 @@ export async function waitUntilServing(running: ActionRunContext, target: Action
   const state = running.dependencies.stackState() ?? running.stackState;
   const { waitForContainers } = await import('./project/readiness.ts');
   const awaited = { ...details.container, mustComplete: false };
-  const isAccepted = async (): Promise<boolean> => state.snapshot.accepted?.includes('containers.not-serving') === true;
-  await waitForContainers(platform, [awaited], createActionProgress(running), isAccepted);
+  // The project file can accept an application that does not serve, and then a closed port does not fail the wait.
+  const acceptsClosedPorts = async (): Promise<boolean> =>
+    state.snapshot.accepted?.includes('containers.not-serving') === true;
+  await waitForContainers(platform, [awaited], createActionProgress(running), acceptsClosedPorts);
 }
 
 /**

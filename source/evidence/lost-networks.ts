@@ -27,6 +27,7 @@ export function findDisconnected(details: ContainerDetails, snapshot: Snapshot |
 export const adviseIfDetached = ({ networkLoss }: Pick<Container, 'networkLoss'>): string | null =>
   networkLoss?.kind === 'network' ? networkLoss.fix : null;
 
+/** The findings that a lost DNS name can explain. Each code is prefixed with the system's name. */
 const symptoms = [
   'member-unreachable',
   'member-unresponsive',
@@ -36,14 +37,15 @@ const symptoms = [
   'stream-dropped',
   'link-down',
 ];
-/** Members try to reconnect more often than this. */
+/** Members try to reconnect more often than this, so one that cannot resolve a name has logged it within this time. */
 const retryWindowMs = 30_000;
 
-/** Finds a member that has lost only its name. One that has lost its network or its address is in the verdict already. */
+/** Finds a member that has lost only its DNS name. The verdict already reports a lost network or address. */
 export const createNetworkSearch = (system: SystemName): CauseSearch => ({
   what: 'whether a member has lost its network',
   explains: symptoms.map((symptom) => `${system}.${symptom}` as const),
   async find(context) {
+    // The search applies only to an engine that the docker or podman CLI can reach.
     if (context.platform.clientEnvironment === undefined) return [];
 
     const causes: Cause[] = [];

@@ -90,6 +90,7 @@ export async function describeStarts(
 ): Promise<readonly StackChange[]> {
   const started = (await dependencies.containers()).filter(({ container }) => names.includes(container.name));
   const changes = started.map(async (details): Promise<StackChange> => {
+    // `reads.platform` retries a failed read. One that fails twice is a danger, whatever the check has concluded.
     const reads = checkReads(dependencies.platform);
     const risks = await checkContainerForIgnoredData(reads.platform, details);
     const failure = reads.failure();

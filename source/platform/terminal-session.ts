@@ -40,7 +40,8 @@ export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 
  * - `list_pairs` sets `pairs` to the `PID:PARENT` of each process that may be ended, and `parents` to every parent.
  * - `signal_below PID GROUP NAME` signals the descendants of that process. SIGCONT stands for "do not end it yet".
  * - `end_below PID ADOPTS` repeats that for 15 rounds of 0.2 s, and fails if a descendant remains. It sends SIGHUP, and
- *   from round 10 on SIGKILL. While `together` is false, a parent is not ended before its children.
+ *   from round 10 on SIGKILL. It sets `top` to PID, `own` to that process's session, and `together` to ADOPTS. While
+ *   `together` is false, a parent is not ended before its children. It turns true in round 5, except below PostgreSQL.
  *
  * `end_below` follows these rules:
  *
@@ -146,7 +147,11 @@ export ENV=/proc/self/fd/9; fi`;
 const warnOfDaemons = `case $1 in *sh|busybox) (eval "$PAWS_TOP_END"; is_below_postgres) 2>/dev/null &&
 echo 'paws-top: PostgreSQL is PID 1, and restarts if a daemon that you start here fails; "init: true" prevents that'; esac`;
 
-/** Returns the command line that runs `argv` below a supervisor. Its first line has the token by which it is found. */
+/**
+ * Returns the command line that runs `argv` below a supervisor. The script's first line has the token by which it is
+ * found, and its $1 is the shell functions. With `adoptsOrphans`, stdout is the status pipe of `adoptScript`, so the
+ * script moves that to descriptor 8, and writes to the terminal through stderr.
+ */
 export function superviseCommand({ shell, token, adoptsOrphans }: ConsoleUndo, argv: readonly string[]): string[] {
   const script = `# paws-top ${token}
 PAWS_TOP_END="PATH='$PATH' shell='${shell.join(' ')}' supervisor=$$; $1"; shift; trap : HUP INT QUIT

@@ -1,4 +1,4 @@
-/** Says how the certificate of an application is checked. */
+/** Decides whether and how paws-top verifies the certificate of an application that it sends HTTPS requests to. */
 import process from 'node:process';
 import type { ConnectionOptions } from 'node:tls';
 import { type HealthCheckedApp, listAppRequests } from '../base/app.ts';
@@ -10,7 +10,10 @@ import { previewCertificate } from './handshake.ts';
 import { isOwnAddress, type Server, serverOfUrl } from './own-addresses.ts';
 import { findTerminal } from './terminal.ts';
 
-/** Returns null if the URL needs no check. */
+/**
+ * Returns the host and port whose certificate must be verified. Returns null for plain HTTP, with `--sslmode require`,
+ * and for an address of the stack's own containers.
+ */
 export function findServerToCheck(url: string): Server | null {
   const parsed = URL.parse(url);
   if (parsed?.protocol !== 'https:' || process.env[sslEnvVariableNames.mode] === 'require') return null;
@@ -25,7 +28,10 @@ export function appTlsOptions(): ConnectionOptions {
   return { secureContext: getSystemContext(process.env, ca), ...deferredCheckOptions };
 }
 
-/** Asks now, so that no question interrupts a measurement. The requests report a refusal. */
+/**
+ * Asks the user about unverified certificates in advance, so that no question interrupts a measurement. If the user
+ * refuses one, this does not throw: the later requests to that application report the refusal.
+ */
 export async function askAboutAppCertificates(apps: readonly HealthCheckedApp[]): Promise<void> {
   if (findTerminal(process.env) === null) return;
   for (const request of apps.flatMap(listAppRequests)) {

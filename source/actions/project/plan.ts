@@ -102,8 +102,9 @@ function listContainerCalls(
 }
 
 /**
- * Returns the services whose kept values the plan explains. If the request may replace containers, that includes the
- * unchanged ones, because the user needs to know why an edit has no effect.
+ * Returns the services for which the plan mentions the variables and scales that it keeps although the files differ. If
+ * the request may replace containers, that includes unchanged services (`open` has all that Compose may replace),
+ * because the user needs to know why an edit has no effect.
  */
 function listExplainedServices(
   { request, selection }: Draft,

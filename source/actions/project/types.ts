@@ -107,7 +107,9 @@ export type ServiceFacts = {
   readonly isNew: boolean;
   /** A program on this machine provides it, instead of a container. */
   readonly isProvider: boolean;
+  /** It declares Compose's `models`. */
   readonly usesModels: boolean;
+  /** It has a `develop.watch` rule that copies files into its container. */
   readonly syncsFiles: boolean;
   readonly differences: readonly Difference[];
   /** Its container has a setting that neither an edit nor this shell explains, which is no reason to replace it. */
@@ -138,6 +140,7 @@ export type ProjectFacts = {
   readonly name: string;
   readonly profiles: readonly string[];
   readonly services: readonly ServiceFacts[];
+  /** The names of the containers whose services the files no longer define. */
   readonly orphans: readonly string[];
   /** The active profiles that COMPOSE_PROFILES does not name. */
   readonly profilesByHand: readonly string[];
@@ -148,7 +151,7 @@ export type ProjectFacts = {
   readonly warnings: readonly string[];
   /** This version of Compose replaces the dependents of whatever it replaces. */
   readonly replacesDependents: boolean;
-  /** Compose is always told which containers to replace. */
+  /** The plan always names the containers to replace, so Compose never decides that. True for the included stack. */
   readonly namesReplacements: boolean;
   /** The order in which the members that the plan starts must return. */
   readonly order?: StartOrder;
@@ -178,6 +181,7 @@ export type DeparturePlan = { readonly staying: readonly string[]; readonly depa
 
 export type ComposeCall = {
   readonly step: 'pull' | 'build' | 'create' | 'resume' | 'start' | 'restart';
+  /** The `input` of its services, which selects the files and values that Compose gets. */
   readonly input: number;
   readonly profiles: readonly string[];
   /** The arguments before the services' names. */

@@ -68,6 +68,7 @@ export function findExceededAppLimits(app: AppDrillResult, context: LimitContext
   const limits = context.limits.app;
   if (limits === undefined || areTimesUnreliable(context) || context.wasChangedByRelay) return [];
 
+  // `excused` says why the application is not to blame for failing, for example because its database failed too.
   const isComplete = context.isComplete && app.excused === undefined;
   const check = createLimitCheck(app.app, isComplete);
   const downtime = check('drill.limit-downtime', app.outageMs, limits.outageMs);

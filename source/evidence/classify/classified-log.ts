@@ -60,7 +60,7 @@ export class ClassifiedLog {
   lastRefusal: (TimedLine & Refusal) | null = null;
   /** The last line in which a client says that it reloads its code or its configuration. */
   lastReload: TimedLine | null = null;
-  /** When the server last became ready, by our clock. */
+  /** When the server last became ready, by our clock. Log lines have the engine's time, which is `skewMs` ahead. */
   readyAt = 0;
   /** The error with which an init script of the server ended. Redacted. */
   initError: string | null = null;
@@ -115,6 +115,7 @@ export class ClassifiedLog {
   }
 
   #classify(lines: readonly TimedLine[], isCutOff: boolean): void {
+    // Remember the latest symptoms, to tell afterwards whether these lines have added one.
     const lastWait = this.waits.at(-1);
     const lastErrorLine = this.errorLines.lines.at(-1);
     const { lastFailure, lastRefusal } = this;

@@ -1,4 +1,7 @@
-/** The Services that should lead to a cluster's leader. They route clients, so they are placed as proxies are. */
+/**
+ * Describes, for the topology diagram, the Kubernetes Services that should lead to a cluster's leader. They are placed
+ * like proxies. A Service should select the leader `among` some containers, and now sends clients to its `targets`.
+ */
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import { namespaceOf } from '../../model/snapshot.ts';

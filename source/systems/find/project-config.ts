@@ -31,7 +31,8 @@ export const usesProjectFileInCwd = ({ origin }: ContainerDetails): boolean =>
 /**
  * Loads the project file for the stack with these containers. It is read on every discovery, so changes apply at once.
  * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
- * Of the parts that can reach outside the containers, only the `uses` are returned, and they need the user's consent.
+ * `uses`: the parts of the file that the caller needs, of those that can reach outside the containers, such as `app`
+ * and `members`. They require the user's consent, and the other such parts are left out.
  * @throws StackError `usage`
  */
 export async function loadStackProjectFile(

@@ -148,6 +148,7 @@ function chooseMainSystem(names: readonly Name[]): Name | undefined {
 const runsOtherProgram = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
   processes.length > 0 && startedAt !== null && !isRecentlyStarted({ startedAt });
 
+/** Besides the systems, a label may name the role `backend`, which is the included stack's sample application. */
 const isRole = (label: string): label is NonNullable<ContainerRole> =>
   label === 'backend' || (systemNames as readonly string[]).includes(label);
 

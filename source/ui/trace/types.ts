@@ -10,14 +10,15 @@ export type AttachDialog = {
   readonly top: number;
 };
 
-/** `selected` is the number of a statement in the selected row, or null to follow the newest. */
+/** `selected` identifies the selected row by the number of one of its statements. Null follows the newest row. */
 export type TraceListLayer = { readonly kind: 'trace'; readonly selected: number | null; readonly filter: string };
 
 export type TraceDetailLayer = {
   readonly kind: 'trace-row';
   readonly row: TraceRow;
-  /** The redacted text of its latest run. */
+  /** The redacted text of the row's latest statement. */
   readonly text: string;
+  /** The statement's query plan, or a message in its place; empty unless the user has asked for it. */
   readonly plan: string;
   readonly top: number;
 };

@@ -5,7 +5,7 @@ import type { ProjectLaunch } from '../../../platform/compose/project/launch.ts'
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import type { Blocker, DeparturePlan, ProjectRequest } from '../types.ts';
 
-/** A name means that profile alone, beside those that COMPOSE_PROFILES enables. */
+/** A string switches to that profile. Of the other active profiles, only those in COMPOSE_PROFILES stay on. */
 export type ProfileRequest = string | { readonly add: readonly string[]; readonly remove: readonly string[] };
 
 export type ProfileSelection = {
@@ -44,14 +44,14 @@ export function selectProfiles(
   return {
     profiles,
     profilesOff: configured.filter((profile) => !profiles.includes(profile)),
-    // A job of a profile that was not active stays as the user left it.
+    // A switch also removes the servers of profiles that were not active. Their jobs stay as the user left them.
     removes: { profiles: isSwitch ? active : request.remove, includesServers: isSwitch },
     wanted,
     effects,
   };
 }
 
-/** Says what the departures mean for the services that stay. */
+/** Finds staying services that depend on a removed one. A required dependency blocks the change; another warns. */
 export function checkDependents(
   { project, services }: ProjectLaunch,
   { wanted }: ProfileSelection,

@@ -27,7 +27,10 @@ function describeFiles(files: ComposeFilePaths, name: string | null): string {
 const formatEnvFileFlags = (env: NodeJS.ProcessEnv): readonly string[] =>
   (readComposeFlags(env).envFiles ?? []).map((path) => `--vars-file ${formatPath(path)}`);
 
-/** Says where a selection differs from what Compose would do in the folder. */
+/**
+ * Says where the selected `files` and `name` differ from the `composeFiles` and name that Compose would use in the
+ * folder. A project without an earlier `start` gets no notice.
+ */
 export async function listNotices(selection: Selection, { env, folder }: SelectionQuery): Promise<readonly string[]> {
   const { name, files, start, composeFiles, otherFolder } = selection;
   if (files === null || composeFiles === null || start === undefined) return [];

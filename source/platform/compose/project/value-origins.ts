@@ -32,7 +32,9 @@ export type ServiceVariables = {
 };
 
 type Evidence = {
+  /** The service's newest container. */
   readonly newest: ContainerDetails | undefined;
+  /** What paws-top stored about the service at the last start. */
   readonly remembered: RememberedService | undefined;
   readonly origins: ValueOrigins;
   readonly env: NodeJS.ProcessEnv;
@@ -83,6 +85,7 @@ function findOrigin(variable: DeviatingVariable, definition: Definition, evidenc
   if (hasStoredSecrets && project.file.requiredVariables.includes(name)) return 'file';
 
   const createdAt = newest?.createdAt ?? 0;
+  // `defaults` has the values that apply without a shell: those of the env files, and a few others such as PWD.
   const isInEnvFile = [name, ...fallbacks].some((other) => other !== 'PWD' && defaults[other] !== undefined);
   if (isInEnvFile && hasOtherEnvFiles && hasUserFiles) return 'file';
   const isRememberedContainer = remembered?.createdAt === createdAt;
@@ -92,6 +95,7 @@ function findOrigin(variable: DeviatingVariable, definition: Definition, evidenc
   }
   // Blame an env file that is newer than the container. An older one proves nothing: a link or folder may have been swapped.
   if (isInEnvFile && project.envFiles.some((path) => isModifiedSince(path, createdAt))) return 'file';
+  // The user does not edit the included stack's files, so there the value must have come from a shell.
   return env[name] === value || !hasUserFiles ? 'shell' : null;
 }
 

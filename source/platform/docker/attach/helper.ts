@@ -24,7 +24,11 @@ export const alreadyAttachedError = (name: string): StackError =>
     `paws-top is already attached to ${name}; end that, or run paws-top heal`,
   );
 
-/** Runs the relay, and removes its rules however it ends. It waits twice, because a trapped signal ends the first `wait`. */
+/**
+ * The script saves the first `programBytes` of stdin as the relay's code, and runs it with the rest of stdin. It passes
+ * stdin as descriptor 3, because sh gives a background job /dev/null. However the relay ends, the script then removes
+ * its iptables rules. It waits twice, because a trapped signal ends the first `wait`.
+ */
 const formatScript = (programBytes: number): string => `
 head -c ${programBytes} > /tmp/relay.cjs
 exec 3<&0
@@ -39,6 +43,7 @@ export function createRelayHelper(docker: Docker, undo: DetachUndo, project: str
     Image: relayImage,
     Entrypoint: ['sh'],
     Cmd: ['-c', formatScript(program.length)],
+    // The iptables rules exempt this group, so that the relay's own connections are not redirected.
     User: `0:${relayGroupId}`,
     Labels: { [helperContainerLabel]: project, [attachmentLabel]: undo.attachment },
     // The engine closes the input when this process goes away, even by SIGKILL.

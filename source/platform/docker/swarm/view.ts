@@ -18,6 +18,7 @@ export type SwarmView = Required<Pick<ContainerPlatform, 'listAll' | 'inspect'>>
   find(reference: string): Promise<SwarmSlot | undefined>;
   /** Whether a container belongs to a task, including one that has been replaced. */
   hadTask(id: string): boolean;
+  /** Drops a container that the engine has removed. */
   forget(id: string): void;
   /** Queries the manager. If it does not respond, the slots get a notice. */
   refresh(): Promise<void>;

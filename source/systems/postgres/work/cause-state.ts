@@ -13,11 +13,12 @@ const toState = (isInPlace: boolean): CauseState => (isInPlace ? 'in-place' : 'g
 
 /** Can check four causes: a missing table, column or privilege, and a sequence whose last value is the duplicate key. */
 export function checkCause(failure: FailedStatement, reading: Reading): CauseState {
-  const [table, namesake] = reading.catalog.tables;
+  // The catalog lists the tables of every schema that have the name which the statement uses, so there may be several.
+  const [table, otherCandidate] = reading.catalog.tables;
   const missingTable = /^relation "(?:[^".]+\.)?([^".]+)" does not exist/.exec(failure.text)?.[1];
   if (missingTable !== undefined) return checkTable(missingTable, failure, reading);
-  // A function's statement may run with the privileges of its owner, and on any table.
-  if (table === undefined || namesake !== undefined || failure.context) return 'unknown';
+  // An error with a `context` may come from a function, which can run with its owner's privileges and on any table.
+  if (table === undefined || otherCandidate !== undefined || failure.context) return 'unknown';
 
   if (failure.duplicateKey !== undefined) return checkSequence(failure, reading);
   return failure.text === `permission denied for table ${table.name}`
@@ -33,6 +34,10 @@ function checkTable(name: string, failure: FailedStatement, reading: Reading): C
   return hasRelation && mayBeHidden ? 'unknown' : toState(!hasRelation);
 }
 
+/**
+ * The cause is in place while the duplicate key is a sequence's last value. That is checked only if the statement took
+ * its key from the sequence (`isProof`), and did not supply one itself.
+ */
 function checkSequence(failure: FailedStatement, reading: Reading): CauseState {
   const { sequenceValues = [] } = reading.catalog;
   const isKnown = sequenceValues.length > 0 && !sequenceValues.includes(null);
