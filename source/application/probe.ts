@@ -252,6 +252,7 @@ type DrillTimes = {
   /** The application may store its writes in a database that the fault did not touch. */
   readonly hasOtherDatabase?: boolean;
   readonly isImitation?: boolean;
+  /** The user stopped the drill early. */
   readonly isStopped?: boolean;
 };
 

@@ -31,6 +31,7 @@ const logLineCount = 5_000;
 /**
  * The members from `listMembers` must read through the platform that it is given, which records failures. A read that
  * fails twice is a danger, because it is then unknown which member has the newest data.
+ * `leader` is the member that has the newest data according to the user.
  */
 export async function orderStart(
   platform: Platform,
@@ -39,6 +40,7 @@ export async function orderStart(
 ): Promise<StartOrder> {
   const reads = checkReads(platform);
   const members = listMembers(reads.platform);
+  // No order is needed if the change neither starts a member nor waits for one.
   if (leader === null && !members.some(({ isStarted, isAwaited }) => isStarted || isAwaited)) return anyOrder;
 
   const orders = [...dataRulesBySystem].map(async ([system, { loadStartOrder }]): Promise<StartOrder> => {
@@ -103,7 +105,7 @@ export type MemberSource = {
   access(): Promise<readonly MemberAccess[]>;
 };
 
-/** Returns null unless the container runs a member. */
+/** Returns null unless the container runs a member. `isStarted` says whether the planned change will start it. */
 export function describeStoredMember(
   { platform, access }: MemberSource,
   details: ContainerDetails,

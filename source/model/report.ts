@@ -39,6 +39,7 @@ type ContainerFields = {
   readonly host?: string;
   readonly id: string;
   readonly image: string;
+  /** The system of the member that it runs. `backend` is the included stack's application. */
   readonly role: SystemName | 'backend' | null;
   readonly state: ContainerState;
   /** What it does for its users. A container that runs may be `starting` or `failing`. */
@@ -81,6 +82,7 @@ export type Report = {
   readonly schema: 1;
   readonly at: string;
   readonly stack: string;
+  /** The Compose profile that matches the existing containers, if any. */
   readonly profile: string | null;
   readonly verdict: { readonly level: Level; readonly reasons: readonly Finding[] };
   readonly engine: ErrorFields & { readonly state: 'connected' | 'reconnecting'; readonly version: string | null };

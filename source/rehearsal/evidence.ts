@@ -1,7 +1,7 @@
 /**
  * Turns what a rehearsal has observed into the plain evidence that drills/judge/rehearsal.ts gets: the result of each
  * trial, and what the trials could not test. The evidence contains none of the application's data. state.ts defines the
- * terms.
+ * terms. `rehearsal.path` is what was learned from the clean requests, and its `expectation` is what each must store.
  */
 
 import { clip } from '../base/format.ts';
@@ -34,7 +34,8 @@ export function isResent(
   const original = cut.role === 'end' ? (writes.at(-1) ?? cut) : cut;
   const formatSelectors = ({ changes }: TracedStatement): string => changes.map(({ selector }) => selector).join();
   const runs = statements.filter(({ text }) => text === original.text);
-  // A request may use one INSERT for several rows, such as a message's copy for each side.
+  // A clean request may itself run one INSERT several times, as for a message's sender and its recipient. Only a run
+  // beyond that usual number is a resend.
   const usualRuns = expectation.writes.filter(({ example }) => example.statement.text === original.text).length;
   if (original.changes.length === 1 && runs.length <= usualRuns) return false;
   return runs.some(
@@ -57,10 +58,10 @@ function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFi
   // The sum means nothing if the application is broken. Nor does a surplus if `apps` has health checks beside the
   // write, because they may make the same writes.
   const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
-  const ofSum: FaultFinding[] = isReliable ? [{ data: totals }] : [];
-  if (isReliable && apps.length === 1) ofSum.push({ data: compareRepeats(path.expectation.profile, requests) });
-  const ofFailures = path.expectation.compareFailures(requests, apps.length > 1);
-  return selectWorstFinding([...ofSum, ...ofFailures]) ?? ofSum[0] ?? null;
+  const inTotal: FaultFinding[] = isReliable ? [{ data: totals }] : [];
+  if (isReliable && apps.length === 1) inTotal.push({ data: compareRepeats(path.expectation.profile, requests) });
+  const inFailedRequests = path.expectation.compareFailures(requests, apps.length > 1);
+  return selectWorstFinding([...inTotal, ...inFailedRequests]) ?? inTotal[0] ?? null;
 }
 
 /**
@@ -79,7 +80,10 @@ function compareRequests(rehearsal: Rehearsal, run: TrialRun): WriteComparison |
   return isDamaged(others) && !isDamaged(own) ? others : own;
 }
 
-/** Judges a trial's writes. Work done only after a release or a restart stays missing, but a duplicate from then counts. */
+/**
+ * Judges a trial's writes. If some were still missing when the fault was released or the application was restarted,
+ * `run.owed` has the requests as they were then, and those are judged. Of what came later, only a duplicate counts.
+ */
 export function compareRun(rehearsal: Rehearsal, run: TrialRun): WriteComparison | null {
   const current = compareRequests(rehearsal, run);
   if (run.owed === null) return current;
@@ -170,7 +174,10 @@ function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
   return hasFailed ? run : { ...replaced, observation, repetition: run };
 }
 
-/** Whether the verdict depends on this statement: an accepted table or a "last seen" does not count. */
+/**
+ * Whether the verdict depends on this statement. It does not if the statement only changes a table whose differences
+ * the user has accepted, or bookkeeping such as a "last seen" time. A `transient` write, such as a job, does count.
+ */
 function isImportant({ path }: Rehearsal, { changes }: TracedStatement): boolean {
   return changes.some(({ target, verb }) => {
     const known = path?.expectation.writes.filter(({ example }) => example.target === target && example.verb === verb);
@@ -193,7 +200,10 @@ function summarize(statements: readonly TracedStatement[]): string[] {
   return [...summaries].slice(0, maxListedStatements);
 }
 
-/** Lists the writes that no trial cuts. Unless every clean request has some, those without the id are background work. */
+/**
+ * Lists the writes that no trial cuts. If only some clean requests have such writes, those that lack the request's id
+ * are taken for background work, and are left out.
+ */
 function listUncutWrites(rehearsal: Rehearsal): string[] {
   const all = rehearsal.path?.uncut ?? [];
   const byRequest = all.map((statements) => statements.filter((statement) => isImportant(rehearsal, statement)));
@@ -218,7 +228,10 @@ function listLateWrites(rehearsal: Rehearsal): string[] {
   );
 }
 
-/** A write without an answer may have been stored, unless the application never connected to a server. */
+/**
+ * Counts the test writes that may have left data. That includes a write without an answer, unless the application never
+ * connected to a server. The second request of a race (`twin`) counts too.
+ */
 function countPossibleWrites({ writes, relays }: Rehearsal): number {
   const hasConnected = relays.some(({ counts }) => counts.accepted > 0);
   const attempts = writes?.ledger.log.attempts ?? [];

@@ -24,7 +24,9 @@ const maxIdleMs = 30_000;
 type LearningContext = {
   readonly relays: readonly Relay[];
   readonly writes: TestWrites;
+  /** The tables and keys whose differences are only notes. */
   readonly accepted: readonly string[];
+  /** The values of `--worker-delay` and `--timeout`. */
   readonly workerDelayMs: number;
   readonly limitMs: number;
   readonly signal: AbortSignal;
@@ -35,12 +37,13 @@ export type WritePath = {
   readonly expectation: Expectation;
   /** How a clean request is answered, such as `HTTP 201`. */
   readonly cleanAnswer: string;
+  /** The moments at which a trial can cut the connection: before a statement, or at its answer. */
   readonly points: readonly CutPoint[];
   /** For each clean request, the writes that have no point. */
   readonly uncut: readonly (readonly TracedStatement[])[];
   /** The relays through which a clean request writes. */
   readonly written: ReadonlySet<Relay>;
-  /** The write bypasses the relays: they saw neither its id nor a write or, if it has no id, no statement at all. */
+  /** The relays saw neither the test write's id nor any change. If it has no id: they saw no statement at all. */
   readonly isBypassed: boolean;
   readonly hasTwoPhaseCommit: boolean;
   /** Writes become readable late, but no relay sees what stores them. */
@@ -64,6 +67,7 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
   if (writes.hasRead) await learnRead(context, clean[0]?.request.id ?? '');
 
   const traces = clean.map(({ logged }) => logged);
+  // A statement is regular if at least half of the clean requests have caused it.
   const regular = selectRegularStatements(traces);
   const statements = traces.flat().map(({ statement }) => statement);
   const changes = regular.filter(({ statement }) => statement.role === 'write');

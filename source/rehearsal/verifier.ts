@@ -17,6 +17,7 @@ const passed: TrialCheck = { result: 'passed' };
 export type Verify = (id: string, waitMs: number) => Promise<TrialCheck>;
 
 type VerifierContext = {
+  /** The command of `--app-verify`. */
   readonly verify: string | null;
   readonly client: AppClient;
   readonly writes: TestWrites | null;
@@ -118,6 +119,7 @@ export async function createVerifier(
 ): Promise<Verify | null> {
   const { verify, writes } = context;
   const checks: Verify[] = [];
+  // `hasRead` is true only for a read with `{id}`. A read without one returns a counter.
   if (writes?.app.read !== undefined && !writes.hasRead && expectation !== null)
     checks.push(await createCounterCheck(writes.app.read, writes, expectation, context));
   if (verify !== null) checks.push(await createCommandCheck(verify, context));

@@ -59,7 +59,7 @@ export function closeIncident(incident: Incident, at: number): Incident {
   return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
 }
 
-/** Marks an open incident after a suspension. Whether writes still fail is unknown, so its outage ends there. */
+/** Marks an open incident after paws-top was suspended. Whether writes still fail is unknown, so its outage ends. */
 export function withGap(incident: Incident, at: number): Incident {
   const ended = incident.outageSince === null ? incident : endOutage(incident, incident.outageSince, at);
   return { ...ended, hasGap: true };

@@ -17,7 +17,7 @@ const cleanExitCodes: readonly (number | null)[] = [0, 130, 143];
 /** Docker kills a container that outlasts its grace period, so an ordinary stop can end with this code too. */
 const killedExitCode = 137;
 const liveStates: readonly Container['state'][] = ['running', 'paused', 'restarting'];
-/** If a container has run for longer, another one's start is not that of the project. */
+/** Once any container has run for this long, the project no longer counts as starting. */
 const maxStartMs = 120_000;
 
 export function describeProject(snapshot: Snapshot): ProjectStatus | null {
@@ -38,6 +38,7 @@ function isStopped(containers: readonly Container[]): boolean {
   if (containers.length === 1 || existing.some(({ state }) => state !== 'exited')) return false;
 
   const wasSignalled = ({ exitCode }: Container) => cleanExitCodes.includes(exitCode) || exitCode === killedExitCode;
+  // The role `backend` is the included stack's application.
   const servers = existing.filter(({ role }) => role !== null && role !== 'backend');
   if (servers.length === 0) return existing.every(wasSignalled);
   // A server that failed, or the killing of all servers, is no orderly stop.

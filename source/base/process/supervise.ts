@@ -65,7 +65,8 @@ export type DeferredProgram = { startNow(): void; cancel(): void };
 
 /**
  * Starts a program when this process ends, even by SIGKILL. Until then, only a shell waits for our end of a pipe to
- * close. It has a session of its own, so that a closing terminal does not kill it.
+ * close. It has a session of its own, so that a closing terminal does not kill it. `inheritedPipes` stay open in the
+ * program, for example to keep an SSH login alive.
  */
 export function deferUntilExit(
   argv: readonly string[],

@@ -37,6 +37,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
 
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, readMetrics);
   if (server !== null) log(`serving metrics at ${server.url}`);
+  // With --observe, this is the stack's one process for the included Prometheus, and ends when that has been removed.
   const signal = flags.observe
     ? AbortSignal.any([createInterruptSignal(), await acquireMetricsProcessLock(store, env, flags.project)])
     : createInterruptSignal();

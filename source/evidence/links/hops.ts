@@ -19,12 +19,14 @@ import type { FailingService, NetworkSubject } from '../failures/types.ts';
 import { quoteLog } from '../judge/symptoms.ts';
 
 type Hop = {
+  /** The address or host name to which the service connects. */
   readonly subject: NetworkSubject;
   readonly evidence: string;
   /** When it last failed, by our clock. Null for a route from a label, because Traefik logs no failures by default. */
   readonly failedAt: number | null;
   /** The failure ends once the target listens. A timeout may have other causes. */
   readonly needsListener: boolean;
+  /** The name of the Traefik label that declares the route. */
   readonly label?: string;
 };
 export type HopReading = {
@@ -48,18 +50,21 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
   const hops: Hop[] = [];
   for (const { subject, text, times } of errorLines.connections.values()) {
     const failures = times.map((at) => at - source.skewMs).filter((at) => at > log.changedAt);
+    // Skip an error that is rare or has passed, and one that `findClientErrors` recognises as being about a database.
     if (!requests.areErrorsUnresolved(failures) || findClientErrors([{ at: 0, text }], details.env).length > 0)
       continue;
 
     const failedAt = failures.at(-1) ?? 0;
     const evidence = quoteLog(log, summarizeError(log.redact(sanitizeLine(text))));
     const needsListener = subject !== null && (subject.kind === 'name' || /refused/i.test(text));
-    // A variable may be meant for the browser, so it is a suspect only while requests fail.
+    // A URL in a variable may be meant for the browser, so it is a suspect only while the service's requests fail.
     const suspects = log.lastFailure === null ? [] : listVariableAddresses(details);
-    const isOnlyLocalhost =
+    // Suspect localhost after Node.js's bare AggregateError, if the service has never served a request, and if no other
+    // error names a loopback address.
+    const suspectsLocalhost =
       allAddressesRefused.test(sanitizeLine(text).trim()) && requests.servedAt === 0 && !namesLoopbackPort;
     // These are checked in place of the address, if the error names none.
-    const unnamed = isOnlyLocalhost ? [localhost, ...suspects] : suspects;
+    const unnamed = suspectsLocalhost ? [localhost, ...suspects] : suspects;
     for (const target of subject === null ? unnamed : [subject])
       hops.unshift({ subject: target, evidence, failedAt, needsListener });
   }

@@ -22,8 +22,10 @@ const firstLineTimeoutMs = 2_000;
 const maxQueuedNotes = 100;
 
 type Options = {
+  /** The container's index among the log sources. */
   readonly source: number;
   readonly sink: LogSink;
+  /** Starts a timer, and returns the function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 

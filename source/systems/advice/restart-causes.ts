@@ -12,6 +12,7 @@ export type CrashCause = {
   readonly cause: string;
   /** A fix that replaces the member's data comes from a table of risky fixes. */
   readonly fix: string | ((observed: CopySource) => Advice);
+  /** Where the message is documented, or how it was confirmed. */
   readonly source: string;
 };
 

@@ -77,6 +77,7 @@ function createProfileAction(
   // An action runs only if a new preview equals the confirmed one. Memory figures change all the time, so a dialog keeps
   // those of its first plan.
   const firstMemoryEstimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
+  // `renew` makes a new plan for each preview, and `get` returns the plan that the last preview showed.
   const plans = createPlanStore(async ({ dependencies, input }, _: null) => {
     const request = await findRequest(dependencies);
     const change = await prepareProfileChange(dependencies, request, parseChosenOptions(input));

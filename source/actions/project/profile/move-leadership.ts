@@ -13,7 +13,7 @@ export type LeadershipMoveContext = {
   readonly staying: ReadonlySet<string>;
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
-  /** An unhealthy stack must not delay the caller, as it would a shutdown, so a candidate has only seconds to get ready. */
+  /** Gives a candidate only seconds to get ready, so that an unhealthy stack does not delay a shutdown, for example. */
   readonly isHurried?: boolean;
 };
 
@@ -86,7 +86,8 @@ async function moveAll(
     const previousMove = lastMove;
     const waitForTurn = () => previousMove.then(() => signal.throwIfAborted());
     lastMove = run({ ...context, waitForTurn }).then(() => {
-      // Do not wait here: that would delay undoing the temporary changes, which put acknowledged writes at risk.
+      // Do not wait here. If another move fails, the temporary changes must be undone at once, because they put
+      // acknowledged writes at risk.
       const followUp = waitForOldLeaderToFollow(context, move);
       followUp.catch(() => {}); // awaited below
       followUps.push(followUp);

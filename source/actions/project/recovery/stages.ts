@@ -14,14 +14,16 @@ import type { ComposeCall, PlannedChange, PlanStep, Reconnection, ServiceFacts }
 
 type Services = readonly ServiceFacts[];
 
+/** The services to unpause, start and restart, with each container's planned change and the networks to rejoin. */
 export type Recovery = Work & {
   readonly changes: readonly PlannedChange[];
   readonly reconnections: readonly Reconnection[];
 };
 
 /**
- * Returns the steps stage by stage. Stage 0 creates all containers and networks. Each stage unpauses, reconnects and starts
- * its services, and then waits for its task. One more stage at the end starts the services that depend on a later member.
+ * Returns the steps for the stages of `facts.order`, the start order that keeps the newest data. Stage 0 also creates
+ * all containers and networks. Each stage unpauses, reconnects and starts its services, and then runs its `task`, which
+ * must end before the next stage. An extra stage at the end starts the services that depend on a member after stage 0.
  */
 export function listStagedSteps(
   draft: Draft,
@@ -47,9 +49,9 @@ export function listStagedSteps(
     service.isHeld === true || findStage(service) > stage;
 
   function listSteps(stage: number): readonly PlanStep[] {
-    const members = facts.services.filter((service) => findStage(service) === stage);
-    const select = (services: Services): Services => services.filter((service) => members.includes(service));
-    const due = reconnections.filter(({ container }) => members.some(({ name }) => name === serviceOf(container)));
+    const inStage = facts.services.filter((service) => findStage(service) === stage);
+    const select = (services: Services): Services => services.filter((service) => inStage.includes(service));
+    const due = reconnections.filter(({ container }) => inStage.some(({ name }) => name === serviceOf(container)));
     const deferred = facts.services.filter((service) => isDeferredAt(stage, service));
     const task = stages[stage]?.task;
 
@@ -80,6 +82,7 @@ function sparePaused(draft: Draft, call: ComposeCall, deferred: Services): reado
     : listLoaded(draft, call);
   if (!loaded.some((service) => paused.includes(service))) return [call];
 
+  // With `--no-deps`, which `isolate` adds, the call must itself name the dependencies that it may create (`open`).
   const isNamed = (service: ServiceFacts): boolean =>
     call.services.includes(service.name) || draft.selection.open.has(service);
   const services = loaded.filter((service) => isNamed(service) && !paused.includes(service)).map(({ name }) => name);
@@ -96,6 +99,7 @@ function listNetworkCreations(draft: Draft, reconnections: readonly Reconnection
   return splitByInput(services).map((group) => isolate(createUpCall(draft, ['--no-recreate'], group)));
 }
 
+/** Keeps a call from waiting for the `depends_on` conditions of services that have not been started yet. */
 const withoutAwaiting = (call: ComposeCall, deferred: Services): ComposeCall => ({
   ...call,
   awaits: call.awaits.filter(({ service }) => !deferred.some(({ name }) => name === service)),

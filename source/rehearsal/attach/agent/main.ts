@@ -1,4 +1,7 @@
-/** The agent's entry point (see agent-types.ts). It ends when its input closes, and its container then removes the rules. */
+/**
+ * The entry point of the agent, which runs in a helper container and receives the client's redirected connections (see
+ * agent-types.ts). It ends when its input closes, and its container then removes the firewall rules.
+ */
 import { createWriteStream } from 'node:fs';
 import type { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -20,7 +23,9 @@ const tickMs = 250;
 const maxSilentTicks = 12;
 const drainCheckMs = 20;
 
+/** The open connections, each with a socket to the client and one to the server. */
 const pairs = new Set<SocketPair>();
+/** Null during a rehearsal, in which the sockets are tunnelled to the `owner`, the paws-top process. */
 let tracer: Tracer | null = null;
 let nextSocketId = 0;
 let silentTicks = 0;
@@ -74,12 +79,13 @@ function sendThroughTunnel(socket: Socket): number {
   return id;
 }
 
+/** Stops redirecting, and closes each open connection once it is between two transactions. */
 async function drain(): Promise<void> {
   tracer?.armCut(null);
   await stopRedirecting();
   tracer?.setFault(null);
 
-  // A connection that was accepted just before may still arrive, so the request is repeated.
+  // A connection that was accepted just before may still arrive, so `closeIdleConnections` is repeated.
   await waitUntil(closeIdleConnections, { intervalMs: drainCheckMs, timeoutMs: transactionGraceMs });
 }
 

@@ -1,4 +1,8 @@
-/** Leads the client's connections to the entrances: new ones by rules, and open ones by resetting them. */
+/**
+ * Redirects the client's connections to the agent's *entrances*, which are local ports, one for each server address.
+ * Firewall rules redirect new connections. `renew` resets those that were open already, so that the client connects
+ * again. `AgentFunctions` in agent-types.ts describes each function.
+ */
 import { addRedirections, listOpenSockets, type OpenSocket, socketKeyOf } from '../../../platform/attach/namespace.ts';
 import { resetSockets } from '../../../platform/attach/reset.ts';
 import type { Redirection } from '../../../platform/attach/rules.ts';
@@ -11,6 +15,7 @@ export function createRedirector(events: EntranceEvents) {
   const entrances = new Map<string, Entrance>();
   /** The connections that were open when their rule was added. */
   let directKeys = new Set<string>();
+  /** Counts the connections that could not be reset at once. Each is reset when the client next uses it. */
   let lingeringCount = 0;
 
   /**
