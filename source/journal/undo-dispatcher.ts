@@ -107,6 +107,7 @@ const describeSkipped = (name: string): string => `${name}: skipped, because the
 
 /** Whether a project has neither containers nor volumes left. @throws StackError if a host does not respond */
 async function isRemoved(platform: Platform, project: string): Promise<boolean> {
+  // Members that are given by address have no containers or volumes whose absence could show a removal.
   if (platform.membersFile !== undefined) return false;
   const engines = (await platform.hosts?.all()) ?? [platform];
   const containers = await listAllContainersOn(platform);

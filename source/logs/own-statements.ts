@@ -2,7 +2,7 @@
 import { ownStatementTag } from '../systems/clients/own-statements.ts';
 import type { LogLine, LogSink, LogTimestamp } from './types.ts';
 
-/** Part of `ownStatementTag`, the SQL comment that marks paws-top's monitoring statements. */
+/** The byte `*`. A line without it cannot have `ownStatementTag`, the SQL comment that marks our own statements. */
 const asterisk = 0x2a;
 /** How much of a line is searched for the tag. It is enough for log_line_prefix and a duration. */
 const inspectedBytes = 400;
@@ -40,6 +40,7 @@ export function withoutOwnStatements(sink: LogSink): LogSink {
   const hiddenBySource = new Map<number, LogTimestamp>();
   return (line) => {
     const { source, at, entry } = line;
+    // An entry is a message with its further lines, such as DETAIL. `entry` is the timestamp of its first line.
     const startsEntry = entry === at;
     if (startsEntry && isOwnStatementLine(line)) {
       hiddenBySource.set(source, entry);

@@ -1,5 +1,5 @@
 /**
- * Draws conclusions from the engine's container events that an inspection gives too late or not at all: when a
+ * Draws conclusions from the engine's container events that `docker inspect` gives too late or not at all: when a
  * container's shutdown began, and what state the container has now.
  */
 import type { ContainerDetails, ContainerEvent, ContainerEventType } from '../platform/container.ts';

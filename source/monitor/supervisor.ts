@@ -46,6 +46,7 @@ export class Supervisor {
     }
   }
 
+  /** Returns the snapshot's field that lists the errors of the failing tasks, except that of `omittedTask`. */
   read(omittedTask?: string): Pick<Snapshot, 'internalErrors'> {
     const failures = [...this.#failures].filter(([task]) => task !== omittedTask);
     return failures.length === 0 ? {} : { internalErrors: failures.map(([, { text }]) => text) };

@@ -18,7 +18,7 @@ import { TestWrites } from './writes.ts';
 
 type OnProgress = (evidence: RehearsedFault, plannedCount: number) => void;
 
-/** Without a server, the write's command is the application, and gets its variables. */
+/** Without a `launcher`, the write's command connects to the database itself, so it gets the application's `env`. */
 function findWritingApp({ apps, launcher, env }: RehearsalOptions): WritingApp | undefined {
   const app = apps.find((candidate) => 'write' in candidate);
   if (app === undefined || launcher !== null || !('command' in app.write)) return app;
@@ -81,6 +81,7 @@ export async function runRehearsal(options: RehearsalOptions, onProgress?: OnPro
 
 async function rehearse(rehearsal: Rehearsal): Promise<void> {
   const { application, relays, writes, print } = rehearsal;
+  // Whatever answers at the write's address before our process starts is another instance of the application.
   const occupiedOrigin = rehearsal.startsProcess && writes !== null ? await findOccupiedOrigin(writes.app.write) : null;
   print('starting the application');
   await application.start(occupiedOrigin);
@@ -106,6 +107,7 @@ async function rehearse(rehearsal: Rehearsal): Promise<void> {
   if (writes?.hasRead) {
     print('reading all writes back');
     await writes.readAllBack();
+    // If the application has exited since the last trial, this restarts it, and the writes are read again.
     if (await recordLateExit(rehearsal)) await writes.readAllBack();
   }
   // A request that is sent twice may rightly be stored twice, so the user's read and checks must be over.

@@ -136,6 +136,7 @@ export class StartAndStopTracker {
   }
 }
 
+/** Whether the container runs a monitored system. The role `backend` is the included stack's sample application. */
 const isServer = ({ role, isNotStarted }: ContainerRow): boolean =>
   role !== null && role !== 'backend' && !isNotStarted;
 const isStopped = ({ project }: Report): boolean => project?.state === 'stopped';

@@ -47,6 +47,7 @@ export type PreparedChange = {
   readonly engine: ProjectEngine;
   readonly launch: ProjectLaunch;
   readonly services: readonly ResolvedLaunchService[];
+  /** The distinct sets of files and shell values with which Compose runs. A step's `input` is an index into this. */
   readonly inputs: readonly ComposeInput[];
   /** When the files were read, in epoch ms. */
   readonly plannedAt: number;
@@ -90,6 +91,7 @@ export async function prepareChange(
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
+  // The variables whose kept values may have come either from a shell or from an earlier version of the files.
   const unclear = services.flatMap(({ unclearVariables, input }) =>
     unclearVariables.filter((name) => name in input.values),
   );

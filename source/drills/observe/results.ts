@@ -46,6 +46,7 @@ export type DrillRunData = Pick<
   readonly startedWorkload?: { result(faultAt: number): DrillEvidence['workload'] } | undefined;
   readonly before: StackState;
   readonly after: StackState | null;
+  /** The rate of the test writes. */
   readonly perSecond: number;
   /** When writing ended; monotonic ms. */
   readonly writtenUntil: number;
@@ -59,7 +60,10 @@ const maxLostWrites = 100;
 /** In an imitated failover, shorter gaps in the test writes are ignored as stalls, since the server keeps running. */
 const minImitationOutageMs = 3_000;
 
-/** Returns when the last fault had taken effect. A switchover stops writes some time after it was requested. */
+/**
+ * Returns when the last fault had taken effect: the latest of the faults' delays and the outages' starts. The outages
+ * count because a switchover stops writes some time after it was requested.
+ */
 function findFaultMs({ drill, breaks }: DrillPlan, direct: readonly Measured[]): number {
   // An outage started `outageMs` before writes resumed. All these times are ms since the injection.
   const outageStarts = direct.map(({ measurement }) => {

@@ -24,6 +24,8 @@ export function describeWritable(result: SystemDrillResult): string {
   if (phases.writableMs === null)
     return availability?.ending === 'unknown' ? 'recovery unknown' : 'writes did not resume';
   if (client === undefined) return `writable after ${formatDrillDuration(phases.writableMs)}`;
+  // The downtime includes the time in which acknowledged writes were lost. After a loss, give only the time without any
+  // acknowledgement, unless a failure of paws-top itself (`ownTrouble`) left part of the run untested.
   if (!writes.lost || availability === undefined || availability.ownTrouble)
     return describeDowntime({ ...result, client });
   return `${formatDrillDuration(availability.unavailableMs)} without service`;

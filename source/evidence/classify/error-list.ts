@@ -13,6 +13,7 @@ import { isLongRun, isOverdue, maxPauseMs, measureRun, minSeconds, minSpanMs } f
 
 /** Where occurrences were read. */
 export type ErrorOrigin = Pick<ErrorRow, 'member' | 'client'> & {
+  /** A server's log, a client's log, or Redis's counters of error replies, which give only a code such as NOAUTH. */
   readonly side: 'server' | 'client' | 'counter';
   readonly container: string;
   /** How far the log's clock is ahead of ours. */
@@ -45,9 +46,9 @@ const rateWindowMs = 60_000;
 const sameTraceMs = 50;
 
 /**
- * Returns what the occurrences of one error have in common. The outcome of a routine error is judged for each
- * statement, so that includes the statement's first words, up to a value or a comment. An unrecognised message may vary
- * in any way, and is left out.
+ * Returns what the occurrences of one error have in common. A routine error is one that healthy applications meet too,
+ * such as a duplicate key. Its outcome is judged for each statement, so the result includes the statement's first
+ * words, up to a value or a comment. An unrecognised message may vary in any way, and is left out.
  */
 function identify({ kind, signature, statement }: Occurrence): string {
   if (statement === null || !isRoutineError(kind)) return signature;
@@ -168,7 +169,7 @@ export function toErrorRows(
 /** Whether an error is one that servers cause themselves in every normal start. It has ended, and no client has logged it. */
 function isPartOfStart({ client, text, log, firstAt, lastAt, isOngoing, isUnresolved }: ErrorRow): boolean {
   if (client !== null || isOngoing || isUnresolved) return false;
-  // A Redis replica sends PING before AUTH when it connects (replication.c, syncWithMaster).
+  // A row without a log is from Redis's counters. A replica sends PING before AUTH (replication.c, syncWithMaster).
   if (log === null) return text === 'NOAUTH' && lastAt - firstAt < maxPauseMs;
   // Patroni, health checks and paws-top all ask a starting PostgreSQL whether it is ready, and it logs each refusal.
   return /^the database system is (?:starting up|not yet accepting)/.test(text);

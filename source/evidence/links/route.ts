@@ -22,7 +22,9 @@ export type Route = {
   readonly problem?: LinkProblem;
   /** The address may work in a way that cannot be seen. This is the problem only if the client fails to reach it. */
   readonly suspicion?: LinkProblem;
+  /** The address may lead outside the stack, so the later steps of the link are not checked. */
   readonly isExternal?: true;
+  /** Tells the user why the address was not followed to a member, such as `it is a Unix socket`. */
   readonly detail?: string;
 };
 
@@ -83,7 +85,10 @@ function findNamedServers({ host, port, stack }: Trip): readonly Server[] {
   );
 }
 
-/** Guesses which member a wrong address stands for: by its published port, its name, its port, or else the leader. */
+/**
+ * Guesses which member a wrong address stands for: by its published port, its name, its port, the write port of a proxy
+ * (whose protocol is `tcp`), or else the leader.
+ */
 function findIntendedServer({ settings, host, port, stack }: Trip): Server | undefined {
   const servers = stack.servers.filter(({ protocol }) => protocol === settings.protocol);
   const writable = servers.filter(({ name, leader }) => leader === null || leader === name);
@@ -128,6 +133,7 @@ function adviseHostAndPort(settings: ClientSettings, host: string, port: number)
   return `${adviseSetting(settings, 'host', host)}${isSamePort ? '' : `, and ${nameSetting(settings, 'port')} to ${port}`}.`;
 }
 
+/** Whether the client and the server are in one network namespace, so that localhost leads from one to the other. */
 export function sharesLoopback(client: ContainerDetails, { details }: Server): boolean {
   if (details === null || details.container.host !== client.container.host) return false;
   if (client.networks === details.networks || [client, details].every(isOnHostNetwork)) return true;

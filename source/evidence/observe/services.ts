@@ -26,6 +26,7 @@ export class ServiceObserver {
   /** The index of the service whose sockets were counted last, at the time `#countedAt`. */
   #turn = 0;
   #countedAt = 0;
+  /** How far each engine's clock is ahead of ours. */
   readonly #skews = new WeakMap<Platform, Promise<{ readonly ms: number }>>();
 
   /** Looks at all services, or at those that may have changed. Returns whether it has looked at any. */
@@ -63,14 +64,17 @@ export class ServiceObserver {
     return [...this.#entries.values()].map(({ run }) => run.observed).filter((observed) => observed !== undefined);
   }
 
+  /** Whether a service's state may change merely because a time limit runs out. */
   isAnyChanging(): boolean {
     return [...this.#entries.values()].some(({ run }) => run.isChanging);
   }
 
-  findRecoveredAt(id: string): number {
-    return this.#entries.get(id)?.run.sockets.recoveredAt ?? 0;
+  /** Returns when the container last resumed serving a port, in epoch ms; 0 if it never has. */
+  findRecoveredAt(containerId: string): number {
+    return this.#entries.get(containerId)?.run.sockets.recoveredAt ?? 0;
   }
 
+  /** Lists what could not be read and why, as in `the ports of web: WHY`. */
   listUnchecked(): readonly string[] {
     return [...this.#entries.values()].flatMap(({ service, run }) =>
       [...run.failures].map(([subject, { message }]) =>

@@ -41,7 +41,7 @@ export async function startRelay(system: string, target: RelayTarget, listenAt: 
   return { ...relay, target, address, ...target.describeAccess(address), close };
 }
 
-/** A relay without a port. Its owner brings the connections. */
+/** Creates a relay without a port. The caller passes each client to `accept`, with the way to reach its server. */
 export function createRelay(system: string, name: string, target: ProtocolReader) {
   const connections = new Set<RelayConnection>();
   const clientNames = new Set<string>();
@@ -101,11 +101,13 @@ export function createRelay(system: string, name: string, target: ProtocolReader
       serverError = null;
       return error;
     },
+    /** Sets the one observer that sees each statement, and decides whether to cut or delay it. */
     observe(next: StatementObserver | null): void {
       observer = next;
     },
     /** Injects a fault, which lasts until it is released. Release one fault before holding the next. */
     hold,
+    /** Closes each open connection as soon as it is between two transactions. */
     closeWhenIdle(): void {
       for (const connection of connections) connection.closeWhenIdle();
     },

@@ -20,7 +20,10 @@ function joinChanges(changes: readonly StoredChange[]): StoredChange[] {
 const countEqualColumns = (a: Row | null, b: Row | null): number =>
   Object.entries(a ?? {}).filter(([column, value]) => b?.[column] === value).length;
 
-/** Without a primary key, equal rows cancel out, and the most similar of the rest count as one updated row. */
+/**
+ * Without a primary key, an update appears as a removal and an addition. A removed and an added row that are equal
+ * cancel out. Each remaining removal is paired with the most similar addition, and counts as one update.
+ */
 function pairRows(changes: readonly StoredChange[]): StoredChange[] {
   const removed: StoredChange[] = [];
   const added: StoredChange[] = [];

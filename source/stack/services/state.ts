@@ -40,6 +40,7 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
       ? { state: 'finished', remarks: [] }
       : { ...toProblem('failing', `is a job that failed (exit ${exitCode})`), problem: state };
 
+  // A container without a `role` runs no program that paws-top recognises, so it may be meant to exit.
   const hasEndedWell = exitCode === 0 && role === null;
   if (hasEndedWell && state === 'exited') return judgeCleanExit(input);
   if (hasEndedWell && state === 'restarting' && endsByDesign(input)) return { state: 'running', remarks: [] };
@@ -131,6 +132,7 @@ function judgeRunning(input: ServiceInput): ServiceJudgement {
   }
   if (container.health === 'starting' && failures.length === 0)
     return { ...toProblem('starting', 'is starting', { code: 'containers.starting' }), problem: 'starting' };
+  // `closedMs` is null unless it has stopped serving a port that it was seen to serve.
   if (crash !== null && byPorts.state === 'starting' && observed?.closedMs === null)
     return toProblem('starting', 'has crashed, and does not listen again yet', { loggedError: crash.loggedError });
   if (input.hasFailingWork) return { state: 'failing', remarks: failures };

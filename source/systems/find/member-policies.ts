@@ -43,7 +43,7 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
   const plaintext = settings?.tls === false ? ({ sslmode: 'disable' } as const) : undefined;
 
   async function forOwnPort(): Promise<SslPolicy | undefined> {
-    // With `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
+    // The first layer wins, so with `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
     const layers = discovery.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
     const policy = await resolveSslPolicy({
       hasTls,
@@ -81,7 +81,8 @@ export async function resolveListedTlsPolicies(
   const isModeChosen = (settings?.sslmode ?? defaults?.sslmode) !== undefined;
   // With a CA, redis-cli checks no name, whereas etcdctl and every HTTP client do.
   const isCheckedByDefault = !isModeChosen && (own?.ca === undefined || discovery.ignoresCertificateNames !== true);
-  // The source of the login, such as a Patroni configuration, may ask for the check or turn it off.
+  // The source of the login, such as a Patroni configuration, decides if it has a `verification`. Only
+  // `unless-accepted` asks for this check, which the user may overrule: `off` asks for none, and a CA is binding.
   const isCheckWanted = verification === undefined ? isCheckedByDefault : verification === 'unless-accepted';
   // libpq's rules, `--sslmode` and `verify-full` each settle the matter without this check.
   const isUnsettled = !discovery.speaksPostgres && !hasSslModeFlag && own?.mode !== 'verify-full';

@@ -17,6 +17,7 @@ export async function waitForUnblockedProfilePlan(
   for (;;) {
     const change = await prepareProfileChange(dependencies, profile, answers);
     const { plan } = change;
+    // `missing` lists the blockers. Settled means that the verdict is known, and earlier changes have taken effect.
     const isReady = plan.missing.length === 0 && change.isSettled;
     // Waiting helps only with members, and with another process that is changing the stack.
     const isFinal = !plan.changesMembers && !plan.missingCodes.includes('precondition.busy');

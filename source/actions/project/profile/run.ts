@@ -93,8 +93,9 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
 }
 
 /**
- * Lists the containers that must still be removed after the start. That includes one which was to go before the start, if
- * it still exists: it may have stopped since the plan was made, and was then no longer in the way.
+ * Lists the containers that must still be removed after the start. One that `makesWay` held a port or a name that the
+ * start needed, and was to go before it. It is listed if it still exists: it may have stopped since the plan was made,
+ * and was then no longer in the way.
  */
 async function listRemainingDepartures({
   dependencies,
@@ -104,7 +105,10 @@ async function listRemainingDepartures({
   return departures.filter((departure) => !departure.makesWay || selectDeparting([departure], existing).length > 0);
 }
 
-/** Whether members change in a stack that has a cluster. Such a change waits for the verdict, and is not undone. */
+/**
+ * Whether members change in a stack that has a cluster, as they do whenever the profiles are sizes of one cluster
+ * (`hasOneProfile`). Such a change waits for the verdict, and is not undone.
+ */
 function changesCluster({ dependencies, plan }: ProfileChangeOptions, project: ComposeProject): boolean {
   const hasCluster = systemNames.some((system) => (dependencies.stackState()?.snapshot[system]?.length ?? 0) > 1);
   return traitsOf(project).hasOneProfile || (plan.changesMembers && hasCluster);

@@ -1,4 +1,8 @@
-/** Selects the Compose project and its files, for the screen and every command. manual/discovery.md describes the rule. */
+/**
+ * Selects the Compose project and its files, for the screen and every command. manual/discovery.md describes the rule.
+ * A *start* is the name, folder and files with which a project was brought up. It is read from its containers,
+ * or is *remembered* in paws-top's state directory.
+ */
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -105,6 +109,7 @@ const wasStartedIn = (scope: Scope, { folder }: Start): boolean => folder !== un
 /** Returns several names if the evidence does not decide between them. */
 async function selectNames(evidence: Evidence): Promise<readonly string[]> {
   const { choice, flags, readComposeName } = evidence;
+  // Earlier starts are ignored if the user names a file or a project, or asks for Compose's choice (`--reset-files`).
   const isExplicit = flags.composeFile !== undefined || flags.resetFiles || choice.explicitName !== null;
   const starts = isExplicit ? [] : findNearestStarts(evidence);
   const [first] = starts;

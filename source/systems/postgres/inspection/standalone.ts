@@ -4,7 +4,10 @@ import { plainStreamFixes, streamCauses } from '../doctor/streams.ts';
 import { createPostgresInspection, postgresLogRules } from './inspection.ts';
 import { readServerPrerequisites } from './prerequisites.ts';
 
-/** Lists the address and programs that a failover manager needs. It uses the last poll, and so works without a primary. */
+/**
+ * Lists the address that a failover manager advertises and, for a standby, the programs that it runs in a failover. It
+ * uses the last poll, and so works without a primary.
+ */
 const readManagerPrerequisites: PrerequisiteReader = async ({ access }, { snapshot }) => {
   const server = snapshot.postgres?.find(({ name }) => name === access.member.name)?.reading.value;
   const { programs = [], address } = server?.manager ?? {};

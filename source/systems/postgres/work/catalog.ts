@@ -69,7 +69,8 @@ const isUsersTableSql = `relkind = 'r' and oid >= 16384 and oid::regclass::text 
 /**
  * Sums the table's statistics. Inserts are derived from live tuples, because n_tup_ins also counts rows that were
  * rolled back (src/backend/utils/activity/pgstat_relation.c, AtEOXact_PgStat_Relations). Scans use the maximum over
- * partitions.
+ * partitions. `storage` changes when the table is recreated or truncated. There is no row if `track_counts` is off, or
+ * if more than 2,000 tables would be counted.
  */
 const countersSql = `select json_build_object(
     'inserted', coalesce(sum(pg_stat_get_live_tuples(oid) + pg_stat_get_tuples_deleted(oid)), 0),

@@ -47,6 +47,7 @@ export async function createRedisSwitchoverUndo(access: readonly MemberAccess[])
 async function waitForConfiguredPriority(node: RedisNodeHandle): Promise<void> {
   const readHold = () => retryOnce(() => readPriorityHold(node));
   const isReleased = await waitUntil(async () => (await readHold()) === 'none', { intervalMs: 200, timeoutMs: 20_000 });
+  // A priority that is still 0 may be the configured one. Fail only if it is certain that the script is holding it.
   if (isReleased || (await readHold()) !== 'certain') return;
 
   const message = `cannot switch the Redis master, because ${node.member.name} has not finished its start; read its log, and try again`;

@@ -77,6 +77,7 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
   ];
 }
 
+/** Describes a command. `command` is its text from `formatCommand`, and `bytes` begins its RESP message. */
 export function describeCommand(command: string, bytes: Buffer, isWrite: IsWrite): StatementEffect {
   const text = toCommandShape(command);
   const [name = '', script = ''] = text.split(' ');

@@ -1,4 +1,7 @@
-/** Swaps the roles of a master and its replica while the master acknowledges no write, so that none is lost. */
+/**
+ * Swaps the roles of a master and its replica while the master acknowledges no write, so that none is lost. To *fence*
+ * the master is to make it a replica of nothing, which rejects writes and keeps its data.
+ */
 import { ignoreError } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { waitUntil } from '../../../base/wait.ts';
