@@ -1,5 +1,6 @@
 /**
- * Predicts which containers a save can restart or replace (docker/compose, pkg/compose/watch.go, 2.26 to 5.5). Pure.
+ * Predicts which containers `docker compose watch` can restart or replace when the user saves a file (docker/compose,
+ * pkg/compose/watch.go, 2.26 to 5.5). Pure.
  *
  * Compose loads the named services and all that they depend on, but no dependents, and follows the rules of all of them.
  * A rebuild is an `up` of all that it has loaded. A restart includes the loaded services that have `restart: true`.
@@ -15,11 +16,13 @@ export type Cause = 'rule' | 'image' | 'pull' | 'side-effect';
 export type Reach = LaterChange & { readonly service: ServiceFacts; readonly cause: Cause };
 
 export type WatchBehaviour = {
+  /** Lists the actions of the service's `develop.watch` rules, such as `sync` or `rebuild`. */
   listActions(service: ServiceFacts): readonly string[];
   /** Whether any rebuild may replace this service, although its files have not changed. */
   mayBeReplaced(service: ServiceFacts): boolean;
   /** Whether the files hold an edit, also of one of its networks, that would stop its container. */
   isEdited(service: ServiceFacts): boolean;
+  /** This version of Compose replaces the dependents of whatever it replaces. */
   readonly replacesDependents: boolean;
 };
 
@@ -36,7 +39,7 @@ export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBeh
   const { listActions, mayBeReplaced, isEdited, replacesDependents } = behaviour;
   const rebuilt = loaded.filter((service) => listActions(service).includes('rebuild'));
   const restarted = loaded.filter((service) => listActions(service).some((action) => restartActions.includes(action)));
-  // Catching up also builds the services that are only synced.
+  // Services that are only synced count too: paws-top builds them when it applies the edits made before the watch.
   const built = loaded.filter((service) => service.image.isBuilt && listActions(service).length > 0);
   const sharesImage = (service: ServiceFacts): boolean =>
     built.some((other) => other !== service && other.image.name === service.image.name);

@@ -40,7 +40,9 @@ export type HeartbeatNotice =
     };
 
 type WriterState = { readonly member: string; readonly stoppedAt: number | null; readonly why: string | null };
+/** `value` is the write's time in epoch ms. `isStored` is false if the write stores nothing, so no loss can be seen. */
 type AckedWrite = { readonly value: number; readonly member: string; readonly isStored: boolean };
+/** Decides whether another process's heartbeat may be removed, from its name and its last value. */
 type IsAbandoned = (name: string, value: number) => Promise<boolean>;
 
 /** A period in which writes are not acknowledged. `silent` is true if they hang instead of failing. */
@@ -72,6 +74,7 @@ function disconnect(target: WriteTarget): void {
  */
 export class HeartbeatWriter {
   readonly #open: OpenHeartbeatConnection;
+  /** The name under which this process's heartbeat is stored. */
   readonly #name: string;
   readonly #isAbandoned: IsAbandoned;
   readonly #onNotice: (notice: HeartbeatNotice) => void;

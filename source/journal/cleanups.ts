@@ -18,7 +18,7 @@ import { shareLogins } from './watchdog.ts';
 
 export type CleanupOrigin = Pick<JournalEntry, 'project' | 'host' | 'engine'>;
 type CleanupOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUndo'>;
-/** `message` is null if there was nothing to do. */
+/** `message` is null if there was nothing to do. `running`: what was to be ended, such as a console, still runs. */
 type CleanupOutcome =
   | { readonly state: 'done'; readonly message: string | null }
   | { readonly state: 'running' | 'failed'; readonly message: string };
@@ -70,6 +70,7 @@ export function createCleanupRegistry(
   };
 }
 
+/** Runs one cleanup, with retries. `copy` is the entry from the command line, and is used if the journal lacks it. */
 export async function runCleanupWatchdog(copy: JournalEntry, options: CleanupOptions): Promise<void> {
   const listing = await openCleanups(options.env, copy.project).list().catch(ignoreError('read the journal', null));
   const entry = listing?.entries.find(({ id }) => id === copy.id) ?? copy;

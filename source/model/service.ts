@@ -9,6 +9,7 @@ export type LogSigns = {
   /**
    * `starting`: a build or a restart was logged. `booting`: a vaguer sign of a start. `crashed`: a file watcher, such as
    * nodemon, has reported a crash. `error`: an error was logged, which the program may have survived.
+   * `waiting`: the program says that it waits or retries. `ready`: it says that it serves, or has answered a request.
    */
   readonly phase: 'starting' | 'booting' | 'waiting' | 'ready' | 'error' | 'crashed' | 'unknown';
   /** The ports on which it has said that it listens. */

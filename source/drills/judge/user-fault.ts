@@ -17,12 +17,14 @@ export function findCommandFailures({ command }: UserFault, { stopped }: DrillEv
 
 const notSettledText = 'Writes were not healthy for --settle when --timeout passed, so an outage may have been missed';
 
+/** Lists why the result is in doubt: the writes never settled, or an expected failover was not seen. */
 export function findUserFaultDoubts(
   userFault: UserFault,
   { stopped, measurements }: DrillEvidence,
 ): readonly DrillReason[] {
   if (stopped) return [];
 
+  // For each measured endpoint, whether it leads to another server afterwards.
   const changes = measurements
     .filter((measurement) => measurement.kind === 'client')
     .map(({ client }) => client.server);

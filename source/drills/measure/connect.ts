@@ -18,9 +18,11 @@ export type ConnectResult =
   | ({ readonly outcome: 'connected' } & Connected)
   /** `declined`: a server is writable, but the caller did not accept it. */
   | { readonly outcome: 'read-only' | 'declined' | 'no-answer' }
+  /** `ownTrouble` is set if the failure is paws-top's own and not the service's, such as an expired password. */
   | { readonly outcome: 'failed'; readonly why: string; readonly ownTrouble: OwnTrouble | undefined };
 
 type ConnectOptions = {
+  /** The route's alternative servers, of which one should accept writes. */
   readonly targets: readonly string[];
   readonly timeoutMs: number;
   /** Aborting gives up like the timeout. */

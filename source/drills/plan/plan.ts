@@ -134,9 +134,9 @@ export function adaptDrillToStack(drill: Drill, state: StackState, facts: DrillF
   return { ...adapted, does: description, expects, ...(limits && { limits }), ...(baseline && { baseline }) };
 }
 
-/** Raises the recovery target to the user's limit if that is higher, so that the drill waits that long for writes. */
+/** Raises the recovery deadline (`targetMs`) to a higher limit of the user, so that the drill waits that long. */
 function extendRecoveryTarget(expectation: DrillExpectation, limits: DrillLimits | undefined): DrillExpectation {
-  // An `until-healed` target counts from the healing, while limits count from the fault.
+  // An `until-healed` deadline counts from the healing, while limits count from the fault.
   if (expectation.outage === 'until-healed') return expectation;
   return { ...expectation, targetMs: Math.max(expectation.targetMs, limits?.writableMs ?? limits?.outageMs ?? 0) };
 }

@@ -42,7 +42,10 @@ const slowMs = 2_000;
 const baselineResults = (baseline: readonly DrillReport[], drill: string, system: string): SystemDrillResult[] =>
   selectBaselineRuns(baseline, drill).flatMap(({ systems }) => systems.filter((result) => result.system === system));
 
-/** Returns the strictest limit on the downtime. A target that counts from the healing is not such a limit. */
+/**
+ * Returns the strictest limit on the downtime: the user's, the baseline's, or the recovery deadline (`targetMs`). The
+ * deadline is left out if the outage lasts until the fault is healed, because it then counts from the healing.
+ */
 function findDowntimeLimit(
   drill: Drill | undefined,
   { system, targetMs, predicted }: SystemDrillResult,

@@ -23,7 +23,10 @@ import { type Period, quoteLog, startUpMs } from './symptoms.ts';
 export type Ending = {
   /** When any service was last restarted or reloaded, which may have been the repair. */
   readonly changedAt: number;
-  /** `gone` includes a success that the log does not show. */
+  /**
+   * Whether PostgreSQL's system catalog still shows the failure's cause, such as a missing table (`in-place`). `gone`
+   * also covers a success that the log does not show.
+   */
   readonly cause: CauseState;
   /** When the catalog showed that the cause had been removed; 0 if it has not. */
   readonly repairedAt: number;
@@ -129,6 +132,7 @@ function findMixedFailures(
   { startedAt, requests }: ClassifiedLog,
 ): readonly ResponseSecond[] | null {
   const seconds = all.slice(-comparedSeconds);
+  // A 503 (`unavailable`) during the start is no failure.
   const hasFailed = ({ at, failed, unavailable }: ResponseSecond): boolean =>
     failed > (at - startedAt < startUpMs ? unavailable : 0);
   const indexes = [...seconds.entries()].filter(([, second]) => hasFailed(second)).map(([index]) => index);
@@ -137,11 +141,12 @@ function findMixedFailures(
   const successes = seconds.slice(first, last + 1).filter(({ total, failed }) => total > failed);
   if (indexes.length < minFailures || successes.length < minFailures) return null;
 
-  // All these failures were those of one route, which has succeeded since.
+  // The failures are over if they all fall within one route's run of failures, which a success has ended since.
   const { from = Infinity, at = 0 } = requests.routes.lastRecovery ?? {};
   if (from <= (seconds[first]?.at ?? 0) + 1_000 && at > (seconds[last]?.at ?? 0) + 1_000) return null;
 
-  // The longest gap is ignored, because it may separate two incidents that are both over.
+  // A gap is the number of seconds with only successes between two failures. The second longest counts as usual,
+  // because the longest may separate two incidents that are both over.
   const gaps = indexes.slice(1).map((index, position) => index - (indexes[position] ?? 0) - 1);
   const [, usualGap = 0] = gaps.sort((a, b) => b - a);
   const compared = seconds.slice(first);

@@ -21,6 +21,7 @@ import { createRecount, type Recount } from './recount.ts';
 import { describeStack, findServerOf, isServerOut, type LinkContext, type LinkStack, type Server } from './stack.ts';
 import { type Attempt, checkSteps } from './steps.ts';
 
+/** Each system's pending test connections to its entry points. */
 type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPointRow[] }>>;
 
 /** Reading a container's sockets takes the kernel about 10 ms. Those with database variables come first. */
@@ -89,16 +90,16 @@ export class LinkInspection {
     const count = createConnectionCounter(stack);
     const check = this.#createCheck(stack, probes);
     const pendingLinks = all.slice(0, maxClients).map(async ({ client, targets }) => {
-      const likely = targets.flatMap(({ routes }) => routes.flatMap(({ server }) => server ?? []));
-      const connections = await count(client, likely);
-      const checkOwn = async (attempt: Attempt): Promise<LinkCheck> =>
+      const likelyServers = targets.flatMap(({ routes }) => routes.flatMap(({ server }) => server ?? []));
+      const connections = await count(client, likelyServers);
+      const checkUnlessProven = async (attempt: Attempt): Promise<LinkCheck> =>
         (await isProven(attempt, connections, probes)) ? { problem: null } : check(attempt);
       const hasFinished = client.container.state === 'exited' && client.container.exitCode === 0;
       return judgeApplication(
         { client, targets, connections },
         await errors,
         stack,
-        hasFinished ? skipCheck : checkOwn,
+        hasFinished ? skipCheck : checkUnlessProven,
       );
     });
     return (await Promise.all(pendingLinks)).flat().map((judged) => ({ ...judged, link: sanitizeLink(judged.link) }));
@@ -119,12 +120,13 @@ export class LinkInspection {
     };
     const run = (attempt: Attempt): Promise<LinkCheck> => {
       const { client, settings, route, error } = attempt;
+      // An earlier result is not reused for a client that has an error.
       if (error !== undefined) return check(attempt);
 
       const networks = client.networks.map(({ name }) => name);
       const inputs = [settings, networks, route.server?.name, route.server?.details?.container.startedAt];
-      const isServerOut = route.server !== null && stack.hasKnownProblem(route.server.system, route.server.name);
-      const hasPassed = (result: LinkCheck): boolean => result.problem === null && result !== outOfTime && !isServerOut;
+      const hasProblem = route.server !== null && stack.hasKnownProblem(route.server.system, route.server.name);
+      const hasPassed = (result: LinkCheck): boolean => result.problem === null && result !== outOfTime && !hasProblem;
       return this.#passed(inputs, stack.snapshot.at, () => check(attempt), hasPassed);
     };
 
@@ -149,11 +151,11 @@ export class LinkInspection {
 
     const sockets = await this.#findProgramSockets((peer) => findServer(peer) !== undefined);
     const links: Link[] = [];
-    for (const [name, own] of Map.groupBy(
+    for (const [name, programSockets] of Map.groupBy(
       sockets.filter((socket) => socket.established && !isOwnTunnel(socket, access)),
       ({ program }) => program.name,
     )) {
-      for (const [server, { length }] of Map.groupBy(own, ({ peer }) => findServer(peer)))
+      for (const [server, { length }] of Map.groupBy(programSockets, ({ peer }) => findServer(peer)))
         if (server !== undefined) links.push(createObservedLink(name, 'process', server, length));
     }
     return links.slice(0, maxClients);
@@ -210,8 +212,8 @@ async function isProven(
 
   const { rows = [] } = (await probes.get(server.system)) ?? {};
   const login = `${settings.user}@${settings.database ?? settings.user}`;
-  const own = rows.filter((row) => row.member === server.name && row.login === login);
-  return own.length > 0 && own.every(({ result, detail }) => result === 'ok' && detail === null);
+  const loginRows = rows.filter((row) => row.member === server.name && row.login === login);
+  return loginRows.length > 0 && loginRows.every(({ result, detail }) => result === 'ok' && detail === null);
 }
 
 const skipCheck = async (): Promise<LinkCheck> => ({ problem: null, detail: 'the client has finished' });

@@ -12,6 +12,7 @@ import type { ExpectedMeasure, TableProfile } from './profile.ts';
 /** If no clean request has the measure, `max` is 0. */
 export type Deviation = ExpectedMeasure & { readonly amount: number };
 
+/** The quantities that describe the values in added rows. */
 const ofAddedRows: readonly Quantity[] = ['filled', 'initial', 'distinct'];
 /** Whether the measure says which values cells have, as opposed to how many rows changed, or by how much. */
 export const isAboutValues = ({ quantity }: ExpectedMeasure): boolean =>
@@ -28,6 +29,7 @@ export const countsRows = ({ quantity }: { quantity: Quantity }): boolean =>
  */
 function hasUsualValue({ cell }: Deviation, table: TableProfile, actual: Measures): boolean {
   const usual = [...table.measures].filter(([, measure]) => measure.cell === cell && measure.quantity === 'set');
+  // Count the rows that were set to a usual value, up to the number that every clean request has for that value.
   const rows = usual.reduce((sum, [id, { min }]) => sum + Math.min(min, actual.get(id)?.amount ?? 0), 0);
   return rows > 0 && rows === actual.get(toMeasureId(cell, 'updated'))?.amount;
 }
@@ -41,14 +43,20 @@ export function isUsualLink({ cell }: Deviation, table: TableProfile | undefined
   return actual.has(id) && table?.measures.get(id)?.min === actual.get(id)?.amount;
 }
 
-/** Returns a negative amount for a number that has moved in the direction that no clean request takes, or else 0. */
+/**
+ * Returns the amount of an expected measure that the request lacks. That is 0, unless the number has moved in the
+ * direction that no clean request takes: if they all raise it and this request lowers it by 3, `up` has the amount -3.
+ */
 function findReversal({ cell, quantity }: ExpectedMeasure, table: TableProfile | undefined, actual: Measures): number {
   if (quantity !== 'up' && quantity !== 'down') return 0;
   const id = toMeasureId(cell, quantity === 'up' ? 'down' : 'up');
   return table?.measures.has(id) ? 0 : -(actual.get(id)?.amount ?? 0);
 }
 
-/** `actual` are the measures of one table. The most telling deviation comes first. */
+/**
+ * Compares a request's measures of one table (`actual`) with those of clean requests (`table`). The deviations are in
+ * the order of `quantities`, which has the most telling first.
+ */
 export function listDeviations(table: TableProfile | undefined, actual: Measures): Deviation[] {
   const expected = [...(table?.measures ?? [])].map(([id, measure]) => ({
     ...measure,

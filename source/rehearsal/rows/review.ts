@@ -43,6 +43,7 @@ const generalRules: readonly Rule[] = [
   ['keep', ({ difference }) => difference.weight === 'harmless'],
   // Rows without damage prove nothing about what they cannot show.
   ['keep', ({ isExact, concernsIgnoredCell }) => !isExact || concernsIgnoredCell],
+  // A `transient` write, such as a job or a lock, is removed by the same request, and so leaves no row either.
   ['keep', ({ expected, mayDeliverJob }) => expected?.purpose === 'transient' || mayDeliverJob],
   // The statement had unusual values, but the rows show no damage from them.
   ['drop', ({ difference }) => difference.kind === 'changed'],
@@ -52,12 +53,14 @@ const generalRules: readonly Rule[] = [
 const rulesForRepetitions: readonly Rule[] = [
   ['excuse', ({ write, adjustsAttempts }) => write.action === 'set' || adjustsAttempts],
   ['keep', ({ setsFreshColumn }) => setsFreshColumn],
+  // A second `adjust`, such as `SET n = n + 1`, changes the value again, so it is excused only if rows would show that.
   ['excuse', ({ write, leavesRows }) => write.action !== 'adjust' || leavesRows],
 ];
 
 /** For a write that seems to be missing, or whose commit is in doubt, although the rows show no damage. */
 const rulesForOtherKinds: readonly Rule[] = [
   ['keep', ({ leavesRows }) => !leavesRows],
+  // The usual rows settle a commit whose answer was not seen, and a write that another one may have replaced.
   ['drop', ({ difference, isReplaced }) => difference.kind === 'unobserved' || isReplaced],
   // The rows are as usual without this UPDATE, so another write has stored its values. That cannot be seen in a column
   // that is not compared, unless a similar UPDATE did run.

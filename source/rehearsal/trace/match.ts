@@ -3,19 +3,22 @@ import type { ExpectedWrite } from './expected.ts';
 import { listAllValues, type Write } from './stored.ts';
 
 export type Matching = {
-  /** The runs of each expected write, in order. */
+  /** The *runs* of each expected write, which are the request's writes that were matched with it, in order. */
   readonly runs: ReadonlyMap<ExpectedWrite, readonly Write[]>;
   /** No clean request made these. */
   readonly unexpected: readonly Write[];
 };
 
-/** Whether the write has the values that all clean requests had. */
+/** Whether the write has the values that all clean requests had. A constant is null where their values varied. */
 export function hasUsualValues(write: Write, { constants }: ExpectedWrite): boolean {
   const values = listAllValues(write);
   return constants.every((constant, index) => constant === null || constant === values[index]);
 }
 
-/** A debit and a credit may be the same statement, and differ only in their constants. */
+/**
+ * Scores how closely a write resembles an expected one, by its text and its constant values. The text is not enough,
+ * because a debit and a credit may be the same statement with different values.
+ */
 function measureLikeness(write: Write, { constants, example }: ExpectedWrite): number {
   const values = listAllValues(write);
   let likeness = write.statement.text === example.statement.text ? 1 : 0;
@@ -41,7 +44,7 @@ class Matcher implements Matching {
     const best = this.#findBest(write, related);
 
     // After an error, an application may store the same data with another statement, such as an upsert for an INSERT.
-    // That may stand in for an expected write that has no run (no execution) yet.
+    // That may stand in for an expected write that has no run yet.
     const canReplace = (expected: ExpectedWrite): boolean =>
       this.#listRuns(expected).length === 0 &&
       write.action !== 'remove' &&
@@ -56,6 +59,7 @@ class Matcher implements Matching {
     return this.runs.get(expected) ?? [];
   }
 
+  /** Among the writes of the same kind and columns (`key`), picks the most alike, then the one with the fewest runs. */
   #findBest(write: Write, related: readonly ExpectedWrite[]): ExpectedWrite | undefined {
     const candidates = related
       .filter(({ example }) => example.key === write.key)

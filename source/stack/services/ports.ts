@@ -98,7 +98,10 @@ export function judgePorts(input: Input): ServiceJudgement {
   return toFailure(describeConfinedPort(hidden), { fix: adviseOnAddress(hidden.port, log) });
 }
 
-/** Judges a port whose connections wait. That is only a note if a debugger may have paused the program. */
+/**
+ * Judges a port whose connections wait. That is only a note if a debugger may have paused the program, or if the
+ * connections were accepted, and their clients gave up before the requests were read (`unread`).
+ */
 function judgeStall(input: Input, stall: Stall): ServiceJudgement {
   const { container, observed } = input;
   if (container.health === 'starting' || isLoading(input, stall))
@@ -139,6 +142,7 @@ function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJud
   const { container, observed } = input;
   const expected = listExpectedPorts(container);
   const subject = expected.length === 0 ? 'any port' : `its published ${formatPorts(expected)}`;
+  // UDP sockets are not checked, so a program that publishes a UDP port may work without ever opening a TCP port.
   const mayServeUdp = observed.hasUdpPort && observed.closedMs === null && observed.log?.phase !== 'error';
   const found = findWrongPort(input, listeners, subject) ?? findEndedServer(input, listeners, subject);
   const failure = mayServeUdp ? null : found;

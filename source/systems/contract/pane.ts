@@ -21,7 +21,7 @@ import type { SessionsState } from './sessions.ts';
 /** Identifies a pane: the containers, the timeline, or a system by its name. */
 export type PaneId = string;
 
-/** `listStack` is present if an application has logged the error. */
+/** `listStack` returns the lines of the error's stack trace. It is present if an application has logged the error. */
 export type ListedError = ErrorRow & {
   readonly key: string;
   readonly listStack?: (() => readonly string[]) | undefined;

@@ -2,7 +2,9 @@
  * Works out which files hold the data of a Redis that cannot be queried, and whether a start would ignore some of them.
  * With appendonly on, Redis loads only its append-only file, so keys that are only in its snapshot are lost.
  *
- * Here, `log` means the append-only file, and `saved` the snapshot. `loads` equals `snapshot` if appendonly is off.
+ * Here, `log` means the append-only file, and `saved` the snapshot. In a `DataSetup`, `loads` is the file that Redis
+ * loads at its start, which equals `snapshot` if appendonly is off. `source` is the configuration file or script that
+ * decides the setup, and `isCertain` is false if a file cannot be read or a script may override it.
  */
 
 import { posix } from 'node:path';

@@ -1,4 +1,7 @@
-/** Turns a project's launch (launch.ts) into its stored last start, so that a later `up` can repeat it, even after `down`. */
+/**
+ * Stores a project's *launch* (the files, profiles and services with which it runs now) as its *last start*, so that a
+ * later `up` can repeat it, even after `down`. A service's `remembered` is its record in the previous last start.
+ */
 import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import type { ResolvedLaunchService } from './compare.ts';
@@ -8,6 +11,7 @@ import { listConfiguredProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
 
 export type LaunchChoice = Pick<LastStart, 'profiles'> & {
+  /** The profiles of COMPOSE_PROFILES that the user has switched off. */
   readonly profilesOff?: readonly string[];
   /** The services to which their files have just been applied. */
   readonly applied?: readonly LaunchedService[];
@@ -30,6 +34,7 @@ export async function rememberLaunch(
   if (!traitsOf(project).hasUserFiles || (isDown && choice === undefined)) return;
 
   // A service that was added to the file is not saved until it has been started, so that it still shows as a change.
+  // Without an earlier record, every service is saved, unless a file was edited after the containers were created.
   const wereAllDeclared = lastStart === null && (isDown || !isEditedSinceStart(launch));
   const known = services.filter(
     ({ containers, remembered }) => wereAllDeclared || containers.length > 0 || remembered !== undefined,
@@ -65,6 +70,7 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
   const volumes = newest?.mounts
     ?.map(({ name }) => name ?? '')
     .filter((name) => name !== '' && !isAnonymousVolume(name));
+  // After a failed change, fewer containers do not mean that the user has scaled the service down.
   const keepsScale = choice?.hasFailed && remembered !== undefined && scale < remembered.scale;
   const lastScale = scale === 0 ? remembered?.scale || remembered?.lastScale : undefined;
   return {
@@ -125,7 +131,8 @@ export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: Proj
     ({ containers, remembered }) => (containers[0]?.createdAt ?? 0) > (remembered?.createdAt ?? 0),
   );
   if (hasShrunk && !hasNewContainer) return;
-  // Stopping a container switches no profile on or off.
+  // Stopping a container switches no profile on or off, so the stored profiles are kept. The exception is an inactive
+  // profile that only COMPOSE_PROFILES had switched on.
   const { lastStart } = launch;
   const isStillOn = (profile: string): boolean =>
     launch.profiles.includes(profile) || !lastStart?.configuredProfiles?.includes(profile);

@@ -12,8 +12,9 @@ import { serviceNameLabel } from './task.ts';
 import { createSwarmView, type SwarmView } from './view.ts';
 
 /**
- * Wraps a single or multi-host engine so that it lists the tasks of all swarm nodes, as one container per slot. Other
- * containers pass through unchanged. `nodes` returns the underlying single engines.
+ * Wraps a single or multi-host engine so that it lists the tasks of all swarm nodes, as one container per *slot*
+ * (one replica of a service). Other containers pass through unchanged. `nodes` returns the underlying single engines.
+ * A task on a node that paws-top is not connected to is reached through a *neighbour*, a task on a connected node.
  */
 export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readonly DockerEngine[]): ContainerPlatform {
   const manager = createSwarmManagerClient(nodes);
@@ -21,7 +22,7 @@ export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readon
   const view = createSwarmView(engine, manager, isConnected);
   const neighbours = createRemoteTaskAccess(view, engine, manager);
 
-  /** Returns a container's slot (one replica of a service), but only if paws-top is not connected to its node. */
+  /** Returns a container's slot, but only if paws-top is not connected to its node. */
   function remoteSlot(id: string): SwarmSlot | undefined {
     const slot = view.slot(id);
     return slot?.isOnConnectedNode ? undefined : slot;

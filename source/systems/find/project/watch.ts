@@ -68,7 +68,8 @@ export class ProjectWatch {
 
   /** Starts comparing the containers with the files, unless neither has changed. @throws what the last comparison threw */
   compare(subject: Subject): void {
-    // A clean exit changes the key, so that it is recorded while the engine's events still tell a job from a server.
+    // A clean exit changes the key, so that the start is recorded again at once. The engine soon forgets the events
+    // that show whether the container ended by itself, as a job does, or was stopped.
     const containers = subject.containers.map(
       ({ container }) => `${container.id} ${container.exitCode === 0 && container.finishedAt}`,
     );
@@ -151,7 +152,7 @@ export function areFilesUntouched(details: ContainerDetails, project: ComposePro
   return listComposePaths(files).every(existsSync) && !isFromOtherFiles(details, project);
 }
 
-/** Whether a comparison could find a difference. podman-compose leaves no hash to compare. */
+/** Whether a comparison could find a difference. podman-compose leaves no hash (`revision`) to compare. */
 function mayDiffer({ project, containers, times }: Subject): boolean {
   return containers.some((details) => {
     if (readComposeFileLabels(details) === null || details.origin.revision === undefined) return false;

@@ -11,13 +11,17 @@ import { createShardRoutes } from './cluster-routes.ts';
 import { createMasterRoute } from './master-route.ts';
 import { createAddressDirectory, createMemberDirectory, type ServerDirectory } from './server-directory.ts';
 
+/** A seed is a server that a client contacts first, and from which it learns of any others. */
 type Seed = { readonly name: string } & (
   | { readonly kind: 'plain' }
   | { readonly kind: 'sentinel'; readonly masters: readonly unknown[] }
   | { readonly kind: 'cluster'; readonly slots: readonly unknown[] }
 );
 
-/** The first server that answers decides the kind of route. Writes nothing. @throws StackError if none answers */
+/**
+ * The first seed that answers decides the kind of route. `run` identifies the measurement's test data. Writes nothing.
+ * @throws StackError if none answers
+ */
 export async function openRedisRoute(source: ClientRouteSource, run: string): Promise<ClientRoute> {
   const directory = 'members' in source ? createMemberDirectory(source.members) : createAddressDirectory(source);
   const seed = await firstAnswer(directory.seeds.map((name) => classifySeed(directory, name, run)));
