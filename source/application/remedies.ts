@@ -61,8 +61,9 @@ function listLibraryRemedies(
 /** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
 export async function addRemediesToReport(report: DrillReport): Promise<DrillReport> {
   const { stranded = [] } = report;
+  // Leave out the applications that were `attached` to a relay, because it has changed the fault's effect on them.
   const apps = report.apps?.filter(({ unproven }) => unproven !== 'attached') ?? [];
-  // The remedies are for the connections that serve requests, not for those of a worker.
+  // Unreadable writes point to a worker or a reader, and the remedies are for the connections that serve requests.
   const failing = apps.filter((app) => isAppAtFault(app) && app.code !== 'app.write-unreadable');
   const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);
   if (late.length + stranded.length === 0) return report;
@@ -75,6 +76,7 @@ export async function addRemediesToReport(report: DrillReport): Promise<DrillRep
       return listLibraryRemedies(libraries, report.fault.includes('blackhole') ? 'blackhole' : 'demotion', late);
 
     const systemStranded = stranded.filter(({ system }) => system === name);
+    // A stranded client has `writes` only if it was seen trying to write to the former leader.
     const symptoms = {
       stranded: systemStranded.length > 0 || failing.length > 0,
       late: late.length > 0 || systemStranded.some(({ writes }) => writes === undefined),

@@ -45,7 +45,10 @@ export function listAppRequests(app: HealthCheckedApp): readonly AppRequest[] {
   return app.read === undefined ? [app.write] : [app.write, app.read.request];
 }
 
-/** Matches `{id}` and `{setup}`, but not `${id}`, which is a variable of the shell or of JavaScript. */
+/**
+ * `{id}` stands for a write's unique id, and `{setup}` for the last line that `--app-setup` prints, such as a token.
+ * The patterns do not match `${id}`, which is a variable of the shell or of JavaScript.
+ */
 const placeholders = { id: /(?<!\$)\{id\}/g, setup: /(?<!\$)\{setup\}/g };
 
 export const insertId = (text: string, id: string): string => text.replace(placeholders.id, id);

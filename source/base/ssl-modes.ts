@@ -4,7 +4,10 @@ import { StackError } from './errors.ts';
 export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 export type SslMode = (typeof sslModes)[number];
 
-/** How a login's source wants its server checked. A CA is binding. With `unless-accepted`, the user may overrule the check. */
+/**
+ * How to verify a server's certificate, according to the place where its login was found, such as Patroni's
+ * configuration. With `unless-accepted`, the user may accept a certificate that fails the check, but not with a CA.
+ */
 export type LoginVerification = 'off' | 'unless-accepted' | { readonly sslmode: SslMode; readonly sslrootcert: string };
 
 export const tlsVersions = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;

@@ -1,4 +1,7 @@
-/** Watching on the screen: it holds the session, and tells the monitor what the rows and the verdict's notes show. */
+/**
+ * Runs `docker compose watch` for the screen, and gives the monitor its status for the rows and the verdict's notes.
+ * `WatchSwitch` documents the methods.
+ */
 import { toProblem } from '../base/errors.ts';
 import { reportIfBug } from '../base/internal-errors.ts';
 import { waitUntil } from '../base/wait.ts';
@@ -81,6 +84,7 @@ export class ScreenWatch implements WatchSwitch {
 
   async stop(signal: AbortSignal): Promise<void> {
     const session = this.#session;
+    // Wait until the watch has paused, so that the stop does not interrupt the replacement of a container.
     await session?.yieldTo(() => {
       session.stop();
       return session.ended;

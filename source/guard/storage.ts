@@ -135,6 +135,7 @@ async function readMemberData(
   ]);
   const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
   const data = { ...toMemberData({ ...located, directories }, storage), isEmpty };
+  // The configuration of the included stack (`isShipped`) is not read, so its next start is not predicted.
   const setup = details.origin.isShipped
     ? null
     : await rules.readSetup(details, createRestartReader(platform, details));
@@ -185,6 +186,7 @@ async function predictNextStart(
   const path = posix.resolve(workingDirectory || '/', directory);
   if (inUse === undefined) {
     const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(false));
+    // A running server that writes files as soon as it starts cannot be using an empty directory.
     const hasFilesElsewhere = rules.writesAtStart === true && container.state === 'running';
     return isEmpty ? toFate(isCertain && hasFilesElsewhere, `${path}, which has no files`) : { outcome: 'kept' };
   }

@@ -2,7 +2,8 @@ import type { SharedLogMemory } from './types.ts';
 
 /**
  * Per-line metadata of the log buffer, with one typed array (a column) for each field of `LogLine`. A slot is a line's
- * index in all of these arrays. `ms` and `ns` hold `at`, and `entryMs` and `entryNs` hold `entry`.
+ * index in all of these arrays. `ms` and `ns` hold the line's timestamp. `entryMs` and `entryNs` hold that of the first
+ * line of its multi-line entry, so that a stack trace stays together when lines are sorted.
  */
 export type LogColumns = Omit<SharedLogMemory, 'chunks'> & {
   readonly ms: Float64Array;
@@ -14,6 +15,7 @@ export type LogColumns = Omit<SharedLogMemory, 'chunks'> & {
   readonly kind: Uint8Array;
   /** 1 if the line continues the multi-line entry of the previous line. */
   readonly continues: Uint8Array;
+  /** The number of bytes that were truncated from the end of the line. */
   readonly cut: Float64Array;
   /** Cached log level. 0: not computed yet; 1: no level; 2 or more: index into `logLevels`, plus 2. */
   readonly level: Uint8Array;

@@ -351,6 +351,7 @@ class StackMonitor {
     this.#startAndStop = new StartAndStopTracker(this.#shutdowns);
   }
 
+  /** Loads what earlier runs have saved about which members replicated from which. */
   async #loadLinkArchive(): Promise<void> {
     this.#members.seenLinks.archive ??= (await this.#options.loadLinkArchive?.()) ?? null;
   }

@@ -25,7 +25,10 @@ const intervalMs = 20;
 
 export type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
 
-/** Tries again if the request did not reach the `trigger`, the moment at which to cut (see request-log.ts). */
+/**
+ * Tries again if the request did not reach the `trigger`, the moment at which to cut (see request-log.ts). The
+ * observation's `contact` is `missed` in that case, and `met` if the connection was cut.
+ */
 export async function runCutTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
   let observation = await tryCut(context, trigger);
   for (let tries = 1; tries < maxTries && observation.contact === 'missed' && observation.health === 'working'; tries++)
@@ -33,14 +36,15 @@ export async function runCutTrial(context: CutContext, trigger: string): Promise
   return observation;
 }
 
-async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservation> {
+async function tryCut(context: CutContext, trigger: string): Promise<TrialObservation> {
   const { writes, application, expectation, verifyData, signal } = context;
   const { hasTail } = expectation.timing;
   if (writes.hasRead || verifyData !== null) await pause(hasTail ? gapMs.withTail : gapMs.usual, signal);
   signal.throwIfAborted();
 
-  const { request, failure: answering } = await writes.start(cutAt);
-  const failure = await answering;
+  const { request, failure: pendingFailure } = await writes.start(trigger);
+  const failure = await pendingFailure;
+  // The statement to cut may come after the response. After `reachMs`, it is no longer expected.
   await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
   if (request.cut === null && failure === null)
     return { ...application.preferExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
@@ -78,8 +82,8 @@ function hasOpenWork(expectation: Expectation, request: TracedRequest): boolean 
 }
 
 /**
- * Whether a late run of the write matters. A job that stays in its table is reported, so its DELETE matters even if a
- * difference in it cannot fail the trial (`isJudged`).
+ * Whether a late run of the write matters. It does if a difference in it can fail the trial (`isJudged`). The DELETE of
+ * a `transient` row, such as a job, matters too, because a job that stays in its table is reported.
  */
 const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
   isJudged || (purpose === 'transient' && example.verb === 'DELETE');

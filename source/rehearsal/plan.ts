@@ -1,4 +1,7 @@
-/** Lists the cuts, faults and races that `--only` selects. */
+/**
+ * Lists the cuts, faults and races that `--only` selects. A cut or a race acts at a *point*, which is a moment at one
+ * of the request's statements (points.ts). A fault acts on all connections of one relay.
+ */
 import { relayFaults } from '../model/drills/rehearsal.ts';
 import { type CutContext, runCutTrial } from './cut-trial.ts';
 import { runFaultTrial } from './fault-trial.ts';
@@ -21,6 +24,7 @@ export function planTrials(rehearsal: Rehearsal) {
   return { cuts, faults, races, all, unmatched: only.filter((name) => !all.some((trial) => isNamed(trial, name))) };
 }
 
+/** Returns null if there is no write to cut, or until its statements (`path`) have been learned. */
 export function findCutContext(rehearsal: Rehearsal): CutContext | null {
   const { path, writes } = rehearsal;
   return path === null || writes === null ? null : { ...rehearsal, writes, expectation: path.expectation };
@@ -36,10 +40,11 @@ function planAtPoints(rehearsal: Rehearsal, points: readonly CutPoint[], run: ty
   }));
 }
 
-/** Servers fail over separately, so each relay gets each fault alone. A command gets none: it keeps no connection open. */
+/** Servers fail over separately, so each relay that the application uses gets each fault in a trial of its own. */
 function planFaults(rehearsal: Rehearsal): PlannedTrial[] {
   const { relays, unused, launcher } = rehearsal;
   const planned: PlannedTrial[] = [];
+  // Without a launcher, the write is a command that connects by itself, and keeps no connection open for a fault.
   if (launcher === null) return planned;
   for (const relay of relays.filter((candidate) => !unused.includes(candidate))) {
     const { system } = relay;

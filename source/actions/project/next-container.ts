@@ -30,7 +30,10 @@ import type { ProjectRequest } from './types.ts';
 /** `renewsVolumes`: it gets new anonymous volumes. `awaitsBuild`: its image is built first, so its files are not known yet. */
 export type NextContainerOptions = Pick<ProjectRequest, 'renewsVolumes'> & { readonly awaitsBuild?: boolean };
 
-/** Returns the part of a container's `argv` that a new command, which begins with `first`, does not replace. */
+/**
+ * Returns the part of a container's `argv` that a new command, which begins with `first`, does not replace. For
+ * `docker-entrypoint.sh redis-server --save 60` and `redis-server`, that is `docker-entrypoint.sh`.
+ */
 function guessEntrypoint(argv: readonly string[], first: string | undefined): readonly string[] {
   if (first === undefined) return argv;
   const isOption = first.startsWith('-');
@@ -97,6 +100,7 @@ export function createNextReader(
     if (path !== imageEntrypointPath || place !== null) return readThroughHelper(place ?? path);
 
     // Unless it is built here, an image is taken to have its predecessor's entry point, or else the official one.
+    // An empty script stands for the official one, because null would mean an unread script that may set anything.
     const isBuilt = resolved.build !== undefined;
     const builtEntrypoint = isBuilt ? await readThroughHelper(path) : null;
     if (current) return builtEntrypoint ?? createRestartReader(platform, current)(path);

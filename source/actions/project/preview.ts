@@ -1,7 +1,8 @@
 /**
  * Chooses the Compose commands that create a plan's containers. It tries them with `--dry-run`, the simplest first, and
  * takes those that change no service which `select.ts` leaves out. A *call* is one Compose command. The *plain* call is
- * a single `up` in which Compose decides what to replace, and *explicit* calls name each service.
+ * a single `up` in which Compose decides what to replace, and *explicit* calls name each service. A call *loads* the
+ * services that it names and their dependencies. A service is *open* if Compose may create and replace its containers.
  */
 import { formatList } from '../../base/format.ts';
 import { type ComposeSteps, parseComposeSteps } from '../../platform/compose/project/dry-run.ts';
@@ -105,7 +106,8 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
     service.hasUnexplainedSetting ||
     service.isUninspected === true;
   const mayFollow = selection.dependenciesOf([service]).some((other) => selection.replaced.has(other));
-  // The hash of an older version also depends on how the container was created.
+  // `replacesDependents` marks Compose before 2.29.4. There, the configuration hash of a service with dependencies also
+  // depends on how its container was created, for example with `--no-deps`.
   const isUncertain = !service.image.exists || (facts.replacesDependents && service.dependsOn.length > 0);
   const mayBeReplaced = !call.args.includes('--no-recreate') && (mayDiffer || mayFollow || isUncertain);
   return mayBeReplaced || service.containers.length !== selection.scaleOf(service);

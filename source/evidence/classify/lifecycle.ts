@@ -18,7 +18,7 @@ const crashPattern =
 const childCrashPattern = /^Process SpawnProcess-\d+:|Error loading ASGI app|Application startup failed/;
 const reloaderPattern = /Started reloader process|detected changes in .*Reloading/;
 
-/** Only such a line, or a sign of work, ends a crash. */
+/** Such a line begins a new attempt, in which an earlier crash no longer counts. */
 const restartPattern =
   /\b(?:restarting(?! on file)|reloading|rerunning)\b|\[nodemon\] starting|file changes with \w+Reloader|file change(?:d| detected)|Started server process/i;
 const buildPattern = /\b(?:compiling|building|bundling|installing|migrating|migrations|optimi[sz]ing|seeding)\b/i;
@@ -52,6 +52,7 @@ const maxLinesAfterError = 6;
 
 type Phase = LogSigns['phase'];
 
+/** `starting` means a build or a restart, and `booting` is a vaguer sign of a start, such as "loading". */
 function classifyLine(text: string, hasReloader: boolean): Phase {
   if (crashPattern.test(text) || (hasReloader && childCrashPattern.test(text))) return 'crashed';
   if (parseResponseStatus(text) !== null) return 'ready';
@@ -122,7 +123,7 @@ export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
   };
 }
 
-/** Returns the phase of the last line that shows one. A crash lasts until the program is ready again. */
+/** Returns the phase of the last line that shows one. Within an attempt, a crash lasts until a `ready` line. */
 function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   if (phases.lastIndexOf('crashed') > phases.lastIndexOf('ready')) return 'crashed';
 

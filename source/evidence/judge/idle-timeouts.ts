@@ -30,6 +30,7 @@ export function findIdleTimeouts(
     if (timeoutMs === undefined) continue;
 
     const losses = errors.filter((error) => error.client === client && error.kind === 'disconnected');
+    // An ongoing error is recent enough in any case, so it is judged at the time of its last occurrence.
     const loss = losses.find((error) =>
       fitsIdleTimeout(error, timeoutMs, error.isOngoing ? error.lastAt : snapshot.at),
     );

@@ -28,7 +28,8 @@ export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): string 
 
 /**
  * Reports a web server whose set-up makes it refuse requests with 4xx (see classify/refusals.ts). One wrong request
- * causes the same error, so it counts only if no request has been served.
+ * causes the same error, so it counts only if no request has been served. A refusal from before `changedAt`, when any
+ * service was last restarted or reloaded, is ignored, because that may have been the repair.
  */
 export function judgeRefusals(log: ClassifiedLog, changedAt: number): Finding | null {
   const { lastRefusal: refusal, name, source, startedAt } = log;
@@ -36,6 +37,7 @@ export function judgeRefusals(log: ClassifiedLog, changedAt: number): Finding | 
   if (log.requests.servedAt > startedAt) return null;
 
   const text = `${name} has refused all its requests: ${refusal.cause}`;
+  // Unless an access log shows the rejected responses, the finding is only a note.
   const hasAccessLog = sumResponses(log.responses, 'rejected') > 0;
   const finding = hasAccessLog
     ? createReason('containers.requests-failing', 'degraded', name, text, refusal.fix)

@@ -44,9 +44,10 @@ export class ServiceRun {
   observed: ServiceObservation | undefined;
   /** What could not be read, and why. */
   readonly failures = new Map<'ports' | 'log' | 'exits', StackError>();
-  /** Its state may change although nothing happens, because a time limit runs out. */
+  /** The service is starting, crash-looping or perhaps stalled. Time alone can then change its state. */
   isChanging = true;
   readonly sockets = new SocketWatch();
+  /** At the last look, the service was not serving, or its connections were stalled. */
   #isFailing = false;
   #lookedAt = 0;
   /** The last line that `isDue` has seen. */
@@ -149,6 +150,7 @@ export class ServiceRun {
     // Such a container's sockets are not its own.
     const sharesNetwork = /^(?:host$|container:)/.test(container.network ?? '');
     const mayServe = container.ports !== undefined || dependents !== undefined;
+    // A `precondition` failure means that the container cannot run `cat` to show its sockets, so it is not repeated.
     if (sharesNetwork || !mayServe || this.failures.get('ports')?.kind === 'precondition') return null;
 
     return this.#attempt('ports', this.sockets.read(platform, container, details, now()));

@@ -58,6 +58,7 @@ export async function findAddressObstacle(
       `Set ${setting} to an address at which the other members reach ${name}, and apply the change.`,
     );
 
+  // A container that has lost a network, its static address or its DNS name may not be reachable by its own name.
   const hasLostName = target.details !== null && findNetworkLoss(target.details) !== null;
   if (isNameOf(host, target.details) && !hasLostName) {
     const isClosed = differingPort !== null && (await isPortClosed(differingPort, target));

@@ -1,4 +1,7 @@
-/** Records attachments in the fault journal, so that the watchdog or `heal` can undo them. */
+/**
+ * Records attachments in the fault journal, so that the watchdog or `heal` can undo them. An attachment is a relay that
+ * was put into a client's running container.
+ */
 import { randomBytes } from 'node:crypto';
 import { formatList } from '../../base/format.ts';
 import { currentProcessIdentity } from '../../base/process/identity.ts';
@@ -60,6 +63,7 @@ export async function journalAttachments(
       selection: (entry) => entry.id === id,
       // The platform belongs to the caller.
       connect: async () => ({ ...platform, close: () => {} }),
+      // The steps concern only containers, so no members have to be discovered.
       applyUndo: createUndoHandler(async () => []),
       now: Date.now,
       print,

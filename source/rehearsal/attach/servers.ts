@@ -12,7 +12,10 @@ import type { Route } from './agent-types.ts';
 
 const sessionsTimeoutMs = 2_000;
 
-/** `system` is the one whose protocol it speaks. `addresses` are those on the client's networks. */
+/**
+ * A member's port for clients. `system` is the one whose protocol the port speaks, so for a TCP proxy such as HAProxy,
+ * it is that of the servers behind it. `addresses` are the member's addresses on the client's networks.
+ */
 export type Server = MemberPort & {
   readonly system: string;
   readonly addresses: readonly string[];

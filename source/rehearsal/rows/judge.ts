@@ -208,7 +208,8 @@ class Comparison {
 
   /**
    * Judges a measure that clean requests have too, but with another amount. `findings` are those of the statements that
-   * reach its table. `cause` is what they suggest: a write that is missing, or one that is repeated.
+   * reach its table. `cause` is what they suggest: a write that is missing, or one that is repeated. A finding does not
+   * count if another write may have replaced or undone its write (`isReplaced`).
    */
   #judgeAmount(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
     const { amount, min, max, quantity } = deviation;
@@ -216,6 +217,7 @@ class Comparison {
       findings.some(({ difference, isReplaced }) => difference.kind === kind && !isReplaced),
     );
     const kind = amount > max ? 'repeated' : 'missing';
+    // The number of different values in the added rows is judged only in a race.
     if (quantity === 'distinct') return null;
     // Clean requests vary here, so it is damage only if no row has changed at all, or if the statements agree.
     if (!isConstant(deviation)) {
@@ -332,6 +334,7 @@ class Comparison {
 
   /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
   #mayHideEffect({ write, expected }: StatementFinding, runs: readonly Write[], isRead: boolean): boolean {
+    // Only a write to a Redis key has an `exactKey`, and Redis has no triggers.
     if (write.exactKey !== undefined || this.#request.rows === undefined) return false;
     if (!isRead && expected?.isJudged && mayFireTrigger(this.#profile, runs)) return true;
     return [write, ...runs].flatMap(listTables).some((tableId) => {

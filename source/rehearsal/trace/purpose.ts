@@ -2,12 +2,16 @@
 import { removeSchema } from '../../systems/contract/relay/rows.ts';
 
 /**
- * Only a difference in `data` fails a trial. `bookkeeping` records when something was last used. A `transient` write is
- * removed by the same request, as a job or a lock is, and is judged by the data that it leads to.
+ * Only a difference in `data` fails a trial. `accepted` is a table or key whose differences the user has accepted.
+ * `bookkeeping` records when something was last used, or hands out ids. A `transient` write is removed by the same
+ * request, as a job or a lock is, and is judged by the data that it leads to.
  */
 export type WritePurpose = 'data' | 'accepted' | 'bookkeeping' | 'cache' | 'transient';
 
-/** A table, or a Redis key. In `exactKey`, the request's id is `{id}`. */
+/**
+ * `name` is a table, or a Redis key without its ids. Only a key has an `exactKey`, which keeps its ids, except that the
+ * request's own id is written as `{id}`.
+ */
 export type NamedObject = { readonly name: string; readonly exactKey?: string | undefined };
 
 export const isActivityColumn = (column: string): boolean =>
@@ -33,7 +37,10 @@ function isAccepted({ name, exactKey }: NamedObject, patterns: readonly string[]
   });
 }
 
-/** `isExpiringCopy`: the key expires, and holds nothing that adds up for longer than a rate limit does. */
+/**
+ * `accepted` has the user's patterns. `isExpiringCopy` means that the key expires like a cached value or a rate limit.
+ * It is false for a key that accumulates data for longer, such as a shopping cart.
+ */
 export function findPurposeByName(
   object: NamedObject,
   accepted: readonly string[],

@@ -152,7 +152,10 @@ const rediscoveryDelayMs = 2_000;
 /** How long a new container may take to start its server. */
 const startupMs = 120_000;
 
-/** Where a member is on the network, and which cluster its configuration names. Aliases and clusters derive from it. */
+/**
+ * Where a member is on the network, and which cluster its configuration names. Aliases and clusters derive from it.
+ * `shared` means that other containers or servers have the same addresses, as with `network_mode: host`.
+ */
 type MemberPlacement = MemberNetworkPlacement & { readonly cluster: MemberClusterConfig | undefined };
 type ResolvedAccess = {
   readonly access: MemberAccess;
@@ -185,6 +188,7 @@ function bySystemAndName(a: Member, b: Member): number {
 type MemberDefinition = {
   readonly system: SystemName;
   readonly name: string;
+  /** The project file's ports and logins: `own` for the member's own port, and `postgres` for its PostgreSQL. */
   readonly overrides: ReturnType<typeof findListenOverrides>;
   /** `settings` is the member's entry in the project file, and `defaults` is that file's top level. */
   readonly settings: ConfiguredConnectionSettings | undefined;

@@ -3,7 +3,7 @@ import type { KeyIntent } from '../../keys/types.ts';
 import type { Layer, UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 
-/** The layers that can show a past state. The others describe only the present. */
+/** The layers (pages and dialogs) that can show a past state. `undefined` is the overview, with no layer open. */
 const historyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events']);
 const layersKeptInHistory: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'help', 'log']);
 

@@ -30,7 +30,7 @@ const kindsByState = new Map(
 export const classifySqlState = (sqlState = ''): ErrorKind | undefined =>
   kindsByState.get(sqlState) ?? kindsByState.get(sqlState.slice(0, 2));
 
-/** Whether the code means "already exists", an error that clients provoke on purpose to test for a row or an object. */
+/** Whether the code means "already exists". That is an answer to a client that tests for a row or an object. */
 export const isAnswerState = (sqlState = ''): boolean => /^(?:23505|23P01|42P0[467]|427(?:01|10|23))$/.test(sqlState);
 
 /** Whether the statement is rejected whatever its values. 42501 is excluded: a row-level policy depends on the values. */

@@ -42,10 +42,11 @@ export const attachedPostgres: AttachedProtocol = {
   connect: (server, asksForTls, onSocket) => openPostgresSocket({ ...server, via: 'address' }, asksForTls, onSocket),
   // Before any request for a password, SQLSTATE 28000 comes from pg_hba.conf (src/backend/libpq/auth.c).
   readRejection: (answer) => /^E.*\0C28000\0M([^\0]*)/s.exec(answer.toString())?.[1] ?? null,
+  // `harmlessNames` are the keywords and functions that cannot change a table (`harmlessNamesSql` in effect.ts).
   createReader(harmlessNames) {
     const prepared: PreparedTransactions = new Map();
     return {
-      // The server sees the client's own address, so even `trust` gives it no login that it did not have.
+      // Every login method is allowed. The server sees the client's own address, so even `trust` admits no one new.
       startSession: (link) => new PostgresRelaySession(link, authMethods, prepared),
       describe: createSqlDescriber(new Set(arrayOrEmpty(harmlessNames).map(String))),
     };

@@ -36,6 +36,7 @@ const primaryFunctions: readonly (readonly [RegExp, Refusal])[] = [
 /** Returns the error that a standby gives for this outline, but a read-only transaction would not. */
 export function findRefusal(outline: string): Refusal | null {
   if (setsTransactionMode.test(outline)) {
+    // `off`, `false`, `no` and `0` are values of `SET transaction_read_only`, and mean the same as READ WRITE.
     const mode = / (serializable|read write|off|false|no|0)\b/.exec(outline)?.[1];
     if (mode === undefined) return null;
     return mode === 'serializable' ? serializableRefusal : readWriteRefusal;
