@@ -20,7 +20,7 @@ type Stack = {
 /** `refusal` says why the changes must not be made. Otherwise, `warnings` say what could not be checked. */
 export type WipeCheck = { readonly refusal: string | null; readonly warnings: readonly string[] };
 
-/** @throws StackError */
+/** Checks that each member whose data the changes delete could copy it from its leader again. @throws StackError */
 export async function checkWipes(stackChanges: readonly StackChange[], stack: Stack): Promise<WipeCheck> {
   const wipes = stackChanges.flatMap(({ containers }) => containers).filter(({ disruption }) => disruption === 'wipe');
   const wiped = stack.access.filter(({ member }) => wipes.some(({ container }) => container === storageKeyOf(member)));
@@ -48,6 +48,7 @@ export async function checkWipes(stackChanges: readonly StackChange[], stack: St
   return { refusal: null, warnings };
 }
 
+/** Returns the leader of the member's cluster, which it would copy its data from. */
 function findSource({ member: { system, name } }: MemberAccess, { report, access }: Stack): MemberAccess | undefined {
   const cluster = clustersIn(report, system).find((entry) => entry.report.members.some((row) => row.name === name));
   const leader = cluster && systemByName(system)?.leader?.(cluster.report);

@@ -76,6 +76,6 @@ export const isActionEntry = ({ drill }: Pick<JournalEntry, 'drill'>): boolean =
 /** Whether the entry is for a relay (a proxy) in a client's container. A relay changes no member, so it blocks no drill. */
 export const isAttachmentEntry = ({ undo }: JournalEntry): boolean => undo.some(({ op }) => op === 'detach');
 
-/** True if the entry only cleans up a drill's own ledger writes, and the helper that sent them. */
+/** Whether the entry has nothing to undo, or only removes a drill's test writes and the helper that sent them. */
 export const isLedgerCleanupEntry = ({ undo }: JournalEntry): boolean =>
   undo.length === 0 || undo.some(({ op }) => op === 'clean-ledger');

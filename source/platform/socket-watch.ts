@@ -20,7 +20,9 @@ import {
 
 /** Older recordings have only the fields of `Listeners`. */
 export type WatchedListeners = Listeners & {
+  /** The ports that listen only where published ports do not lead, such as on the loopback address. */
   readonly confined?: readonly ConfinedPort[];
+  /** The ports at which connections have kept waiting. */
   readonly stalls?: readonly Stall[];
 };
 
@@ -50,9 +52,9 @@ export class SocketWatch {
   #readAt = 0;
   /** The connections that the container has received since it started. Null if unknown. */
   #arrivalCount: number | null = null;
-  /** What `hasOnlyRefused` returned then. A change can alter whether a port counts as confined to IPv6. */
+  /** `hasOnlyRefused` at the last sample. While it is true, a listener at `::` is taken to accept only IPv6. */
   #hasOnlyRefused = false;
-  /** The CPU time of its processes when connections began to wait. */
+  /** The CPU time of the container's processes when connections began to wait. */
   #firstSample: Readonly<{ at: number; cpuMs: number }> | null = null;
   /** The number of its TCP sockets at the last read; while it keeps serving, the lowest number seen. Null if remote. */
   #socketCount: number | null = null;

@@ -129,7 +129,8 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
       const [socket, fromClient] = oldest;
       waiting.delete(socket);
       health.endWait(socket);
-      // The engine sends whole frames, so only a broken connection to it cuts one. A killed container resets the connection.
+      // A StackError means that the connection to the engine broke, as in the middle of a frame of output. That is the
+      // tunnel's failure. Any other error, such as the reset that a killed container causes, may be the member's.
       stream.once('error', (error) => error instanceof StackError && health.breakOff());
       connectBoth(socket, fromClient, stream);
       return;

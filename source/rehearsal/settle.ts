@@ -1,4 +1,8 @@
-/** Waits for late writes. A queue or a timer may retry long after a cut, and so repair a loss or make a duplicate. */
+/**
+ * Waits for late writes. A queue or a timer may retry long after a cut, and so repair a loss or make a duplicate.
+ * A trial's *owed* work is what it still lacked when paws-top released its fault, or restarted the application. That
+ * work counts as missing even if it is done afterwards.
+ */
 import { formatSeconds } from '../base/format.ts';
 import { waitUntil } from '../base/wait.ts';
 import { compareRun } from './evidence.ts';
@@ -8,7 +12,10 @@ import { listIds } from './writes.ts';
 
 const intervalMs = 250;
 
-/** Returns for how long after a trial the application may still write. A command (no launcher) has ended by then. */
+/**
+ * Returns for how long after a trial the application may still write: `--settle` if it has a worker, which goes on
+ * after the response, and otherwise `--timeout`. A write that is a command (no launcher) has ended with the trial.
+ */
 export function findLateWaitMs({ launcher, path, writes, settleMs, limitMs }: Rehearsal): number {
   if (path?.expectation.timing.hasWorker) return settleMs + (writes?.withinMs ?? 0);
   return launcher === null ? 0 : limitMs;

@@ -44,6 +44,7 @@ export async function prepareForTargets(
   request: Request,
 ): Promise<PreparedChange> {
   const names = targets.map((target) => containerRowOfTarget(target, stackState)?.service ?? target.name);
+  // A target without a container is the whole project, for which a request has null as its services.
   const services = targets[0]?.container === null ? null : [...new Set(names)];
   const { project, containers, files } = await dependencies.compose();
   const change = await prepareChange(
@@ -58,6 +59,7 @@ export async function prepareForTargets(
 
 const plans = createPlanStore(prepareForTargets);
 
+/** `label` names the change on the confirming choice, and completes the sentence "There is nothing to …". */
 export async function previewChange(context: ActionContext, request: Request, label: string): Promise<ActionPreview> {
   const change = await plans.renew(context, request);
   const { calls, effects, losses, table, blockers } = change.plan;
@@ -67,6 +69,7 @@ export async function previewChange(context: ActionContext, request: Request, la
 
   const optionChoices = listOptionChoices([change], context.input);
   if (calls.length === 0) {
+    // The user's answers about variables or jobs are saved only when the plan is applied, even if it runs nothing.
     const hasAnswer = (change.request.origins ?? change.request.jobs) !== undefined;
     const first = hasAnswer ? { id: 'go', label: 'remember the answer' } : { ...cancelChoice, label: 'close' };
     const choices = [first, ...optionChoices];

@@ -31,6 +31,7 @@ const createChoice = (id: string, label: string, options: ChosenOptions): Action
 export function listOptionChoices(changes: readonly PreparedChange[], input: string): readonly ActionChoice[] {
   const [first] = changes;
   if (first === undefined) return [];
+  // There are candidates if paws-top cannot tell which member has the newest data, so that the user must choose.
   const leaders = (first.facts.order?.candidates ?? []).map((leader) =>
     createChoice(`leader-${leader}`, `keep the data of ${leader} …`, { ...parseChosenOptions(input), leader }),
   );
@@ -56,7 +57,7 @@ export function listOptionChoices(changes: readonly PreparedChange[], input: str
   return choices;
 }
 
-/** Returns the question that must be answered before there is a plan; null if there is none. */
+/** Returns the next open question, about a variable's value or else about running a job; null if there is none. */
 export function findQuestion(changes: readonly PreparedChange[], input: string): ActionPreview | null {
   const change = changes.find(({ plan }) => plan.unclearVariables.length > 0);
   const variable = change?.plan.unclearVariables[0];

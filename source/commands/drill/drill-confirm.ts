@@ -25,6 +25,7 @@ export async function promptToConfirmDrill(
   const expected = isSequence ? (remote ?? run.name) : run.confirm;
   const title = isSequence ? run.name : `${run.drill.id}: ${run.drill.does}`;
 
+  // `areServersLocal` is set only for members given by loopback addresses. It is false if a port may be a tunnel.
   const isLocal = remote === null || areServersLocal === true;
   const isConfirmedByFlag = flags.yesRemote || (isLocal && flags.yes);
   if (isConfirmedByFlag) return;

@@ -18,6 +18,7 @@ export function loadSelectedAlertReceivers(context: NotifyContext): Promise<read
   return Promise.all(kinds.map((kind) => loadAlertReceiver(kind, context.env, fromFile)));
 }
 
+/** Finds the stack's project file. It needs the user's consent only for the receiver of this `kind`. */
 async function loadProjectFile({ flags, env }: NotifyContext, kind: string): Promise<ProjectFile | null> {
   const [{ connectPlatform }, { runStackDiscovery }, { loadStackProjectFile }] = await Promise.all([
     import('../../platform/connect.ts'),

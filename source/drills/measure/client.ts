@@ -96,8 +96,9 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
     const isOutdated = sentAt <= ackedAt - stallMs;
     // Unanswered writes are left to `stallTimer`, which notices a silence.
     if (isOutdated || stopping.signal.aborted || isUnanswered) return;
+    // `ownTrouble` marks a failure that paws-top caused itself, and that says nothing about the server.
     if (ownTrouble === undefined) {
-      // Logins work again. Restart the healthy period, because nothing was tested while they were rejected.
+      // If logins work again, restart the healthy period, because nothing was tested while they were rejected.
       if (lockedOutAt !== null) resumedAt = performance.now();
       lockedOutAt = null;
       if (why !== null) markDown(why);
@@ -108,6 +109,7 @@ export async function startClient(route: MeasuredRoute, perSecond: number, recor
     lockedOutAt ??= sentAt;
   });
 
+  // Once the log of attempts is full, no more writes are sent, so a silence is no stall.
   const stallTimer = setInterval(() => {
     if (performance.now() - ackedAt > stallMs && !writer.log.isFull() && lockedOutAt === null) markDown(noAnswerText);
   }, stallCheckIntervalMs);

@@ -13,14 +13,16 @@ import type { InspectionContext } from '../../systems/contract/diagnosis/inspect
 import type { ReadLog } from '../observe/log-source.ts';
 import type { Wording } from './wording.ts';
 
+/** With `isReadOnly`, no container is created in order to look into an image. */
 export type ExplainInput = Pick<
   InspectionContext,
   'snapshot' | 'report' | 'platform' | 'access' | 'containers' | 'allContainers' | 'inspections' | 'unchecked'
 > &
   Vocabulary & { readonly readLog: ReadLog; readonly isReadOnly?: boolean };
 
-/** What is known about the words of messages, beyond each system's `LogRules`. */
+/** The functions that interpret a log message, in addition to each system's `LogRules`. */
 export type Vocabulary = {
+  /** Tells from its words whether a message reports a failure, the reason for one, or only routine work. */
   readonly classifyWording: (text: string) => Wording;
   readonly findKnownFix: (text: string, source: Source, input: ExplainInput) => { readonly fix?: string };
 };
@@ -39,8 +41,9 @@ export type Scope = {
   readonly finding: Finding;
   /** The finding's member, or all that run if it is about their cluster. */
   readonly subjects: readonly Source[];
-  /** The other members of that cluster, and those of them that have no problem. */
+  /** The other members of that cluster. If the subjects are all that run, these are the stopped ones. */
   readonly peers: readonly Source[];
+  /** The peers that run and have no problem of their own. */
   readonly healthyPeers: readonly Source[];
   /** The cluster's coordinators, or a proxy's servers. */
   readonly dependencies: readonly Source[];
@@ -85,7 +88,7 @@ export function listScopes(finding: Finding, input: ExplainInput): readonly Scop
 
 /** Returns the scope of a finding about a container that is no member: that container, and those that it depends on. */
 function findContainerScope(finding: Finding, { report, snapshot, containers }: ExplainInput): Scope | null {
-  // Containers that share a finding mostly share its cause, so the first stands for all.
+  // Containers that share a finding of a known kind mostly share its cause, so the first stands for all.
   const name = finding.member ?? (kindOf(finding) && finding.members?.[0]);
   const row = report.containers.find((container) => formatContainerLabel(container) === name);
   const details = containers.find(({ container }) => container.id === row?.id);

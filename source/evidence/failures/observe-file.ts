@@ -11,17 +11,19 @@ export type Mount = NonNullable<ContainerDetails['mounts']>[number];
 export type FoundFile = Omit<FileEntry, 'isWhole' | 'modifiedAt' | 'size'> & { readonly path: string };
 export type UserIds = { readonly uid: number; readonly gid: number };
 
-/** The optional facts are read only for the complaints that need them. */
+/** An optional fact is read only for the complaint that needs it, which is what the error says about the file. */
 export type FileFacts = {
   /** Where it was expected, the likeliest first. */
   readonly paths: readonly string[];
   readonly file: FoundFile | null;
-  /** Those of the paths that only the image has; null if the image was not searched. */
+  /** For `missing`: the paths that the image has, but that a mount covers; null if the image was not searched. */
   readonly hidden?: readonly string[] | null;
-  /** The existing folders on the way to it, outermost first. */
+  /** For `denied`: the existing folders on the way to it, outermost first, and the container's user. */
   readonly parents?: readonly FoundFile[];
   readonly user?: UserIds | null;
+  /** For `missing`, if the file exists after all: its interpreter or dynamic loader, if that does not. */
   readonly missingInterpreter?: string | null;
+  /** For `format`, as in "exec format error": the engine's CPU architecture. */
   readonly architecture?: string;
 };
 
@@ -60,6 +62,7 @@ export async function observeFile(
     return entry && { ...entry, path };
   };
   const file = await findFirst(paths, read);
+  // A script is only a suspect: it was running, but the error is not about it.
   if (subject.kind === 'script') return { paths, file };
   if (subject.complaint === 'denied') {
     const parents = await Promise.all(listParents(file?.path ?? first).map(read));

@@ -24,6 +24,7 @@ export type LogExcerpt = {
 export type LoggedError = {
   readonly service: string;
   readonly text: string;
+  /** Returns the lines of the stack trace. */
   readonly listStack: () => readonly string[];
   readonly count: number;
   /** Epoch ms, by our clock. */
@@ -53,7 +54,7 @@ export type LogFeed = {
   listErrors(): readonly LoggedError[];
   /** Masks the secrets of the project's variables and commands in a line of the full log view. */
   maskSecrets(container: string, line: string): string;
-  /** Returns the request with which a container's answers end, if it is a GET that has failed. */
+  /** Returns the last failed request in a container's log, if it is a GET and the failure still stands. */
   findFailedRequest(container: string): FailedGet | null;
   stop(): void;
 };

@@ -63,7 +63,9 @@ export type WriteDifference = {
   readonly weight: 'damage' | 'unknown' | 'harmless';
   /**
    * Why the weight is `harmless` or `unknown`, if `kind` does not imply that. A `possible-copy` may be a duplicate. An
-   * `unattributed` write carries no id, so it is unknown which request made it, or failed to.
+   * `unattributed` write carries no id, so it is unknown which request made it, or failed to. `bookkeeping` records
+   * when something was last used, and a `transient` write is a job or a lock. `accepted`: the user has allowed this
+   * table or key to differ. `opaque`: the write may have an effect that paws-top cannot see.
    */
   readonly reason?:
     | 'same-result'
@@ -138,6 +140,7 @@ export type TrialReadBack = {
 
 export type Trial = TrialSubject & TrialObservation & TrialReadBack & TrialData;
 
+/** The one word that sums up a trial. The tables in manual/rehearsal-results.md define each value. */
 export type TrialOutcome =
   | Exclude<TrialObservation['health'], 'working'>
   | 'duplicated'

@@ -179,7 +179,10 @@ function serviceFromLabels(labels: Labels): string | null {
   return compose || labels['io.podman.compose.service'] || null;
 }
 
-/** Ignores the project label, which `docker run` copies from a Compose image. Compose 5 gives a one-off container no number. */
+/**
+ * The project label proves nothing, because `docker run` copies it from an image that Compose has built. So this tests
+ * the container's number, or the one-off label, since Compose 5 gives a one-off container no number.
+ */
 const isCreatedByCompose = (labels: Labels): boolean =>
   labels['com.docker.compose.container-number'] !== undefined || labels['com.docker.compose.oneoff'] === 'True';
 

@@ -104,7 +104,8 @@ const dropRules = (addresses: readonly string[]): readonly string[] =>
 /**
  * Drops the packets of each connection that is established to this port, in both directions, unless it comes from a spared
  * port. The script lists them itself, because a pool may open another while the helper starts. An IPv4 client of an IPv6
- * socket is listed as ::ffff:ADDRESS, but its packets pass the IPv4 rules.
+ * socket is listed as ::ffff:ADDRESS, but its packets pass the IPv4 rules. The script fails if it finds no connection,
+ * unless `mayBeNone` is set, as it is for applications that connect for each request.
  */
 export function blackholeScript(port: number, sparedPorts: readonly number[], mayBeNone = false): string {
   const spared = sparedPorts.map((source) => requireInRange(source, 1, 65_535)).join(' ');
@@ -173,6 +174,7 @@ applied`;
  * Defines `reset_blocked`, which resets the connections that the black hole or the partition in `$rules` blocks. Without
  * it, TCP would deliver their queued writes after the undo, even those of a client that has closed its socket. `ss -K`
  * silently skips what the kernel cannot close (ss(8)), so the sockets are listed again; it prints `kept` if one is left.
+ * The caller sets `$variant` to an iptables program, and `$rules` to the output of its `-S`.
  */
 const resetBlockedScript = `
 reset_blocked() {

@@ -169,8 +169,8 @@ const demandsTls = ({ options }: ClientSettings): boolean =>
   requiresTls(sslModes.find((mode) => mode === options.sslmode)) || options.channel_binding === 'require';
 
 /**
- * Finds the logins with which the client uses a server, from its variables and the server's sessions. @throws
- * StackError if the client could not use this server through a relay
+ * Finds the logins with which the client uses a server, from its variables and the server's sessions.
+ * @throws StackError if the client could not use this server through a relay
  */
 async function examineUse(details: ContainerDetails, server: Server): Promise<ServerUse> {
   const { access } = server;

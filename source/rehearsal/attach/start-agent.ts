@@ -1,4 +1,7 @@
-/** Starts the agent (see agent-types.ts) in its helper container, and keeps the channel to it alive. */
+/**
+ * Starts the agent, the part of paws-top that runs in a client's network namespace (see agent-types.ts), in its helper
+ * container, and keeps the channel to it alive.
+ */
 import { readFile } from 'node:fs/promises';
 import { fallbackOnStackError, type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
@@ -12,18 +15,18 @@ import { createTunnel, type Tunnel } from './tunnel.ts';
 
 const keepAliveIntervalMs = 500;
 const callTimeoutMs = 30_000;
-/** A hung agent must not hold up the undo for longer. */
+/** To *drain* is to close each connection between two transactions. A hung agent must not hold up the undo longer. */
 export const drainTimeoutMs = transactionGraceMs + 1_000;
 
 export type Agent = {
   readonly call: Call<AgentFunctions>;
   /** Resolves with the reason once it has ended. */
   readonly ended: Promise<Problem>;
-  /** The agent then drains and ends by itself. */
+  /** Closes the channel. The agent then drains and ends by itself. */
   close(): void;
 };
 
-/** `relays` get the connections that the agent tunnels. @throws StackError */
+/** `file` is the agent's bundle. In a rehearsal, `relays` get the connections that it tunnels. @throws StackError */
 export async function startAgent(file: URL, prepared: PreparedAttachment, relays?: AttachedRelays): Promise<Agent> {
   const program = await readFile(file);
   const { stream, readErrors } = await prepared.startHelper(program);
@@ -53,6 +56,7 @@ export async function startAgent(file: URL, prepared: PreparedAttachment, relays
   function throwTimeout(): never {
     throw new StackError('timeout', `the relay did not answer within ${callTimeoutMs / 1_000} s`);
   }
+  /** If a call failed because the channel has closed, throws the reason why the agent ended instead. */
   async function explainEnd(error: unknown): Promise<never> {
     if (!(error instanceof StackError) || error.kind !== 'closed') throw error;
     const { code = error.code, message } = await ended;

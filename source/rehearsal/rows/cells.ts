@@ -49,7 +49,10 @@ export function listCells(row: Row | null): Map<string, Cell> {
   return cells;
 }
 
-/** Replaces what differs in any two requests: the id, other UUIDs, and times. Only in a clock is a number a time. */
+/**
+ * Replaces what differs in any two requests: the request's id, other UUIDs, and times. A number such as 1800000000
+ * counts as a time only if `isClock`, which means that the cell is known to follow the time, as `updated_at` does.
+ */
 export const generalize = (text: string, id: string | undefined, isClock: boolean): string =>
   hideTimes(hideUuids(hideId(text, id)), isClock);
 

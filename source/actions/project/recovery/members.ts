@@ -73,6 +73,7 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
 
 /** Lists the included stack's running but unhealthy containers, whose start scripts may be waiting for `--leader`. */
 function listAwaitedContainers(services: readonly ResolvedLaunchService[], request: ProjectRequest): readonly string[] {
+  // `held` lists the containers on which a running drill holds a fault.
   if (request.starts !== 'all' || request.held?.length) return [];
   return services
     .filter(({ project, declared }) => project.isShipped && (request.services?.includes(declared.name) ?? true))
@@ -91,6 +92,7 @@ function assertIsMember(leader: string | null, services: readonly ResolvedLaunch
   throw new StackError('usage.unknown-service', `--leader names "${leader}", which is not a member of this stack`);
 }
 
+/** Describes a member for each container of the service. `volumes` names the volumes that exist on the engine. */
 function listMembers(
   source: MemberSource,
   service: ResolvedLaunchService,
@@ -137,6 +139,7 @@ function describeAbsentMember(
   const mounts = listNextMounts(resolved, config, new Map(), { imageVolumes: image?.volumes ?? [] });
   const named = [...mounts.values()].filter(({ type, source }) => type === 'volume' && source !== '');
   const hasNoVolume = named.every(({ source }) => !volumes.includes(source));
+  // If none of its named volumes exists, the member counts as empty. The first one's name stands for them all.
   const missingVolume = hasNoVolume ? (named[0]?.source ?? null) : null;
   if (system === undefined || (change === undefined && missingVolume !== null)) return null;
 

@@ -33,6 +33,7 @@ export function findActiveProfiles(
 
   // A profile without containers stays active if the last start, such as `up SERVICE`, left all its services out.
   const startedLastTime = lastStart?.services?.filter(({ scale }) => scale > 0) ?? [];
+  // The last start counts only while one of its containers, recognised by its time of creation, still exists.
   const isSameStart = startedLastTime.some((service) =>
     existing.some(({ createdAt }) => createdAt === service.createdAt),
   );
@@ -49,6 +50,7 @@ export function findActiveProfiles(
     if (listServices(profile).some((name) => servers.has(name) && !explained.includes(name))) active.add(profile);
   }
 
+  // These were on only because of COMPOSE_PROFILES, and no longer are.
   const dropped = lastStart?.configuredProfiles?.filter((profile) => !configured.includes(profile)) ?? [];
   return all.filter((profile) => active.has(profile) && !dropped.includes(profile));
 }

@@ -25,11 +25,14 @@ type Work<T> = (client: PostgresClient) => Promise<T>;
 /** Extends the timeout of the clean-up for each test write that it must remove. */
 const cleanMsPerWrite = 10;
 
-/** Opens the ledger on the given members. `withClient` supplies the connection for every request except the test writes. */
+/**
+ * Opens the ledger on the given members. `runId` tells this run's test writes from those of others. `withClient`
+ * supplies the connection for every request except the test writes.
+ */
 export function openPostgresLedgerStore(
   access: readonly MemberAccess[],
-  run: string,
-  storage: TestWriteStorage = createMarkerStorage(run),
+  runId: string,
+  storage: TestWriteStorage = createMarkerStorage(runId),
   withClient = withPostgresClient,
 ) {
   /** Runs `work` on a member; resolves with null instead if the member is not writable. */
@@ -54,6 +57,7 @@ export function openPostgresLedgerStore(
 
   async function readIds(client: PostgresClient): Promise<ReadonlySet<string>> {
     const ids = await storage.list(client);
+    // One more commit waits until the listed writes are as durable as the server's settings guarantee.
     await confirmWrite(storage.openWriter(client), 'could not confirm that the test writes are durable');
     return new Set(ids);
   }

@@ -101,6 +101,7 @@ export const postgresLogRules = {
       'cannot (?:update|delete from) table "',
     ].join('|'),
   ),
+  // The part of the noise that may still tell why a member is in trouble.
   events: /WARNING: {2}|FATAL: {2}the database system is/,
   // After this line, earlier errors no longer apply.
   recovered: /started streaming WAL/,
@@ -238,6 +239,7 @@ async function inspectLeader(
     const rejection = failIfAllClientsRejected(login, clients, facts);
     if (rejection !== null) return rejection;
 
+    // Set if the server lets us in without asking for the password, as the `trust` method of pg_hba.conf does.
     let wasTrusted = false;
     const connecting = connectAs(login, () => {
       wasTrusted = true;
@@ -281,6 +283,7 @@ async function inspectLeader(
 /**
  * Checks a password against its stored hash, if the server did not ask for it. That happens through a tunnel, which
  * connects from the loopback address that the official image trusts. The application connects from elsewhere.
+ * Returns a failure if an application's password is wrong, and otherwise null.
  */
 async function checkUntestedPassword(
   access: ExaminedMember['access'],

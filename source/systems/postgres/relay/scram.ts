@@ -11,6 +11,7 @@ export const bindingMechanism = 'SCRAM-SHA-256-PLUS';
 const maxIterations = 100_000;
 const keyBytes = 32;
 
+/** The login of the relay's own address. `requiresBinding` stands for `channel_binding=require`. */
 export type ScramAccount = {
   readonly user: string | null;
   readonly password: string | null;
@@ -57,15 +58,20 @@ const isSame = (left: string, right: string): boolean =>
 
 export type ScramBridge = ReturnType<typeof startScramBridge>;
 
-/** Binds the login to the server's certificate. */
+/**
+ * Starts to translate one login, which it binds to the server's certificate. SCRAM has four messages: client-first,
+ * server-first, client-final and server-final. Only server-first passes through unchanged.
+ */
 export function startScramBridge(password: string, clientFirst: string, certificate: Buffer) {
   const header = 'p=tls-server-end-point,,';
   const binding = Buffer.concat([Buffer.from(header), hashCertificate(certificate)]);
+  // Drop the client's own header, such as `y,,`. The proofs cover only the rest of this message.
   const bareFirst = clientFirst.split(',').slice(2).join();
   let serverFinal: { readonly expected: string; readonly forClient: string } | null = null;
 
   return {
     clientFirst: header + bareFirst,
+    /** Checks the client's proof. Returns the message for the server, with the binding (`c=`) and a new proof. */
     translateClientFinal(serverFirst: string, message: string): string {
       const key = deriveKey(password, serverFirst);
       const start = `${bareFirst},${serverFirst}`;
@@ -79,7 +85,7 @@ export function startScramBridge(password: string, clientFirst: string, certific
       serverFinal = { expected: serverSide.server, forClient: clientSide.server };
       return serverSide.client;
     },
-    /** Returns null unless the server has proved that it knows the password. */
+    /** Returns the message for the client, or null unless the server has proved that it knows the password. */
     translateServerFinal: (message: string): string | null =>
       serverFinal !== null && isSame(message, serverFinal.expected) ? serverFinal.forClient : null,
   };

@@ -9,9 +9,10 @@ import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';
 
 type OpenSession = {
   readonly server: string;
-  /** The server process that the login named. */
+  /** The pid of the session's backend process, as the server announced it at the login. */
   readonly pid: number;
   readonly openedAt: number;
+  /** Closes the session. */
   readonly release: () => void;
 };
 
@@ -27,9 +28,10 @@ export function registerOpenSession(endpoint: Endpoint, pid: number, release: ()
 }
 
 /**
- * Ends this process's sessions on a server that is shutting down. A session that was opened after `askedAt`, a
- * `performance.now()` time, stays, because its server has started since. `pids` finds the sessions that reach the server at
- * another address, as through HAProxy or a Service. A session with the same pid on another server merely reconnects.
+ * Ends this process's sessions on a server that is shutting down. `askedAt` is when the request that revealed the
+ * shutdown was sent, by `performance.now()`. A session that was opened later stays, because the server has started
+ * again. `pids` finds the sessions that reach the server at another address, as through HAProxy or a Service. A session
+ * with the same pid on another server merely reconnects.
  */
 export function releaseSessions(endpoint: Endpoint, askedAt: number, pids: readonly number[] = []): void {
   for (const session of sessions) {

@@ -38,13 +38,20 @@ export const tablesSql = `select c.oid, format('%I.%I', n.nspname, c.relname) as
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind in ('r', 'f') and ${isUserSchema}`;
 
-/** A use of `name` may lead to whatever `text` names. A `cascade` applies only to a deletion. */
+/**
+ * A use of `name` may lead to whatever `text` names. For example, a table leads to its trigger's function, and that
+ * function to each table in its source. A `cascade` applies only to a deletion.
+ */
 export type ReachLink = {
   readonly kind: 'function' | 'table' | 'cascade';
   readonly name: string;
   readonly text: string;
 };
 
+/**
+ * Selects the `ReachLink`s, in this order: volatile functions, triggers, rules and views, child tables, the roots of
+ * partitions, and foreign keys whose ON DELETE changes the referencing table.
+ */
 export const linksSql = `select 'function' as kind, proname::text as name,
   case when prosrc = '' then pg_get_functiondef(p.oid) else prosrc end as text
 from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
@@ -97,6 +104,7 @@ export class TableReach {
     if (known !== undefined) return known;
 
     const isFunction = (word: string) => this.#links.get(word)?.some(({ kind }) => kind === 'function');
+    // The keyword DELETE, here or in a function that is reached, decides below whether cascades are followed.
     const calls = listWords(text).filter((word) => word === 'delete' || isFunction(word));
     const words = new Set([...changes.map(({ target }) => toWord(target)), ...calls]);
     this.#follow(words, ['function', 'table']);
