@@ -23,7 +23,10 @@ export const loadSystemOperations = (names: readonly Name[] = systemNames): Prom
     }),
   );
 
-/** Returns the names of the systems that support a switchover in a stack with these roles. */
+/**
+ * Returns the systems whose leader can be moved by a switchover. `roles` has each container's system, if any. The
+ * system that carries the switchover out must be among them, such as Sentinel for Redis.
+ */
 export async function listMovableSystems(roles: readonly (string | null)[]): Promise<readonly Name[]> {
   const operations = await loadSystemOperations();
   return operations

@@ -103,7 +103,7 @@ export function createHeartbeatController(
       );
       if (isSameList(targets, currentTargets) && isSameList(cutOff, cutOffTargets)) return;
 
-      // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
+      // Failures of our own tunnel reveal nothing about the stack. An empty list makes the writer forget them.
       if (currentTargets.some(hasTunnelProblem)) opened?.setMembers([], []);
       setTargets(targets, cutOff);
       if (targets.length > 0 && options.open !== null) startOpening(options.open);

@@ -34,6 +34,8 @@ const formatNames = (services: readonly ServiceFacts[]): string => formatFullLis
  * mentioned only if it has changed, may change in the build, or has failed.
  */
 export function describeJobs({ request, selection }: Draft): readonly string[] {
+  // `keptJobs` are the finished jobs that the plan leaves out. Of those, Compose alone would run the `skippedJobs`, and
+  // a service waits for the `offeredJobs`. A job's `jobAnswer` is the user's setting, `always` or `manual`, if any.
   const { keptJobs, skippedJobs, offeredJobs, targets } = selection;
   const sentences: string[] = [];
   function add(jobs: readonly ServiceFacts[], describe: (names: string) => string): void {

@@ -203,6 +203,7 @@ async function readSubject(
 
   async function read(): Promise<ProjectLaunch | null> {
     const project = await findComposeProject({ ...query, containers: listed, env, mayFetch });
+    // If no files are found for a name, the included stack's stand in for them. Those must not decide what is removed.
     return hasOnlyProjectName(query) && isStandIn(stack, project) ? null : readLaunch(engine, project, containers);
   }
   const launch = await readIfUsable(read, query);
@@ -405,6 +406,7 @@ async function listRemainingIds(plan: TakeDownPlan): Promise<readonly string[]> 
 async function removeProject(plan: TakeDownPlan, before: ProjectResources, options: TakeDownOptions): Promise<void> {
   const { engine, remover, name, launch, containers, ownsLabel } = plan;
   if (launch !== null && containers.length > 0) {
+    // `remember` saves how the project runs, for the plan of its next start.
     if (plan.uninspected.length === 0) await remember(engine, launch, containers);
     if (!options.volumes) await savePasswords(plan, launch.project, before.volumes);
     if (plan.successors.length > 0) await moveLeadersToCore(plan, launch.project, options);

@@ -6,7 +6,7 @@ import { chooseQuotes, type QuoteInput, type Quotes, toQuotedText } from './quot
 import { rankBeforeExit } from './rank.ts';
 import type { Scope, Source } from './scope.ts';
 
-/** The signals HUP, INT, QUIT, KILL and TERM. What such a process logged last is not why it ended. */
+/** 128 + the signal HUP, INT, QUIT, KILL or TERM, or no exit code. The last log lines do not explain such an end. */
 export const signalExitCodes: readonly (number | null)[] = [129, 130, 131, 137, 143, null];
 /** 128 + SIGKILL. */
 const killedExitCode = 137;

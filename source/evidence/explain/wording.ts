@@ -1,8 +1,9 @@
-/** What the words of a message suggest. Nothing here knows a particular fault. */
+/** Classifies a log message by its words alone. Nothing here knows a particular fault. */
 
 export type Wording =
   /** It says why something failed. */
   | 'reason'
+  /** It says that something failed, but not why. */
   | 'failure'
   /** It says only that something else does not answer. */
   | 'absence'
@@ -22,10 +23,10 @@ const reasonPattern =
 /** Redis marks the line of a file that it rejects (src/config.c). */
 const rejectedLinePattern = /^\s*>>> '/;
 
-/** These sound like reasons, but mean that a server is away. */
+/** These contain words of `reasonPattern`, such as "expired", but mean only that a server is away. */
 const absencePattern = /timeout expired|server on socket .{1,300} No such file|lease (?:not found|expired)/i;
 
-/** What every program logs while another one is away. */
+/** The wording `absence`: what every program logs as a consequence of another one being away. */
 const consequencePattern = new RegExp(
   [
     absencePattern.source,

@@ -153,7 +153,8 @@ export async function judgeApplication(
     const isCleared = error !== undefined && link.problem === null && explained.has(error);
     return isCleared ? { link: { ...link, state: stateOf(link.connections) } } : { link, error };
   });
-  // Add a link for each connected server that no variable's link accounts for.
+  // Add a link for each connected server that no variable's link accounts for. A link also accounts for connections
+  // that it does not count: those that hang in a TLS handshake, and the dead ones of `isCutOff`.
   for (const [server, count] of connections) {
     const isListed = links.some(
       ({ link }) =>

@@ -13,7 +13,7 @@ type Options = {
   readonly platform: Platform;
   readonly details: ContainerDetails;
   readonly now: () => number;
-  /** When another member stopped, by the engine's clock. The reaction to that is read too. */
+  /** When another member stopped, by the engine's clock. Reading starts before that, to include the reaction to it. */
   readonly peerLostAt?: number | undefined;
   /** The first read takes a running container's last lines however old they are: an old failure may still stand. */
   readonly readsWholeRun?: boolean;

@@ -35,6 +35,7 @@ async function isPortAvailable({ containers, hasLocalPorts }: PortCheckInput, po
 /** Returns a replacement for each port of these services that is taken. Changes nothing. */
 export async function choosePorts(owner: AddressOwner, input: PortCheckInput): Promise<readonly AddressChoice[]> {
   const { project, containers } = input;
+  // `defaults` has only the variables that the user has not set, so only their ports may be replaced.
   const defaults = project.addresses?.defaults ?? {};
   const allPorts = project.file.services.flatMap(({ ports }) => ports);
   const userPorts = allPorts.filter(({ variable }) => variable === null || !(variable in defaults));
@@ -80,8 +81,8 @@ function findCurrentPort(
 }
 
 /**
- * Returns the subnet to use, unless the user has set one. Once the stack has data, the subnet stays even if it is
- * taken, because etcd, Redis and Sentinel store their peers' addresses.
+ * Returns the subnet to use, as its first two octets (its prefix), unless the user has set one. Once the stack has
+ * data, the subnet stays even if it is taken, because etcd, Redis and Sentinel store their peers' addresses.
  */
 export async function chooseSubnet(
   owner: AddressOwner,

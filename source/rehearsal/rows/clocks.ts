@@ -76,6 +76,7 @@ function followsClock(moves: readonly Move[], requestCount: number): boolean {
   // An expiry, such as "now plus one hour", is a clock too: it advances, and keeps its distance from the present.
   const seconds = moves.map(({ text }) => toSeconds(text));
   const hasAdvanced = steps.some((step) => step > 0) || measureRange(seconds) > 0;
+  // That distance may vary by the rounding plus half of the elapsed time. For a fixed value, it varies by all of it.
   const rounding = seconds.every(Number.isInteger) ? 1 : 0;
   const elapsed = measureRange(moves.map(({ readAt }) => readAt));
   return hasAdvanced && measureRange(offsets) <= Math.min(maxDriftSeconds, rounding + elapsed / 2);

@@ -32,7 +32,7 @@ const describers = await Promise.all(
 /** A member with its system's description, its node, and the names by which others refer to it. */
 export type PlacedMember = DescribedMember & {
   readonly node: TopologyNode;
-  /** Absent for a Service. */
+  /** Absent for a Kubernetes Service. */
   readonly system?: SystemName;
   readonly aliases: readonly string[];
   /** It does not run or does not answer, so its last known links say nothing. */

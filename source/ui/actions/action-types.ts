@@ -3,7 +3,7 @@ import type { Action, ActionPreview, ActionTarget } from '../../systems/contract
 
 /** The layers that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =
-  /** The menu of actions for the selection, or of profiles to switch to. */
+  /** A menu of the actions for the selection, of the profiles to switch to, or of the given `commands`. */
   | {
       readonly kind: 'actions';
       readonly of: 'selection' | 'profiles' | 'commands';
@@ -68,6 +68,7 @@ export type MenuCommand = {
   readonly intent: KeyIntent;
 };
 
+/** A menu entry for a drill of the selected member. */
 export type MenuDrill = Omit<MenuCommand, 'intent'> & { readonly id: string };
 
 export type MenuEntry = ActionMenuItem | MenuCommand | MenuDrill;

@@ -57,7 +57,7 @@ export class CutExperiment {
 
   readonly #buffer: TraceBuffer;
   readonly #addRows: AddRows;
-  /** The statement of the clean run by which its request is recognised. */
+  /** The statement by which the request is recognised: the chosen one or, for a COMMIT, the last write or read. */
   readonly #anchor: LiveStatement;
   /** The relay numbers all statements in order, so any higher number was sent after the cut was armed. */
   readonly #lastNumberBeforeArming: number;

@@ -6,7 +6,7 @@ import { openEngineInstaller } from '../../../platform/providers.ts';
 
 type Options = DeployOptions & { readonly env: NodeJS.ProcessEnv; readonly project: string | null };
 
-/** Builds the included stack's images on the default container engine, as `up` does there, but starts nothing. */
+/** Builds the included stack's images for Kubernetes. It uses the default container engine, but starts no service. */
 export function createLocalImageBuilder(options: Options): WithBuiltImages {
   const { progress, signal } = options;
   // A cluster's pods always use this tag.

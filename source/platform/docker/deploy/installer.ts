@@ -37,7 +37,8 @@ function createComposeEngine(
       const outdated = images.filter(({ state }) => state !== 'current');
       if (outdated.length === 0) return null;
 
-      // The stack's build deletes the root filesystem, so a later project cannot use it.
+      // `context.project` is the stack. Its build deletes the root filesystem, so a project that is built later, such
+      // as that of `up --observe`, cannot use it.
       const rootfs = project === context.project ? rootfsBuild : null;
       return {
         run: (compose) =>

@@ -28,7 +28,10 @@ type Query = {
   /** The containers of the whole engine. */
   readonly all: readonly ContainerDetails[];
   readonly projectFile: ProjectFile | null;
-  /** What the monitor remembers between discoveries; undefined for a single discovery. */
+  /**
+   * What the monitor remembers between discoveries. It also compares the containers with the files, in the background.
+   * Undefined for a single discovery.
+   */
   readonly watch: ProjectWatch | undefined;
   /** Do not wait for files that only Compose can parse, but ask for another discovery soon. */
   readonly skipSlowCompose: boolean;

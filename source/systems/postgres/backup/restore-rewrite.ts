@@ -32,7 +32,9 @@ const hasRestrict = (version: number): boolean =>
 export class DumpRewriter {
   readonly #plan: RestorePlan;
   readonly #splitter = createDumpSplitter();
+  /** Blanks the statements of `pg_dump --clean`, and throws for SQL that would act outside its database. */
   readonly #confiner = new DumpConfiner();
+  /** Returns the SQL, if any, that must precede a line to give it the right search_path. */
   readonly #switchPath: ReturnType<typeof createPathSwitch>;
   /** The `\unrestrict KEY` command, without which psql refuses all other commands. Empty if no `\restrict` is active. */
   #unrestrict = '';
@@ -143,7 +145,7 @@ export class DumpRewriter {
   }
 }
 
-/** Gives the objects of owners that this server lacks to the heir, or to the restoring superuser if they need one. */
+/** Replaces an owner that this server lacks with `heir.role`, or with the restoring superuser where one is required. */
 function replaceMissingOwners(text: string, { heir }: RestoreSelection): string {
   if (heir === null || heir.missingOwners.length === 0) return text;
   const needsSuperuser = /^ALTER (EVENT TRIGGER|FOREIGN DATA WRAPPER|PUBLICATION|SUBSCRIPTION) /.test(text);

@@ -29,6 +29,7 @@ async function sendOrThrow(send: Send, server: string, commands: readonly RedisC
 /** Each operation opens a new connection, and so reaches whichever server is the master by then. */
 export function createMasterRoute(directory: ServerDirectory, name: string, run: string): ClientRoute {
   const key = ledgerKeyOf(run);
+  // Redis has no empty sets, so a placeholder creates the key.
   const createKey: RedisCommand = ['sadd', key, placeholderElement];
   let evictionsBefore: readonly unknown[] = [];
 
@@ -45,8 +46,8 @@ export function createMasterRoute(directory: ServerDirectory, name: string, run:
     firstAnswer(directory.seeds.map((server) => sendToMaster(server, commands))).catch(fallbackOnStackError([]));
 
   /**
-   * Succeeds if at least one seed leads to a master that accepts the write. Waits for every seed, so that no
-   * request is still on its way when the key is deleted.
+   * A seed is a server that a new connection may contact first. Succeeds if at least one leads to a master that accepts
+   * the write. Waits for every seed, so that no request is still on its way when the key is deleted.
    */
   async function writeThroughEverySeed(send: Send, command: RedisCommand): Promise<void> {
     const requests = directory.seeds.map((server) => sendOrThrow(send, server, [command]));
@@ -61,6 +62,7 @@ export function createMasterRoute(directory: ServerDirectory, name: string, run:
       if (!Array.isArray(ids)) throw createProbeError('garbage', server);
       return new Set(ids.map(String).filter((id) => id !== placeholderElement));
     },
+    // An eviction removes the whole key, so it cannot explain a loss that has spared the oldest write.
     explainMissing: async (server, isOldestMissing) =>
       isOldestMissing ? explainEviction(evictionsBefore, await send(server, evictionCommands)) : null,
     clean: () => writeThroughEverySeed(send, ['unlink', key]),

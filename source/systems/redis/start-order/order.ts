@@ -127,8 +127,8 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
 }
 
 /**
- * A node that is marked `diverged` refuses to copy its master, and its container runs only the start script. So the
- * role in its log is that of an earlier run.
+ * A history of the kind `led` means that the node has been a master. The included stack's start script marks a node as
+ * `diverged` if it refuses to copy its master. Only the script then runs, so the logged role is that of an earlier run.
  */
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
@@ -193,7 +193,7 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   return { ...anyOrder, doubts: [{ name: formatNames(nodes), why }] };
 }
 
-/** Whether the start scripts have noted data that the newest node may lack. */
+/** Whether a node's marker shows data that the source may lack. `unconfirmed` marks writes to an unconfirmed master. */
 function hasMarkedConflict(nodes: readonly NodeFacts[], newest: NewestData): boolean {
   const source = newest.kind === 'found' ? newest.node : null;
   const isMarked = (node: NodeFacts): boolean =>
