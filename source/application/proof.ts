@@ -1,6 +1,9 @@
 /**
  * Proves that applications do their work while a fault still holds. An undo revives old connections and the old server,
  * which a real loss never does, so what works only afterwards is no recovery.
+ *
+ * The *steady period* is how long an application's checks must succeed in a row. The setting `read.within`, which is
+ * `writer.withinMs` here, is how long one of its writes may take to become readable.
  */
 import { plural } from '../base/format.ts';
 import { pause, waitUntil, whenAborted } from '../base/wait.ts';
@@ -15,7 +18,10 @@ type ProofOptions = {
   readonly isLengthFixed?: boolean;
   /** When the injection began, if that was before this call. */
   readonly faultAt?: number;
-  /** What became of the connections from before the fault. While they are `kept`, successful checks prove nothing. */
+  /**
+   * What became of the application's pool of connections. `per-request`: it has none. `unused`: the checks may have
+   * bypassed it. While it is `kept`, and not yet `replaced`, successful checks prove nothing.
+   */
   readonly describeConnections?: (probe: AppProbe) => 'replaced' | 'per-request' | 'unused' | 'kept';
   /** The application connects for each request. Unanswered requests from before this call are then ignored. */
   readonly hasNoPool?: boolean;

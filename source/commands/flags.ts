@@ -82,7 +82,7 @@ export type ScreenFlags = Flags & {
   readonly hasFixedInterval?: boolean;
 };
 
-/** The screen (null) and the read-only commands. These may guess that a `--vars-file` is meant for Compose. */
+/** The screen (null) and the read-only commands. These give Compose a `--vars-file` that has no database address. */
 export const watchingCommands: readonly (string | null)[] = [null, 'status', 'logs', 'doctor'];
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);

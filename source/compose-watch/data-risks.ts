@@ -22,7 +22,7 @@ type Services = readonly ServiceFacts[];
 type RiskQuery = {
   readonly change: PreparedChange;
   readonly openDependencies: ActionDependenciesOpener;
-  /** Predicts what a watch of these services can restart or replace. */
+  /** Lists what a watch of these services can *reach*: each service that a save can restart or replace, and why. */
   readonly reachOf: (named: Services) => readonly Reach[];
 };
 

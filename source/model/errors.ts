@@ -60,7 +60,7 @@ export type ErrorRow = {
   readonly firstAt: number;
   readonly lastAt: number;
   /**
-   * Whether a client is failing now: it exited with this error, or the error keeps recurring and is not overdue. Errors
+   * Whether a client is failing now: it exited with this error, or the error still recurs at its usual pace. Errors
    * from before the servers last started or recovered do not count.
    */
   readonly isOngoing: boolean;

@@ -59,7 +59,10 @@ export class AppClient {
     return 'failure' in answer ? answer.failure : null;
   }
 
-  /** Runs the command of `--app-setup`. The last line of its output replaces `{setup}` from then on. */
+  /**
+   * Runs the command of `--app-setup`, and returns its failure or null. The last line of its output replaces `{setup}`
+   * from then on. `needsValue` says that a request has that placeholder, so that empty output is a failure.
+   */
   async runSetup(command: string, needsValue: boolean): Promise<DrillReason | null> {
     const answer = await this.send({ command });
     if ('failure' in answer) return answer.failure;

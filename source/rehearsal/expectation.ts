@@ -62,7 +62,7 @@ function matchesProfile(profile: Profile, { id, statements, rows, cut }: TracedR
 
 export class Expectation {
   readonly timing: Timing;
-  /** After this time, a statement that a request usually causes is not expected any more. */
+  /** How long to wait after a response for a statement that the request usually causes, such as a worker's. */
   readonly reachMs: number;
   profile: Profile;
   /** The profile of a request that is sent twice in sequence, with which races are compared. */
@@ -71,6 +71,7 @@ export class Expectation {
   /** A comparison holds until the profile changes, or the request gains a statement or a row. */
   readonly #comparisons = new WeakMap<TracedRequest, { profile: Profile; state: string; data: WriteComparison }>();
 
+  /** `accepted` has the patterns of the tables and keys whose differences the user has accepted. */
   constructor(samples: readonly TracedRequest[], accepted: readonly string[], timing: Timing, rows: RowWatch) {
     this.timing = timing;
     this.reachMs = minReachMs + 2 * timing.windowMs;
@@ -88,7 +89,7 @@ export class Expectation {
     return this.writes.some(({ isRequired }) => isRequired);
   }
 
-  /** Learns from a request that met no fault. */
+  /** Learns from a request that met no fault, unless it has stored nothing or its rows have not been read yet. */
   addSample(request: TracedRequest): void {
     const { samples, accepted } = this.profile;
     if (this.hasStoredNothing(request) || this.#rows.isBehind(request.statements)) return;
@@ -123,7 +124,7 @@ export class Expectation {
 
   /**
    * Compares the request's rows and statements with the profile, or only its statements if its rows have not been read
-   * yet.
+   * yet (`isBehind`). Unless `isAcknowledged` is true, the request is allowed to have stored nothing.
    */
   compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
     const { statements, rows } = request;

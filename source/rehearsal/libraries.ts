@@ -55,6 +55,7 @@ export async function identifyLibraries(
   const allTexts = [...argv, ...textsBySource.flat()];
   for (const texts of textsBySource) {
     const found = libraries.filter(({ sign }) => texts.some((text) => sign.test(text)));
+    // A library is left out if it is used with a framework for which its advice is untested, like redis-py with Celery.
     if (found.length > 0) return found.filter(({ untestedWith }) => !allTexts.some((text) => untestedWith?.test(text)));
   }
   return [];

@@ -8,7 +8,10 @@ import { warnOnce } from '../../base/warnings.ts';
 import { setComposeFlags } from '../../config/startup.ts';
 import { type Flags, watchingCommands } from '../flags.ts';
 
-/** These commands still run with an invalid `--config` file. `status` and the UI report the problem in their verdict. */
+/**
+ * These commands still run with an invalid `--config` file, unless `--wait` is given. `status` and the screen (null)
+ * report the problem in their verdict.
+ */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
 /** These commands print the settings taken from `./.env`, because the settings decide what gets changed. */
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
@@ -67,7 +70,7 @@ export async function checkConfigOrLoadDotEnv(
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
-  if (flags.deadMan !== undefined) return;
+  if (flags.deadMan !== undefined) return; // this process is the watchdog
   if (flags.config !== undefined) {
     if (toleratesInvalidConfig.includes(command) && !flags.wait) return;
     const { openMembersFile } = await import('../../platform/static/static.ts');

@@ -46,12 +46,15 @@ export type MeasurementOptions = {
   readonly command: UserCommand | null;
   /** Used without a command. Resolves with false if there is no input to wait for. */
   readonly waitForEnter: () => Promise<boolean>;
+  /** How long writes must be healthy after the command before the measurement ends. */
   readonly settleMs: number;
   /** Limits the wait for `settleMs` of healthy writes. */
   readonly timeoutMs: number;
+  /** The rate of test writes on each route. */
   readonly perSecond: number;
+  /** The judge objects if the routes still lead to the same servers afterwards. */
   readonly expectsFailover: boolean;
-  /** @throws StackError `usage` */
+  /** Returns the user's limits, such as `--max-downtime`. @throws StackError `usage` */
   readonly limitsFor: (systems: readonly string[]) => LimitsBySystem;
   readonly apps: readonly HealthCheckedApp[];
   readonly workload?: WorkloadSettings | undefined;

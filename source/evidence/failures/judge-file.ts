@@ -8,6 +8,10 @@ import { type FileFacts, type FoundFile, findMount, type Mount, type UserIds } f
 import { formatRecreate, formatRestart, isFromCompose, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, FileSubject } from './types.ts';
 
+/**
+ * `name` is the file as the error names it, `kind` is how it was used, such as `program`, and `complaint` is what the
+ * error says about it, such as `denied`. `paths` are the places where it was looked for, and `file` is what was found.
+ */
 export type FileCase = FileSubject & FileFacts & Pick<ErrorLine, 'origin'> & { readonly service: FailingService };
 
 /** In order of precedence. */
@@ -107,8 +111,8 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
     return own.startsWith(others) || others.startsWith(own);
   };
   const isShared = peers.some(({ mounts = [], user }) => user !== details.user && mounts.some(overlaps));
-  const isOwn = source === undefined || source.startsWith(`${details.origin.folder}/`);
-  if (entry.uid !== 0 || isShared || !isOwn || mount.isReadOnly)
+  const belongsToProject = source === undefined || source.startsWith(`${details.origin.folder}/`);
+  if (entry.uid !== 0 || isShared || !belongsToProject || mount.isReadOnly)
     return thenApply(
       `Give user ${uid} access, or run ${name} as the owner with user: "${entry.uid}:${entry.gid}"`,
       service,
@@ -121,6 +125,7 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
   return `Make user ${uid} its owner:\n${chown}\n${formatRestart(service)}`;
 }
 
+/** Explains a program that is called by its bare name, but is only in the working directory, the last of `paths`. */
 function judgeSearchPath({ file, kind, name, paths, service }: FileCase): Diagnosis | null {
   if (kind !== 'program' || name.includes('/') || file?.kind !== 'file' || file.path !== paths.at(-1)) return null;
   if (posix.dirname(file.path) !== service.details.workingDirectory) return null;

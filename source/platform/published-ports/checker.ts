@@ -18,6 +18,7 @@ export type PortCheckerDependencies = Pick<ContainerPlatform, 'local' | 'rootles
   listContainerAddresses(): Promise<readonly string[]>;
 };
 
+/** `port` is the port inside the container, and `endpoint` is where it is published. */
 type Request = { readonly details: ContainerDetails; readonly port: number; readonly endpoint: Endpoint };
 type CachedCheck = {
   /** When the container started or, if it is stopped, ended. */
@@ -60,6 +61,7 @@ export class PortChecker {
     const previous = this.#entries.get(key);
     if (previous?.stateSince === stateSince && performance.now() < previous.expiresAt) return this.#read(previous);
 
+    // A local engine binds the port itself when the container starts, so an earlier misrouting is not carried over.
     const isMisrouted = !this.#dependencies.local && previous?.isMisrouted === true;
     const check = this.#examine(request, isMisrouted);
     const entry: CachedCheck = { stateSince, check, expiresAt: Number.POSITIVE_INFINITY, isMisrouted };
@@ -117,6 +119,7 @@ export class PortChecker {
   async #examineRunning({ details, port, endpoint }: Request, wasMisrouted: boolean): Promise<PortCheck> {
     const { env } = this.#dependencies;
     const { id, startedAt, name } = details.container;
+    // A successful test is saved on disk, so that other processes need not repeat it for this run of the container.
     const proof = `${id} ${startedAt} ${endpoint.host} ${endpoint.port}`;
     if (readSavedProofs(env).includes(proof)) return usable;
 
@@ -132,6 +135,7 @@ export class PortChecker {
     const isNew = Date.now() - (startedAt ?? 0) < forwardingDelayMs;
     const recheckAfterMs = isNew ? shortRecheckMs : longRecheckMs;
     if (result === 'elsewhere') return { state: 'misrouted', recheckAfterMs };
+    // A forwarder closes the connection at once while the container's server is not listening.
     if (result === 'closed') return { state: 'usable', recheckAfterMs };
 
     // The connection was refused. If the container has listened for a while, another program probably blocked the forwarding.

@@ -1,4 +1,7 @@
-/** A client's container during a rehearsal. It gets a new agent whenever it is restarted. */
+/**
+ * A client's container during a rehearsal. Its *agent* is the part of paws-top that runs in the client's network
+ * namespace, and leads its connections to the relay. The container gets a new agent whenever it is restarted.
+ */
 
 import { createOutputTail } from '../../application/workload/output.ts';
 import { ignoreError } from '../../base/debug.ts';
@@ -39,7 +42,10 @@ export class RehearsedContainer {
     this.#options = options;
   }
 
-  /** A client that does not survive the renewal of its connections is restarted behind the relay. */
+  /**
+   * Starts the agent and *renews* the client's connections: it resets them, so that they are reopened through the
+   * relay. A client that exits because of that is restarted. Otherwise, an error of the renewal is thrown.
+   */
   async attach(): Promise<void> {
     const { target, signal } = this.#options;
     const { call } = await this.#startAgent();
@@ -55,7 +61,7 @@ export class RehearsedContainer {
     await prepared.restartClient(async () => {
       const { call } = await this.#startAgent();
       this.exit = null;
-      await call('renew', { busy: [], minQuietMs: 0 });
+      await call('renew', { busy: [], minQuietMs: 0 }); // spares no connection
     });
   }
 

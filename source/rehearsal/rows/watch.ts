@@ -37,6 +37,7 @@ class ServerWatch {
   /** The tables that change while no request is in progress, so that a change there may be background work. */
   readonly #busyTables = new Set<string>();
   readonly #source: RowSource;
+  /** The index of `#source` among the sources, as in a statement's `server`. */
   readonly #server: number;
   readonly #findOwners: FindOwners;
   #reader: RowReader | null = null;
@@ -108,7 +109,8 @@ class ServerWatch {
       const writers = this.#linkWriters(statements, table);
       const owners = this.#listOwners(writers.length > 0 ? writers : statements);
       if (isIdle && this.#listOwners(writers).length === 0) this.#busyTables.add(table);
-      // A poller's function or script may reach any table, but the idle time has shown which ones it changes.
+      // Background work counts as a writer only if its answer has a row count (`isCounted`). A poller's function or
+      // script has none and may reach any table, but `#busyTables` has those that it changed during the idle time.
       const hasOtherWriter = writers.some(
         (writer) => this.#findOwners(writer).length === 0 && writer.changes.some(({ isCounted }) => isCounted),
       );
@@ -120,6 +122,7 @@ class ServerWatch {
 
   /** Gives the row to its request, and returns whether that is known. In a shared table, only an id in the row can tell. */
   #giveToOwner(change: StoredChange, owners: readonly RowOwner[], isShared: boolean): boolean {
+    // An updated row must have had the id before the update too.
     const isOwnRow = ({ id }: RowOwner): boolean =>
       carriesId(change, id) && (change.before === null || carriesId({ ...change, after: null }, id));
     const [owner, ...others] = isShared ? owners.filter(isOwnRow) : owners;

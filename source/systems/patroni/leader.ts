@@ -23,8 +23,8 @@ type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 /**
  * A Patroni member with its two probe results: `status` from Patroni's REST API, and `database.status` from its
  * Postgres. Both become null when they are too old to trust; `reading.value` and `postgres.value` keep the last
- * answers. `presence` is `current` (answered recently), `late` (overdue), `pending` (no answer yet) or `gone`
- * (stopped).
+ * answers. `presence` is the availability of Patroni, such as `current` (answered recently), `late` (overdue) or `gone`
+ * (certainly down), and `database.presence` is that of its Postgres.
  */
 export type PatroniNode = MemberWithAvailability<PatroniMemberRow> & {
   readonly database: { readonly presence: MemberAvailability; readonly status: PostgresProbeResult | null };
@@ -173,6 +173,7 @@ export type PatroniMemberProblem = {
   readonly code: `patroni.${string}`;
   readonly text: string;
   readonly fix?: Fix;
+  /** The replication slot that the problem is about. */
   readonly slot?: string;
 };
 

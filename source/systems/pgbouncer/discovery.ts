@@ -1,3 +1,4 @@
+/** Recognises a PgBouncer container, and finds the port, the certificates and a login for its admin console. */
 import { keepIfAbsolutePath, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
@@ -23,7 +24,7 @@ export const pgbouncerDiscovery: DiscoveryRules = {
     return { own: { cert: readTlsSetting('cert_file'), clientCa: readTlsSetting('ca_file') } };
   },
   listenConfig({ env, file }) {
-    if (file?.isConsoleClosed) return null;
+    if (file?.isConsoleClosed) return null; // auth_file has no user of the console, so no login can work
 
     const logins = findPlaintextLogins({ env, file });
     const userLists = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];

@@ -23,6 +23,7 @@ export type SetupOptions = {
   /** If the engine must be installed, `packages` are installed first; `begin` then starts work that needs no engine. */
   readonly early?: { readonly packages: readonly string[]; readonly begin: () => void } | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** This field and the next two let tests replace the real implementations. */
   readonly machine?: MachineInfo;
   readonly run?: RunSubprocess;
   readonly start?: typeof startDockerd;

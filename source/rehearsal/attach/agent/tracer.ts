@@ -1,6 +1,7 @@
 /**
- * Runs in the agent during a trace. It relays the client's connections, makes the cut or the fault that the user has
- * armed, and keeps the statements until paws-top fetches them.
+ * Runs during a trace in the agent, the part of paws-top in the client's network namespace. It relays the client's
+ * connections, makes the cut or the fault that the user has armed, and keeps the statements until paws-top fetches
+ * them. An *armed* cut waits for the next run of one statement, and happens only once.
  */
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { CutKind, RelayFault } from '../../../model/drills/rehearsal.ts';
@@ -20,7 +21,9 @@ const maxWaitingCharacters = 8_000_000;
 type Details = {
   readonly pair: SocketPair;
   readonly sql: string | null;
+  /** The statement's share of `maxWaitingCharacters`. */
   readonly characters: number;
+  /** An earlier batch has included the statement, so a later one reports it as an update. */
   wasTaken: boolean;
 };
 
@@ -113,6 +116,7 @@ export class Tracer {
     return isEligible && text === shape ? kind : null;
   }
 
+  /** Returns `isHit`, which `onRequest` and `onAnswer` pass on to make the relay cut the connection. */
   #disarmIfHit(isHit: boolean): boolean {
     if (isHit) this.armCut(null);
     return isHit;

@@ -98,6 +98,7 @@ export function restoreSetupSql(plan: RestorePlan): Buffer {
     `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${createOptions.replace(/^ WITH /, ' ')}`;
 
   const postgresIndex = plan.selection.databases.findIndex((database) => database.name === 'postgres');
+  // Patroni grants system functions in `postgres` only at bootstrap, so the new `postgres` needs those grants again.
   const grants =
     postgresIndex < 0
       ? []
@@ -116,8 +117,8 @@ export function restoreSetupSql(plan: RestorePlan): Buffer {
 }
 
 /**
- * Builds SQL that finishes each loaded database: it assigns ownerless objects, analyses tables, and undoes load
- * settings.
+ * Builds SQL that finishes each loaded database. It gives ownerless objects to the role `heir`, analyses tables, and
+ * removes the search_path that functions were "lent" for the load (restore-search-path.ts).
  */
 export function finishLoadSql(plan: RestorePlan): Buffer {
   const { databases, heir } = plan.selection;

@@ -1,3 +1,7 @@
+/**
+ * Lists the code that each Redis client library needs in order to survive a fault. Reports give it as advice. `changes`
+ * has that code by fault and by place, `places` says where it goes, and `sign` recognises the library.
+ */
 import type { ClientLibrary } from '../../../model/drills/client-libraries.ts';
 
 const ignoreErrors = { setup: "client.on('error', console.error)" };

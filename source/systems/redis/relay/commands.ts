@@ -42,7 +42,10 @@ export function formatCommand(name: string, args: readonly string[]): string {
   return Buffer.from(text, 'latin1').toString();
 }
 
-/** Keeps only the parts of a key that are plain words, since the others may be ids or tokens. The ids of trials depend on it. */
+/**
+ * Keeps only the parts of a key that are plain words, since the others may be ids or tokens: `user:42` gives `user:?`.
+ * A trial's id has a hash of the command's shape, so a change to this rule would change those ids.
+ */
 function hideIds(key: string): string {
   const parts = key.split(':').map((part) => (/^[a-z_.{}-]{0,24}$/.test(part) ? part : '?'));
   return parts.join(':');

@@ -21,10 +21,14 @@ import { classifyPostgresError, openPostgresClient } from '../../client.ts';
 import { type Table, TableReach } from './catalog.ts';
 import { DatabaseSnapshot, type RowVersion } from './snapshot.ts';
 
-/** A table up to this size is scanned in every reading. A larger one is scanned if a statement can reach it. */
+/**
+ * A table up to this size is scanned in every reading for its *fingerprint*, a hash that changes with any of its rows.
+ * A larger one is scanned only if a statement can reach it.
+ */
 const smallTableBytes = 128 * 1_024;
 const maxTableMegabytes = 128;
 
+/** Returns why the table cannot be read; null if it can. */
 function findObstacle({ obstacle, bytes }: Table): string | null {
   if (bytes === null) return 'it was locked';
   return obstacle ?? (bytes > maxTableMegabytes * 2 ** 20 ? `it is larger than ${maxTableMegabytes} MB` : null);
