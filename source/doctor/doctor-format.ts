@@ -13,8 +13,8 @@ export type FindingLine = {
 
 /** Formats findings as one block per check. A block shows the explanation once, and also the fix if all fixes are equal. */
 export function formatFindings(findings: readonly DoctorEntry[]): readonly (readonly FindingLine[])[] {
-  const effects = foldConsequences(findings);
-  const groups = Map.groupBy(effects.keys(), ({ check, why }) => `${check} ${why}`);
+  const consequences = foldConsequences(findings);
+  const groups = Map.groupBy(consequences.keys(), ({ check, why }) => `${check} ${why}`);
   return [...groups.values()].map((group) => {
     const [first] = group;
     if (first === undefined) return [];
@@ -33,10 +33,11 @@ export function formatFindings(findings: readonly DoctorEntry[]): readonly (read
     const lines: FindingLine[] = [];
     for (const finding of group) {
       lines.push(labeledLine(null, withSubject(finding), finding));
+      // `finding.effect` is what the verdict says about the same problem. The label `effect` is for consequences.
       if (finding.effect !== undefined && !finding.text.includes(finding.effect))
         lines.push(labeledLine('means', finding.effect));
       lines.push(labeledLine('found', finding.how));
-      for (const { text } of effects.get(finding) ?? []) lines.push(labeledLine('effect', text));
+      for (const { text } of consequences.get(finding) ?? []) lines.push(labeledLine('effect', text));
       if (!isFixShared) lines.push(...fixLines(finding));
     }
 

@@ -57,8 +57,8 @@ export function createMetricHistory(intervalMs = 1_000) {
   });
 
   return {
-    ...historyAsOf(null),
-    /** @param lastIntervalMs the poll interval that was in effect since the previous report */
+    ...historyAsOf(null), // the sparklines and graphs up to now
+    /** Stores a report's metrics. `lastIntervalMs` is the poll interval in effect since the previous report. */
     record(report: Report, at: number, lastIntervalMs = intervalMs): void {
       const second = Math.floor(at / 1_000);
       if (!Number.isSafeInteger(second)) return;

@@ -28,6 +28,7 @@ export function formatIncident(incident: Incident): string {
 export function formatIncidentBrief(incident: Incident): string {
   const { cause, symptom, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
   const steps = [cause?.text ?? symptom ?? `${system} not ok`];
+  // `outageMs` is null for a system that never accepts writes.
   if (outageMs !== null && outageSince !== null) steps.push(`down since ${formatClockTime(outageSince)}`);
   else if (outageMs) steps.push(`${incident.hasGap ? 'unknown' : formatTimeSpan(outageMs)} downtime`);
   if (lostMs !== 0) steps.push(`${formatTimeSpan(lostMs)} of writes lost`);
@@ -42,6 +43,7 @@ const formatMeasured = ({ hasGap }: Incident, ms: number): string => (hasGap ? '
 const describeEnd = ({ hasEndedWithProject }: Incident, recovered: string): string =>
   hasEndedWithProject ? 'project stopped' : recovered;
 
+/** `cause.by` is `drill NAME` or `action TEXT`, for example. The line leaves an action out. */
 function formatCause({ cause, symptom, system }: Incident): string {
   if (cause === null) return symptom ?? `${system} not ok`;
   return cause.by === null || cause.by.startsWith('action') ? cause.text : `${cause.text} by ${cause.by}`;

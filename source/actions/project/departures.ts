@@ -29,6 +29,7 @@ export function planDepartures(
 ): DeparturePlan & Pick<ProjectPlan, 'effects' | 'blockers'> {
   const { project, services, orphans } = launch;
   const staying = selectStaying(launch, request);
+  // The included stack, whose profiles are sizes of one cluster (`hasOneProfile`), is not checked for clashes.
   const mayClash = request.removes !== undefined && !traitsOf(project).hasOneProfile;
   // A holder is a service that has a port or a container name which a starting service needs.
   const holders = mayClash ? findHolders(launch, start) : [];
@@ -52,8 +53,8 @@ export function planDepartures(
 }
 
 /**
- * Returns the names of the services that are not removed. Of those outside the active `profiles`, `removes` takes none,
- * all, or those of the profiles that it names. Its `includesServers` adds the others, except jobs.
+ * Returns the names of the services that stay. `removes` says which services outside the active `profiles` depart: none
+ * if it is absent, all, or those of `removes.profiles`. With `includesServers`, the others depart too, except jobs.
  */
 function selectStaying(
   launch: ProjectLaunch,

@@ -62,7 +62,10 @@ async function findInImage(docker: Docker, imageId: string, paths: readonly stri
   return paths.filter((_, index) => archives[index] !== null);
 }
 
-/** Uses one helper container for each mount, because a single missing mount source makes creating the container fail. */
+/**
+ * Reads files from volumes and bind mounts (`StoredFile`), and from the image (a string, which is the path). Each mount
+ * gets its own helper container, because a single missing mount source makes creating the container fail.
+ */
 async function readInStorage(
   docker: Docker,
   image: HelperImage,
@@ -91,7 +94,7 @@ async function readInMount(
   // Mount a tmpfs at each of the image's VOLUME paths, or the engine would create a volume there (moby daemon/create_unix.go).
   const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
   const [first] = files;
-  const isInMount = typeof first === 'object'; // a string is a path in the image
+  const isInMount = typeof first === 'object';
   if (isInMount) {
     const { type, source, target } = first;
     // A volume in memory would be empty in the helper. The test also throws for a missing volume, which a mount would create.

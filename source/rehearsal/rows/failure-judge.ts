@@ -2,6 +2,9 @@
  * Judges the requests that were sent during a fault. `compareTotals` checks only the sum of their writes. This file
  * adds what that sum cannot show: a failed request that stored part of its work, and a repeated call or UPDATE. The
  * code is pure.
+ *
+ * The `Profile` has what clean requests store. Each request carries a unique id, and a write is *traceable* if its
+ * transaction contains that id. A *call* of a function or a script has an unknown effect, and the action `opaque`.
  */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { decideResult, toDifference } from '../trace/compare.ts';
@@ -19,7 +22,7 @@ export type FaultRequest = ObservedRequest & {
   readonly isAlone: boolean;
 };
 
-/** A finding without an `id` concerns the sum of the requests. */
+/** `id` is that of the failed request. A finding without one concerns the sum of the requests. */
 export type FaultFinding = { readonly id?: string | undefined; readonly data: WriteComparison };
 
 const unattributed = { weight: 'unknown', reason: 'unattributed' } as const;

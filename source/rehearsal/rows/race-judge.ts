@@ -23,6 +23,7 @@ import { allTables, type ObservedRequest, toTableId } from './types.ts';
 /** The profiles of one clean request, and of a clean request that was sent twice in sequence. */
 export type RaceProfiles = { readonly single: Profile; readonly pair: Profile };
 
+/** A deviation proves damage only if the clean requests all have the same amount (`isConstant`). */
 function judgeDeviation(deviation: Deviation): Pick<WriteDifference, 'kind' | 'weight'> {
   // A column that no clean request changes may only count the contention.
   if (deviation.quantity === 'updated' && deviation.max === 0) return { kind: 'unexpected', weight: 'unknown' };
@@ -31,12 +32,18 @@ function judgeDeviation(deviation: Deviation): Pick<WriteDifference, 'kind' | 'w
   return { kind: deviation.amount > deviation.max ? 'repeated' : 'missing', weight };
 }
 
+/**
+ * Compares the rows that the race changed with `profile`, table by table. An `excuse` is a table's purpose, such as a
+ * cache, that makes its differences harmless.
+ */
 function listDifferences(profile: Profile, race: ObservedRequest): WriteDifference[] {
   const change = new NetChange(profile, race);
   return [...change.tables].flatMap(([tableId, measures]) => {
     const table = profile.tables.get(tableId);
     const excuse = change.findExcuse(tableId);
     if (!table?.isAlwaysChanged && !race.statements.some(({ tables }) => tables?.includes(tableId))) return [];
+    // Ignore the step of a column that holds a new row's key, an amount that varies anyway (unless it counts rows), and
+    // more distinct values than usual.
     const deviations = listDeviations(table, measures)
       .filter((deviation) => !(isStep(deviation) && isUsualLink(deviation, table, measures)))
       .filter((deviation) => isConstant(deviation) || countsRows(deviation))
@@ -104,6 +111,7 @@ export function listDoubledTables({ single, pair }: RaceProfiles): string[] {
   const names = new Set<string>();
   for (const [tableId, { measures, purpose }] of single.tables) {
     for (const [id, { table, quantity, value, max }] of measures) {
+      // The measure `initial` counts the new rows that have `value` in one column. `idValue` stands for the id.
       const isDoubled = pair.tables.get(tableId)?.measures.get(id)?.min === 2 * max;
       if (isDoubled && purpose === 'data' && quantity === 'initial' && value?.includes(idValue)) names.add(table);
     }

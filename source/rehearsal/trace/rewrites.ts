@@ -68,6 +68,7 @@ export function judgeRewrite(
   { example, successor }: ExpectedWrite,
   { statements }: RequestTrace,
 ): 'same' | 'applied-again' | 'unknown' {
+  // A selector has the values that choose the rows, such as the 3 in `WHERE id = 3`.
   if (!areEqual(first.selector, second.selector)) return 'unknown';
   // A step against the usual direction may take the first run back.
   const isReversed = [listValueSteps, listTimeSteps].some((list) => {
@@ -91,7 +92,7 @@ export function judgeRewrite(
   const later = listLastingValues(second);
   if (areEqual(earlier, later)) return 'same';
   // The values differ. The change was applied again if a statement between the runs found rows, and the new value looks
-  // calculated from the old one.
+  // calculated from the old one. A commit or a rollback (the role `end`) does not count as such a statement.
   const hasReadAgain = statements.some(
     ({ number, role, rows }) =>
       number > first.statement.number && number < second.statement.number && role !== 'end' && (rows ?? 0) > 0,

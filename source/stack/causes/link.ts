@@ -11,9 +11,9 @@ import type { Kind } from './kinds.ts';
 import type { Member } from './place.ts';
 import { type PlacedFinding, placeFinding } from './place.ts';
 
-// Each finding gets a kind from its code, and a place in the stack. `possibleCauses` lists rules for each kind, and the
-// first other finding that satisfies one becomes the cause. For example, a stopped primary explains a replica that does
-// not stream, which in turn explains that replica's lag.
+// Each finding gets a kind from its code (see kinds.ts), and a place in the stack (see place.ts). `possibleCauses`
+// lists rules for each kind, and the first other finding that satisfies one becomes the cause. For example, a stopped
+// primary explains a replica that does not stream (`detached`), which in turn explains that replica's lag.
 
 /** A rule that tells whether one finding is the cause of another. Each is named from the effect's point of view. */
 type Explains = (cause: PlacedFinding, effect: PlacedFinding) => boolean;

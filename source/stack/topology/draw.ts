@@ -3,7 +3,10 @@ import type { DiagramLine } from './cells.ts';
 import { drawDiagram } from './diagram.ts';
 import { drawList } from './list.ts';
 
-/** The forms of a group, from the largest to the smallest. */
+/**
+ * The forms of a group, from the largest to the smallest: a diagram with boxes, one without, a full list, and a list
+ * that only counts the healthy followers.
+ */
 const forms: readonly ((group: TopologyGroup, columns: number) => readonly DiagramLine[] | null)[] = [
   (group, columns) => drawDiagram(group, columns, true),
   (group, columns) => drawDiagram(group, columns, false),

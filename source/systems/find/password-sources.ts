@@ -16,6 +16,7 @@ export function describeAddressSources(protocol: string): string {
 
 /** Says where to put a member's password. `platformAddress` is the value of `--host`, or what stands in for it. */
 function describeMemberSources({ member }: MemberAccess, probe: string, platformAddress: string | null): string {
+  // A probe is named after its member's system, except the one for a managed server, such as `postgres` for Patroni.
   const isBehindManager = probe !== member.system;
   if (platformAddress?.startsWith(startAddressPrefix))
     return isBehindManager

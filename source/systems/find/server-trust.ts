@@ -12,6 +12,7 @@ import type {
 } from './discovery-types.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
+/** Reads the CAs of each port that uses TLS: the member's `own` port, and that of the PostgreSQL that it manages. */
 export async function readServerTrust(
   { own, postgres }: Readonly<Partial<Record<'own' | 'postgres', ServerTlsFiles | null>>>,
   read: ReadContainerFile,
@@ -35,7 +36,8 @@ export function withholdPasswordsIfUnverified(access: MemberAccess): MemberAcces
   function protect<Port extends Pick<MemberAccess, 'endpoint' | 'credentials'>>(port: Port): Port {
     if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
     const { mode, ca } = port.endpoint.ssl ?? {};
-    // The files do not matter if the sslmode already verifies the server, or if the user has turned verification off.
+    // The files do not matter if the sslmode already verifies the server, or if verification is off (a mode weaker than
+    // `require`, without a CA). They do matter for `require`, which becomes `verify-ca` once a CA is known.
     const isDecided = verifiesCertificate(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
     return isDecided ? port : { ...port, credentials: { ...port.credentials, password: null, isWithheld: true } };
   }

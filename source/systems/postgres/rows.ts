@@ -109,7 +109,7 @@ function measureLag({ status }: PostgresNode, primary: PostgresNode | null, stre
 /**
  * Finds the physical slots whose standby is gone. Slots of monitored standbys, and slots that retain much WAL
  * (`status.slots`), are reported elsewhere. A standby may keep idle copies of its primary's slots, so a standby is
- * checked only if the primary's slots are known.
+ * checked only if the primary's slots are known, and no failover manager maintains its slots (`ownsSlots`).
  */
 export function findInactiveSlots(
   node: PostgresNode,

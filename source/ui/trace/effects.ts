@@ -79,7 +79,10 @@ export class TraceEffects implements FeatureEffects {
     }
   }
 
-  /** Keeps the buffer's mode in step with the list, and forgets an ended rehearsal once its page is closed. */
+  /**
+   * Tells the buffer of traced statements whether their list is paused or has a selected row, so that its rows stay in
+   * place. Also forgets an ended rehearsal once its page is closed.
+   */
   adjust(before: UiState, after: UiState): UiState {
     const list = after.layers.find((layer) => layer.kind === 'trace');
     const unpausedMode = list?.selected == null ? 'following' : 'browsing';

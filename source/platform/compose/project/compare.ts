@@ -125,6 +125,7 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     const { project, shellValues, visibleVariables } = service;
     const neighbours = withValues.filter((other) => other.project.path === project.path);
     const used = [...service.usedVariables, ...service.buildVariables];
+    // A value in `unclearVariables` may be from older files instead of a shell, so it is not lent where it may be used.
     // An env file's variable may also reach a service through another variable, or through the name of an `env_file`.
     const mayUse = (name: string): boolean =>
       !missing.includes(name) && (used.includes(name) || project.variables[name] !== undefined);

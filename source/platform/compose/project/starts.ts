@@ -6,11 +6,13 @@ import { type ComposeFilePaths, pickComposeContainer } from '../compose-files.ts
 import { listEntries } from './folders.ts';
 import { findContainerFiles, readLastStart } from './last-start.ts';
 
+/** A project as it was started from one folder. `name` is the project's name. */
 export type Start = {
   readonly name: string;
   /** `folder` and `files` may be unknown if a tool other than Compose created the containers. */
   readonly folder: string | undefined;
   readonly files: ComposeFilePaths | null;
+  /** `remembered`: it was read from the state directory, and not from containers. */
   readonly state: 'running' | 'stopped' | 'remembered';
   /** When its newest container was created, in epoch ms. */
   readonly at: number;
@@ -19,7 +21,7 @@ export type Start = {
 const findNewestTime = (items: readonly { readonly createdAt?: number | null | undefined }[]): number =>
   Math.max(0, ...items.map(({ createdAt }) => createdAt ?? 0));
 
-/** Returns one start for each project and folder, the largest first. */
+/** Returns one start for each project and folder. The one with the most containers comes first. */
 export function listContainerStarts(all: readonly ContainerSummary[], env: NodeJS.ProcessEnv): readonly Start[] {
   const services = all.filter(({ container, origin }) => container.project !== null && !origin.isOneOff);
   const groups = Map.groupBy(services, ({ container, origin }) => `${container.project} ${origin.folder}`);

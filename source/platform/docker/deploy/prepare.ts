@@ -100,7 +100,7 @@ async function clearStaleRules({ project, progress, setup }: PrepareContext): Pr
 
 /**
  * Prepares to build the base image's root filesystem while the engine is being installed, since a new engine has no
- * images. Returns null if the build is not needed or cannot start that early. Call `end` to clean up.
+ * images. Returns null unless this is the included stack with its default Debian base image. Call `end` to clean up.
  */
 export function planRootfsBuildDuringInstall(
   options: Omit<PrepareContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess },

@@ -72,6 +72,10 @@ function formatLocalOptions(server: Server, name: string, owner = server.login):
   return utf8BytesAsLatin1(` TEMPLATE template0 ${options} OWNER ${quoteSqlLiteral(owner)};`);
 }
 
+/**
+ * Selects the `requested` database, or else the one that `paws-top backup --database` saved (`backedUpDatabase`), or
+ * else the whole cluster. In a dump of one database, `requested` is the name under which it is restored.
+ */
 export function selectFromDump(dump: DumpSummary, requested: string | undefined, server: Server): RestoreSelection {
   const name = requested ?? dump.backedUpDatabase ?? undefined;
   const [first] = dump.databases;

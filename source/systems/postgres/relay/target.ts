@@ -53,7 +53,8 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
     return { allowed, ssl, login };
   }
 
-  // `ident` looks like `trust`, so clients may go without a password only if the address's own role does.
+  // With the method `none`, the server asks for no password: it uses `trust`, or `ident`, which would log every client
+  // in as our user. So clients may use `none` only if the address's own role cannot log in with another method.
   const authenticatingMethods = permitted.filter((method) => method !== 'none');
   const { allowed, ssl, login } = await logIn(authenticatingMethods).catch((error: unknown) => {
     if (needsPassword || !(error instanceof StackError) || !refusedMethodCodes.includes(error.code)) throw error;
