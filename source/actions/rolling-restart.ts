@@ -45,7 +45,7 @@ async function preview({ system, title }: SystemIdentity, context: ActionContext
 
   const targets = memberTargets(system, context.stackState);
   const restartPreview = await previewContainerOperation(rollingOperation, { ...context, targets });
-  // A rolling restart always switches over first; only a single-member cluster gets a downtime warning.
+  // Offer one choice: `handover`, which switches over first, or `go` if that is impossible, as with a single member.
   const choiceId = restartPreview.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
   return { ...restartPreview, choices: [{ id: choiceId, label: 'restart one by one' }] };
 }

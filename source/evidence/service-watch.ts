@@ -18,6 +18,7 @@ type Options = Pick<Parameters<CreateInspector>[0], 'getState' | 'isContinuous'>
   readonly onError: () => void;
 };
 
+/** How often to observe while a service's state may change merely because a time limit runs out. */
 const changingIntervalMs = 500;
 
 export class ServiceWatch {
@@ -44,6 +45,7 @@ export class ServiceWatch {
     });
   }
 
+  /** Observes the services for an inspection, or throws the error that `follow` has stored since the last one. */
   async inspect(): Promise<void> {
     const error = this.#error;
     this.#error = undefined;
@@ -51,6 +53,7 @@ export class ServiceWatch {
     await (this.#looking ?? this.#look(this.#options.isContinuous ? 'due' : 'all'));
   }
 
+  /** The scope `due` is only the services that may have changed. */
   #look(scope: 'all' | 'due'): Promise<void> {
     this.#looking = this.#observe(scope).finally(() => {
       this.#looking = null;

@@ -58,6 +58,7 @@ const maxReportedOutages = 100;
 export function tallyWrites(history: WriteHistory): WriteTally {
   const { injectedAt, lossUnknown } = history;
   const read = lossUnknown === undefined ? history.read : null;
+  // `ownTrouble` marks an attempt that failed because of paws-top itself, and so says nothing about the server.
   const attempts = history.attempts.filter(({ ownTrouble }) => ownTrouble === undefined);
   const acks = listAcks(attempts);
   const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));

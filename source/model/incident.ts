@@ -14,11 +14,17 @@ export type Incident = {
   readonly hasGap?: true;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly symptom?: string;
-  /** The cause, or null if unknown. It has either the `code` of the causing event or the `system` of a failed dependency. */
+  /**
+   * The cause, or null if unknown. It has either the `code` of the causing event or the `system` of a failed
+   * dependency. `by` is the drill or action that caused the event, or the member that reported it.
+   */
   readonly cause: Readonly<{ code?: EventCode; text: string; by: string | null; system?: StackComponent }> | null;
   /** Members that went down, stopped responding or changed their role. */
   readonly affected: readonly string[];
-  /** Offsets from `from` in ms, as in a drill report; null if the phase was not observed. */
+  /**
+   * The times in ms from `from` until the loss of the leader is noticed, a new one leads, writes succeed, and the
+   * incident is over. A phase that was not observed is null.
+   */
   readonly phases: {
     readonly detectedMs: number | null;
     readonly electedMs: number | null;

@@ -19,6 +19,7 @@ export type LinkProblem = {
 export type Link = {
   /** A container's display name, a member's name, or a local process such as `node (pid 812)`. */
   readonly client: string;
+  /** What the client is. A `peer` is a Redis node that connects to another, such as a replica to its master. */
   readonly kind: 'application' | 'process' | 'proxy' | 'peer';
   /** The variable that holds the address; null if the client is known in another way, as by its connections. */
   readonly variable: string | null;
@@ -26,7 +27,7 @@ export type Link = {
   readonly address: string;
   /** `ROLE@DATABASE` or a user name; null if it is the default or unknown. */
   readonly login: string | null;
-  /** The member that the address leads to or, if it is wrong, was meant to. Both are null if there is none. */
+  /** `system` and `member` name the member that the address leads to, or was meant to; null if there is none. */
   readonly system: SystemName | null;
   readonly member: string | null;
   /** `failing` needs evidence from the client. An `idle` link has no connection now, and may have a `problem`. */

@@ -20,8 +20,10 @@ const closingMs = 150;
 
 type FaultContext = {
   readonly application: Application;
+  /** How the application stores a test write. It and `writes` are null if the rehearsal has only health checks. */
   readonly path: WritePath | null;
   readonly writes: TestWrites | null;
+  /** How long the application may take to answer, and to recover. */
   readonly limitMs: number;
   readonly signal: AbortSignal;
   heldFault: HeldRelayFault | null;
@@ -60,6 +62,7 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
     const failure = await waitForRecovery();
     const health = failure === null ? await application.checkHealth() : application.preferExit(toHealth(failure));
     const results = probes.map((probe) => measureAppDowntime(probe, { injectedAt: faultAt, writableAt }));
+    // `backMs` is the time from the fault to the recovery: 0 if there was no downtime, and null without a recovery.
     const backAt = faultAt + Math.max(...results.map(({ backMs }) => backMs ?? 0));
     const isTimed = health.health === 'working' && results.every(({ backMs }) => backMs !== null);
     const recoveryMs = isTimed ? Math.max(0, Math.round(backAt - writableAt)) : null;

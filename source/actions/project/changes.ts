@@ -58,14 +58,14 @@ function findDryRunSteps(draft: Draft, service: ServiceFacts, previews: readonly
 /** Lists the changes to a service's containers. Without a dry run's steps, predicts them from the selection. */
 function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSteps | null): readonly PlannedChange[] {
   const { facts, selection } = draft;
-  if (service.isProvider) return [];
+  if (service.isProvider) return []; // a program on this machine provides it, so it has no container
   const { created, replaced, removed, stopped } = dryRunSteps ?? predictSteps(draft, service);
   const mustRun = selection.running.has(service);
 
   function findKind(container: ContainerFacts): PlannedChange['kind'] | null {
     if (removed.includes(container.name)) return 'remove';
     if (replaced.includes(container.name)) return 'replace';
-    if (service.isHeld) return null;
+    if (service.isHeld) return null; // a running drill holds a fault on it
     if (!isAlive(container)) return mustRun || selection.restarted.has(service) ? 'start' : null;
     if (stopped.includes(container.name) || selection.restarted.has(service)) return 'restart';
     return mustRun ? findRepair(service, container) : null;

@@ -57,6 +57,7 @@ function formatTrialTable({ titles, rows }: TrialTable, options: TextOptions): s
     ...trials.map((trial) => cell(formatOutcome(trial), colours[trial?.verdict ?? 'passed'])),
     cell(''),
   ]);
+  // `formatTable` treats the last column as a note, which it may truncate, so an empty one follows the results.
   return formatTable([...titles.map((title) => title.toUpperCase()), ''], cells, options);
 }
 

@@ -50,13 +50,16 @@ export function classifyData(trial: Trial): TrialOutcome | null {
   const hasHadTime = health === 'working' && trial.isInterrupted !== true;
   if (lostIds.length > 0 && hasHadTime) return 'lost';
   if (data?.result === 'dropped' && health !== 'working') return 'unverified';
+  // `isInterrupted` means that another trial's failure ended the wait for the missing writes.
   const isIncomplete = data?.result === 'dropped' || data?.result === 'partial';
   if (isIncomplete && trial.isInterrupted) return check?.result === 'failed' ? 'check-failed' : 'unverified';
+  // `isConfirmed` is false if no second run has shown the damage again.
   if (isDamaged(data) && isConfirmed !== false) return data.result;
   if (check?.result === 'failed') return 'check-failed';
   if (isConfirmed === false) return 'unconfirmed';
   if (unread > 0 || lostIds.length > 0 || check?.result === 'unknown') return 'unread';
   if (isUnverified(trial)) return 'unverified';
+  // The check proves nothing if it already failed before this trial (`skipped`), or failed after several (`shared`).
   return check?.result === 'skipped' || check?.result === 'shared' ? 'unread' : null;
 }
 
@@ -64,8 +67,8 @@ export const isFailure = (outcome: TrialOutcome | null): boolean =>
   outcome !== null && problems[outcome]?.isFailure === true;
 
 /**
- * Returns the one outcome that the report shows. Problems come first. The outcomes from `unaffected` on all pass, and only
- * say how the application dealt with the fault.
+ * Returns the one outcome that the report shows. Problems come first. The outcomes from `unaffected` on all pass, and
+ * only say how the application dealt with the fault. `contact` says whether any request ran into the cut or the fault.
  */
 function classifyTrial(trial: Trial): TrialOutcome {
   const { health, contact, isAcknowledged, isResent } = trial;

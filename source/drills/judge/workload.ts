@@ -35,6 +35,11 @@ function findDoubt(workload: WorkloadResult): DrillReason | null {
   return { code: 'drill.workload-unfinished', text };
 }
 
+/**
+ * A *doubt* makes the drill inconclusive. `wasChangedByRelay` is one, because a relay that is attached to the client
+ * changes how it meets the fault. `wasUndoDelayed` turns a failure into one, because the fault lasted longer than
+ * planned.
+ */
 export function judgeWorkload(
   workload: WorkloadResult | undefined,
   { wasChangedByRelay, wasUndoDelayed }: Pick<DrillEvidence, 'wasChangedByRelay' | 'wasUndoDelayed'> = {},

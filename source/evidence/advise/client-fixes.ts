@@ -12,9 +12,10 @@ import { describeSentinel, listServingSystems } from '../../systems/advice/clien
 import { systemByName } from '../../systems/systems.ts';
 import { findLeaderOf } from '../leaders.ts';
 
-/** The state has the results of polling only. */
+/** The `StackState` has only the results of polling. Those of the inspections are in `evidence`. */
 export type ClientContext = StackState & {
   readonly evidence: Evidence;
+  /** Returns the logged error of the member's script in /docker-entrypoint-initdb.d; null if none has failed. */
   readonly findInitError: (member: string | null) => string | null;
 };
 
@@ -57,6 +58,7 @@ export function explainExit(client: string, error: ErrorRow, context: ClientCont
 }
 
 export function quoteError({ text, log, member }: ErrorRow, { snapshot }: ClientContext): string {
+  // An error without a log line comes from the server's counters.
   if (log === null) return `${member} answers: ${text}`;
   const container = snapshot.containers.find(({ name }) => name === log.container);
   return container === undefined ? text : `${formatContainerLabel(container)} logs: ${text}`;

@@ -28,9 +28,11 @@ export type Attempt = {
 export const isUnreached = (error: ErrorRow | undefined): boolean =>
   error !== undefined && ['name', 'network', 'refused'].includes(error.kind);
 
+/** Whether the server and the client both use PostgreSQL's protocol, or neither does. */
 const isSameFamily = (server: Server, settings: ClientSettings): boolean =>
   (server.protocol === 'postgres') === (settings.protocol === 'postgres');
 
+/** A `suspicion` is an address that looks wrong but may work, so it counts only if the client cannot connect. */
 const findRouteProblem = ({ problem, suspicion }: Route, error: ErrorRow | undefined): LinkProblem | undefined =>
   problem ?? (isUnreached(error) ? suspicion : undefined);
 
@@ -174,6 +176,7 @@ async function checkListener(
     };
   }
 
+  // The client probably means a leader, or a server without one, that speaks its protocol.
   const intended = servers.find(
     (other) => other.protocol === settings.protocol && (other.leader ?? other.name) === other.name,
   );

@@ -17,7 +17,8 @@ export async function describeEngineStorage(
 ): Promise<ContainerStorage | null> {
   if (mounts === undefined) return null;
 
-  // Swarm replaces a task whenever it stops. `docker restart` spares a container that was started with --rm.
+  // `isReplaceable` marks a Swarm task, which gets a new container whenever it stops. A container that was started with
+  // --rm (`isAutoRemoved`) is removed by `docker stop`, but not by `docker restart`.
   const isRemovedOnStop = isAutoRemoved === true && !origin.isReplaceable;
   const removals: readonly Disruption[] = isRemovedOnStop ? ['stop', 'remove'] : ['remove'];
   const anonymousVolumeLostOn = origin.isReplaceable ? allDisruptions : removals;

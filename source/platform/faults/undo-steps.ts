@@ -15,6 +15,7 @@ export type NetworkAttachment = {
   readonly links: readonly string[];
 };
 
+/** `container` identifies the container to the platform, and `name` is what messages call it. */
 type OnContainer = { readonly container: string; readonly name: string };
 
 /** `start` starts a container; `end` kills a temporary one, which the engine then removes. */
@@ -46,7 +47,10 @@ export type SupervisedApplication = {
 
 // The steps for Kubernetes. A `helper` is a pod that paws-top has created.
 
-/** Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does. */
+/**
+ * Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does, and
+ * `image` is the helper's. `runtimeId` is the container's ID in its runtime, which changes when it restarts.
+ */
 export type SignalUndo = Readonly<
   Record<'pod' | 'container' | 'name' | 'runtimeId' | 'signal' | 'helper' | 'image' | 'imagePullPolicy', string>
 > & { readonly action: 'signal' };
@@ -59,6 +63,7 @@ export type DrainUndo = Readonly<Record<'helper' | 'node', string>> & {
   /** The ReplicaSets of the drained pods that store no data. */
   readonly replicaSets?: readonly string[];
 };
+/** `done` is the message to report once the helper has been removed. */
 type HelperUndo = { readonly action: 'remove-helper'; readonly helper: string; readonly done: string };
 export type PodUndo = SignalUndo | PartitionUndo | DrainUndo | HelperUndo;
 
@@ -86,6 +91,7 @@ export type ConsoleUndo = OnContainer & {
   readonly op: 'end-console';
   readonly token: string;
   readonly shell: readonly string[];
+  /** The supervising shell is a subreaper (prctl(2)), so it inherits the console's orphaned processes. */
   readonly adoptsOrphans: boolean;
   readonly mayFinish: boolean;
 };
@@ -94,6 +100,7 @@ export type ConsoleUndo = OnContainer & {
 export type CleanupUndo =
   | ConsoleUndo
   | (OnContainer & { readonly op: 'remove-container' })
+  /** `writer` identifies the paws-top process whose heartbeat is removed. */
   | { readonly op: 'remove-heartbeat'; readonly name: string; readonly writer: string };
 
 /** `start` runs the step now, in another process. */

@@ -15,7 +15,7 @@ export type Write = TracedChange & {
   readonly statement: TracedStatement;
 };
 
-/** Lists every write that was sent, with the request's id replaced by `idValue`. */
+/** Lists every write that was sent, with the request's id replaced by the placeholder `{id}`. */
 export function listWrites({ id, statements }: RequestTrace): Write[] {
   const hide = (value: string): string => hideId(value, id);
   return statements.flatMap((statement) =>
@@ -29,6 +29,7 @@ export function listWrites({ id, statements }: RequestTrace): Write[] {
   );
 }
 
+/** False only if the server's answer counts the affected rows, and that count is 0. */
 const mayChangeData = ({ isCounted, rows }: TracedChange): boolean => !isCounted || rows !== 0;
 
 export const isStored = (change: TracedChange): boolean => change.fate === 'committed' && mayChangeData(change);

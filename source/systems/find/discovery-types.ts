@@ -39,6 +39,7 @@ export type DiscoveryRules = {
   matchesCommand(command: ProgramCommand): boolean;
   /** Whether the command runs a server only for its own use, so that the container is no member. */
   isAuxiliary?(command: ProgramCommand): boolean;
+  /** Words that identify this system if one of them is a part of the image's name. */
   readonly imageKeywords: readonly string[];
   /** Checks for other evidence, such as an environment variable that only this system reads. */
   matchesClues?(clues: DiscoveryClues): boolean;
@@ -64,6 +65,7 @@ export type DiscoveryRules = {
   ): readonly string[];
   /** For a server that may run several times in one container: the port that its arguments or process title name. */
   instancePort?(args: readonly string[]): number | null;
+  /** The default for the member's own port. */
   readonly port: number;
   /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;

@@ -48,13 +48,14 @@ export type LockWait = Blockage & { readonly sessions: number; readonly ms: numb
  */
 export type ServerWaits = {
   readonly locks?: LockWait;
+  /** `isLogical`: a subscription waits. `isBlockerCertain`: the wait is for a lock; otherwise, `by` is a guess. */
   readonly replication?: LockWait & { readonly isLogical: boolean; readonly isBlockerCertain: boolean };
   readonly expected?: LockWait;
 };
 
 /**
  * Sessions of one client that have been in the same state for several seconds. `session` is the most recent of them,
- * and `waits` is set if they wait for a lock.
+ * and `waits` is set if they wait for a lock. `isByDesign` marks a harmless wait, such as one for an advisory lock.
  */
 export type StalledSessions = {
   readonly session: BlockingSession;
@@ -94,7 +95,7 @@ export type PostgresProbeResult = {
    * limit is not set). `bytes` is null if the WAL was already removed. Absent if there are no such slots.
    */
   readonly slots?: readonly Readonly<{ name: string; bytes: number | null; limitBytes: number | null }>[];
-  /** The permanent physical replication slots; absent if there are none. */
+  /** The permanent physical replication slots; absent if there are none. `wasUsed`: the slot has ever reserved WAL. */
   readonly physicalSlots?: readonly Readonly<{ name: string; isActive: boolean; wasUsed: boolean }>[];
   /** The sections of the status query that the server refused, each with its error message; absent if there are none. */
   readonly refused?: Readonly<Record<string, string>>;

@@ -37,7 +37,10 @@ export type PrimaryUse = {
 };
 
 export const postgresRiskyFixes = {
-  /** For a standby whose replay of WAL is paused. */
+  /**
+   * For a standby whose replay of WAL is paused. `wasRequested`: its log says that resuming continues the replay.
+   * `hasPrimarySettings`: a comparison with the primary has ruled out a setting that is too low, which also pauses it.
+   */
   resumeReplay: defineRiskyFix<{ member: string; wasRequested: boolean; hasPrimarySettings: boolean }>({
     precondition: ({ wasRequested, hasPrimarySettings }) => wasRequested && hasPrimarySettings,
     advice: ({ member }) => `The replay was paused on request, so you can resume it on ${member}.`,

@@ -25,7 +25,10 @@ export type FailedStatement = {
 
 /** A table's cumulative statistics. Only the difference between two readings has a meaning. */
 export type TableCounters = {
-  /** `inserted`, `changed` and `changedInDatabase` count the rows of committed transactions. */
+  /**
+   * These three count the rows of committed transactions. `changed` includes inserts, updates and deletes, and
+   * `changedInDatabase` is its sum over all of the user's tables.
+   */
   readonly inserted: number;
   readonly changed: number;
   readonly changedInDatabase: number;

@@ -53,7 +53,8 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
     createdAt: containers[0]?.createdAt,
   }));
   const profiles = findActiveProfiles(project, started, lastStart);
-  // A profile with a missing container does not count as active, so its services are inferred from those that exist.
+  // `profiles` may omit a profile that lacks a container, so `active` also gets the services of the smallest profile
+  // that includes all existing servers.
   const serverNames = started.filter((service) => !service.isJob).map(({ name }) => name);
   const active = [...servicesInAnyProfile(file, profiles), ...inferActiveProfile(file, serverNames, profiles).expected];
   const possiblyActive = new Set([...active, ...servicesInAnyProfile(file, lastStart?.profiles ?? [])]);
