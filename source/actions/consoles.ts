@@ -33,9 +33,13 @@ export type ConsoleDependencies = {
   readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };
 
-/** Opens consoles in containers through the platform's own terminal, or else through the docker or podman CLI. A member without a container gets a client on this machine. */
+/**
+ * Opens consoles in containers through the platform's own terminal, or else through the docker or podman CLI. A member
+ * without a container gets a client on this machine. For a Compose service that does not run, `findOneOffShell` offers
+ * a shell in a temporary container, as `docker compose run` does.
+ */
 export function createConsoleFinder(
-  open: () => Promise<ConsoleDependencies>,
+  openDependencies: () => Promise<ConsoleDependencies>,
   findOneOffShell?: (service: string) => Promise<FoundConsole | null>,
 ): ConsoleFinder {
   return {
@@ -45,7 +49,7 @@ export function createConsoleFinder(
         throw new StackError('precondition.no-container', message);
       }
 
-      const dependencies = await open();
+      const dependencies = await openDependencies();
       const { access, containers } = await dependencies.discover();
       // An empty name is a member that runs outside any container, whereas null (above) is a cluster or the stack.
       if (subject.container === '') {
@@ -77,6 +81,7 @@ const successfulRestartMs = 10_000;
 /** A container in a crash loop counts as not running: it runs for moments, but its next crash would end the shell. */
 function needsOneOffContainer(details: ContainerDetails | undefined): boolean {
   if (details === undefined) return true;
+  // Only a container that was created from a project's files has a `folder`.
   if (details.origin.folder === undefined || details.origin.isOneOff) return false;
 
   const { state, restarts, startedAt } = details.container;
@@ -161,7 +166,10 @@ async function buildConsoleCommand(
 type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
 type SupervisedCommand = ConsoleCommand & { readonly supervisor: Supervisor | null };
 
-/** Returns null for an image without a shell, in which nothing can send a signal. */
+/**
+ * Chooses the supervisor: the shell below which the console runs, so that paws-top can end the console's processes.
+ * Returns null for an image without a shell, in which nothing can send a signal.
+ */
 async function chooseSupervisor(kind: ConsoleKind, { details, command }: ConsoleLookup): Promise<Supervisor | null> {
   const { id } = details.container;
   const [{ shell }, adoption] = await Promise.all([detectPrograms(id, [], command), command(id, adoptOrphansCommand)]);

@@ -13,7 +13,10 @@ import { selectProject } from '../../platform/compose/project/select.ts';
 import { openEngineInventory } from '../../platform/providers.ts';
 import { nameIncludedVolumes, type Stack } from './included/take-down.ts';
 
-/** For a project without containers, picks the volumes of its last start, or of the included stack. @throws StackError */
+/**
+ * For a project without containers, narrows the volumes with its label to those of its last start, or else to those of
+ * the included stack, if it has the `core` volumes that every profile of that stack creates. @throws StackError
+ */
 export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]): Promise<readonly string[]> {
   const lastStart = readLastStart(stack.engine.env, stack.name);
   if (lastStart !== null)

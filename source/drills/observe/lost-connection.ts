@@ -13,22 +13,23 @@ const isConnectionLost = ({ snapshot: { engine } }: StackState): boolean =>
   engine.state !== 'connected' || unreachableHostsOf(engine).length > 0;
 
 /** Whether test writes use the system's members: it is written to, or depends on a system that is, as a proxy does. */
-function carriesWrites(system: SystemName, written: readonly string[]): boolean {
+function carriesWrites(system: SystemName, writtenSystems: readonly string[]): boolean {
   const { dependsOn = [] } = systemByName(system) ?? {};
-  return [system, ...dependsOn].some((name) => written.includes(name));
+  return [system, ...dependsOn].some((name) => writtenSystems.includes(name));
 }
 
 /** Watches the tunnels, such as port-forwards, that carry test writes. Their failure is no database outage. */
 export function watchForLostConnection(
   monitor: DrillMonitor,
   access: readonly MemberAccess[],
-  written: readonly string[],
+  writtenSystems: readonly string[],
 ) {
   const stopping = new AbortController();
-  const tunnels = access.filter(({ member }) => carriesWrites(member.system, written)).flatMap(listTunnelsOf);
+  const tunnels = access.filter(({ member }) => carriesWrites(member.system, writtenSystems)).flatMap(listTunnelsOf);
   const countFailedOpens = (): number => tunnels.reduce((sum, { failedOpenCount }) => sum + failedOpenCount, 0);
   const earlierCount = countFailedOpens();
   let wasLost = false;
+  // The loss of the connection to the platform counts only if a member is reached through a tunnel.
   if (access.some(({ endpoint }) => isTunnel(endpoint?.via))) {
     monitor.until(isConnectionLost, noTimeoutMs, stopping.signal).then(
       (state) => {
@@ -38,6 +39,7 @@ export function watchForLostConnection(
     );
   }
   return {
+    /** Whether the platform was lost, or a tunnel failed to open, at any time since the watch began. */
     wasLost: (): boolean => wasLost || countFailedOpens() > earlierCount,
     /** Whether the members cannot be seen now, so that it is unknown whether they have recovered. */
     isLost(): boolean {

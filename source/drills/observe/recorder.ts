@@ -5,7 +5,7 @@ import type { DrillReport, DrillTimelineEvent, FailoverSignal, RecoveryPhases } 
 import type { DrillPlan, DrillProgress, DrillStage } from '../../systems/contract/drills/types.ts';
 
 const liveSliceMs = 250;
-/** The live chart of writes shows at most the last two minutes. */
+/** A lane is one row of the live chart of writes. It shows at most the last two minutes. */
 const liveLaneMs = 120_000;
 const maxEvents = 500;
 
@@ -75,6 +75,7 @@ class RecoveryClock {
 export type DrillRecorder = ReturnType<typeof createDrillRecorder>;
 
 export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: DrillProgress) => void) {
+  // The same moment, in epoch ms and in monotonic ms.
   const startedAt = Date.now();
   const begunAt = performance.now();
   const events: DrillTimelineEvent[] = [];
@@ -151,6 +152,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     chart(charted: readonly ChartedClient[]): void {
       clients = charted;
     },
+    /** Begins a stage. `waiting` says what the drill now waits for, such as "connections to the members". */
     enter(next: DrillStage, waiting: string): void {
       stage = next;
       waitsFor = waiting;

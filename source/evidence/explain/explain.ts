@@ -32,6 +32,7 @@ const detectionMs = expensiveCheckIntervalMs;
 export function createExplainer(vocabulary: Vocabulary = { classifyWording, findKnownFix }): Explain {
   const readSettings = createSettingsReader();
   let explainFailure: ExplainFailure | undefined;
+  // The last time at which the stack was certainly healthy. Only later changes are listed.
   let healthyAt = 0;
   let healthyContainers: readonly ContainerDetails[] = [];
 
@@ -73,6 +74,11 @@ export function createExplainer(vocabulary: Vocabulary = { classifyWording, find
   };
 }
 
+/**
+ * Returns the line that quotes a finding's cause (`explanation`), and other unusual facts around it (`context`).
+ * A scope names the containers to examine: the `subjects` that the finding is about, their `peers` in the cluster, and
+ * their `dependencies`.
+ */
 async function explainFinding(finding: Finding, scopes: readonly Scope[], input: Input) {
   const results = await Promise.all(scopes.map((scope) => explainScope(scope, input)));
   const quoted = results.find((result) => result?.explanation)?.explanation ?? null;
@@ -83,7 +89,8 @@ async function explainFinding(finding: Finding, scopes: readonly Scope[], input:
 }
 
 async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> {
-  // An application gets only its recent changes here. The ranking needs a server's log, and failures/ reads the others.
+  // An application gets only its recent changes here. The ranking of lines to quote needs a server's log, and
+  // `explainFailure` reads an application's.
   if (scope.finding.system === 'containers' && scope.finding.code !== 'containers.proxy-failed')
     return { explanation: null, facts: (await listChanges(scope, input)).slice(0, maxChanges) };
 
@@ -93,6 +100,7 @@ async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> 
 
   const { explanation } = quotes;
   const quoted = [explanation?.quote, ...(explanation?.otherQuotes ?? []), ...quotes.facts.map(({ text }) => text)];
+  // A setting or an address that appears in this text is likely to matter.
   const mentions = [scope.finding.text, ...quoted].join(' ');
   const [differences, changes] = await Promise.all([
     findDifferences(scope, mentions, input),

@@ -44,8 +44,9 @@ export function findRecurrences(
   env: ContainerDetails['env'],
   now: number,
 ): readonly Recurrence[] {
-  // Each system has patterns for lines that count despite a low level (`alsoProblems`), that never count (`noise`), and
-  // that concern the cluster's own workings, such as replication (`machinery`).
+  // Each system has patterns for lines that count despite a low level (`alsoProblems`), that never count (`noise`),
+  // that concern the cluster's own workings, such as replication (`machinery`), and that show a client's work being
+  // discarded (`lostWork`).
   const matches = (rule: 'alsoProblems' | 'noise' | 'machinery' | 'lostWork', text: string): boolean =>
     rules.some((logRules) => logRules[rule]?.test(text));
   const isProblem = (text: string): boolean =>
@@ -89,7 +90,10 @@ export function findRecurrences(
     .slice(0, maxRecurrences);
 }
 
-/** Returns the latest unbroken run of occurrences and its usual pause; null if it is too short or has stopped. */
+/**
+ * Returns the latest unbroken run of occurrences and its usual pause; null if it is too short or has stopped. A run
+ * that is not `isLong` is returned only if the log `isFlooded`, that is, it has at least as many lines as are kept.
+ */
 function findOngoingRun(group: readonly TimedLine[], now: number, isFlooded: boolean) {
   const times = group.map(({ at }) => at - (at % 1_000));
   const { firstAt, lastAt, seconds, usualPauseMs } = measureRun(times, maxPauseMs);

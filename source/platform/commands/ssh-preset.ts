@@ -97,7 +97,8 @@ function buildLocalCut(input: PresetInput): string {
   const iptables = buildIptablesCommand(input);
   const chain = buildChainName(input);
   const ports = input.target.ports.map(({ port }) => port).join(',');
-  // On the loopback, drop what the unit sends apart from its own ports, and what others send to those ports.
+  // On the loopback, the first rule drops the unit's packets that are neither from nor to its own ports. The second
+  // drops other processes' packets to those ports.
   const steps = [
     `cgroup=$(${asRoot(input, 'systemctl')} show --value -p ControlGroup ${requireValue(input.values, 'unit')})`,
     `${iptables} -N ${chain}`,

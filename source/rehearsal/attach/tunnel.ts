@@ -1,6 +1,7 @@
 /**
- * Carries any number of sockets over the one channel between paws-top and its agent. A call of `writeSocket` is
- * answered only once the reading end wants more data, which bounds the memory in use.
+ * Carries any number of sockets over the one channel between paws-top and its agent, the program that runs in the
+ * client's network. Each side calls the other's `TunnelFunctions`. A call of `writeSocket` is answered only once the
+ * reading end wants more data, which bounds the memory in use.
  */
 import { Duplex } from 'node:stream';
 import { ignoreError } from '../../base/debug.ts';
@@ -38,6 +39,7 @@ class TunnelSocket extends Duplex {
     else this.once('end', () => this.destroy()).push(null);
   }
 
+  // The next three methods stand in for those of net.Socket that the relay calls (`RelaySocket`).
   destroySoon(): void {
     this.end(() => this.destroy());
   }
@@ -73,7 +75,10 @@ class TunnelSocket extends Duplex {
 
 export type Tunnel = ReturnType<typeof createTunnel>;
 
-/** `getCall` is not used before `open`, because a channel needs the functions first. */
+/**
+ * `getCall` returns the channel's function for calling the other side. It is a getter because the channel is created
+ * later, from this tunnel's `functions`.
+ */
 export function createTunnel(getCall: () => Call<TunnelFunctions>) {
   const sockets = new Map<number, TunnelSocket>();
   const functions: TunnelFunctions = {

@@ -40,6 +40,7 @@ export const etcdScaleDownRules: ScaleDownRules = {
     const voters = (etcd?.members ?? []).filter(({ learner }) => !learner);
     const remaining = voters.filter(({ name }) => remains(name)).map(({ name }) => name);
     if (etcd === null || remaining.length === voters.length || remaining.length >= etcd.quorum.needed) return null;
+    // All of etcd may go if no system that depends on it, such as Patroni, keeps any member.
     if (remaining.length === 0 && !hasDependents) return null;
 
     const left = remaining.length === 0 ? 'none' : `only ${formatList(remaining)}`;
@@ -51,10 +52,11 @@ export const etcdScaleDownRules: ScaleDownRules = {
 export const etcdOperations: SystemOperations = {
   actions: { occasional: etcdActions },
   describeImpact: (names, outage) => describeToleratedLoss(names, 'etcd keeps its quorum and its leader', outage),
-  describeOutage(left, { isTemporary }, { report }) {
+  describeOutage(remaining, { isTemporary }, { report }) {
     const { size, needed } = report.etcd?.quorum ?? { size: 0, needed: 0 };
-    if (left >= needed) return null;
-    const lost = size === 1 ? 'etcd has no other member' : `etcd loses its quorum (${left} left, ${needed} required)`;
+    if (remaining >= needed) return null;
+    const lost =
+      size === 1 ? 'etcd has no other member' : `etcd loses its quorum (${remaining} left, ${needed} required)`;
     return `${lost}${isTemporary ? ' during the operation' : ''}`;
   },
   leadership: etcdLeadership,

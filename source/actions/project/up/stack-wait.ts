@@ -25,16 +25,17 @@ export async function waitForStack(context: Context): Promise<void> {
   // Without `ready`, the wait is for healthy containers and not for the verdict.
   const mayDiagnose = context.ready !== undefined && !isFaultHeld;
   const diagnose = mayDiagnose ? () => diagnoseProject(project.name, context.openDependencies) : undefined;
-  // The included stack needs no more: its members may exit until their peers are up, and its health checks cover the ports.
+  // Only the included stack `isRepeatable`. It needs no check for exits or ports: its members may exit until their
+  // peers are up, and its health checks cover the ports.
   if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, diagnose });
 
   const isAwaited = ({ container }: ContainerDetails): boolean =>
     services.some(({ name }) => name === container.service);
   const declaredJobs = await listDeclaredJobs(context.env, project);
-  const startedAt = Date.now() + (await platform.skew()).ms;
-  // An unhealthy container may recover, and so may one whose next restart is still to come.
+  const waitStartedAt = Date.now() + (await platform.skew()).ms; // by the engine's clock
+  // A container has ended if it has exited, or has crashed after `restartPatienceMs`. An unhealthy one may recover.
   const hasEnded = ({ container: { state, finishedAt } }: ContainerDetails): boolean =>
-    state === 'exited' || (state === 'restarting' && (finishedAt ?? 0) > startedAt + restartPatienceMs);
+    state === 'exited' || (state === 'restarting' && (finishedAt ?? 0) > waitStartedAt + restartPatienceMs);
   const assertMayRecover = (containers: readonly ContainerDetails[]): Promise<void> =>
     assertNoneFailed(platform, isFaultHeld ? [] : containers.filter(isAwaited).filter(hasEnded));
   try {

@@ -6,6 +6,7 @@ import type { ScannedDump } from '../backup/restore-file.ts';
 import type { RestoreSelection } from '../backup/restore-selection.ts';
 import type { RestoreServerInfo } from '../backup/restore-server.ts';
 
+/** `dump` is the file, `selection` what is restored from it, and `info` the server as it is now. */
 type Restore = Readonly<{ dump: ScannedDump; selection: RestoreSelection; info: RestoreServerInfo }>;
 
 /** Returns one sentence that lists the names between `start` and `end`, or no sentence if there are no names. */
@@ -15,6 +16,7 @@ const sentenceIfAny = (start: string, names: readonly string[], end = ''): reado
 const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name));
 
+/** Lists the databases to show as restored. `template1` is shown only if the user has asked for it by name. */
 export const listRestoredNames = ({ databases, isWholeCluster }: RestoreSelection): readonly string[] =>
   databases.map(({ name }) => sanitizeLine(name)).filter((name) => !isWholeCluster || name !== 'template1');
 
@@ -32,6 +34,7 @@ export function describeRestore(restore: Restore, member: string, project: strin
   const names = listRestoredNames(selection);
   const created = without(names, info.databases);
   const file = basename(dump.path);
+  // The file records its project percent-encoded.
   const otherProjects = dump.project === null ? [] : without([dump.project], [encodeURIComponent(project)]);
   return [
     ...sentenceIfAny('This backup was made in another project: ', otherProjects),
@@ -43,6 +46,7 @@ export function describeRestore(restore: Restore, member: string, project: strin
     ...sentenceIfAny(`Databases on ${member} that are created from ${file}: `, created),
     ...describeSingleDatabase(restore),
     ...sentenceIfAny('Databases that stay unchanged: ', without(info.databases, [...names, 'template1'])),
+    // Only the restore of a pg_dump file has an `heir`. Such a file defines no roles, so they get a bare CREATE ROLE.
     ...sentenceIfAny(
       selection.heir === null ? 'Roles that are added: ' : 'Roles that are added, without a login: ',
       without(selection.roles, info.roles),
@@ -67,10 +71,14 @@ function listNewSuperusers({ selection, info }: Restore): readonly string[] {
   const superusers = selection.globals
     .filter((text) => / WITH SUPERUSER\b/.test(text))
     .flatMap((text) => parseGlobalStatementNames('alterRole', text));
+  // Only the restore of a whole cluster changes existing roles, and never `ownRoles`: superusers and replication roles.
   return without(superusers, selection.isWholeCluster ? info.ownRoles : info.roles);
 }
 
-/** Describes the restore of a pg_dump file, which may lack tables or rows. `heir` gets the objects of missing owners. */
+/**
+ * Describes the restore of a pg_dump file, which may lack tables or rows. `heir.role` owns the database, and gets the
+ * objects whose owners do not exist on this server.
+ */
 function describeSingleDatabase({ dump, selection: { databases, format, heir }, info }: Restore): readonly string[] {
   const [database] = databases;
   if (heir === null || database === undefined) return [];
@@ -99,6 +107,7 @@ function describeSingleDatabase({ dump, selection: { databases, format, heir }, 
 
 /** Lists what keeps its current state, although the user may expect a restore to put it back. */
 function describeUnreverted({ selection, info }: Restore): readonly string[] {
+  // `keeps` says which properties a restored database takes over from the one that it replaces.
   const kept = selection.databases
     .filter(({ name, keeps }) => keeps !== 'nothing' && name !== 'template1')
     .map(({ name, keeps }) => {

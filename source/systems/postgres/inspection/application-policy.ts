@@ -31,7 +31,8 @@ export async function combineWithApplicationPolicy(
   if (sslrootcert && wanted !== 'disable')
     ca = [sslrootcert === 'system' ? 'system' : await readFile(sslrootcert, 'sslrootcert')];
 
-  // Most drivers default to the system's CAs. Anyone can get a certificate from those, so check the host name too.
+  // Most drivers default to the system's CAs. Anyone can get a certificate from those, so check the host name too,
+  // unless those CAs come from the member's own policy.
   if (ca === undefined && verifiesCertificate(mode)) ca = ['system'];
   if (ca?.includes('system') && ca !== member?.ca) mode = 'verify-full';
 

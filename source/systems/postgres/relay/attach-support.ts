@@ -27,7 +27,7 @@ export function rejectsOnlyRelay(rules: readonly HbaRule[], { addresses, logins 
     .some((client) => findHbaRejection(rules, client) === null && findHbaRejection(forRelay, client) !== null);
 }
 
-/** Each database has its own functions and tables. */
+/** Points `access` at the client's database, if that is known, because each has its own functions and tables. */
 function withClientDatabase(access: MemberAccess, { logins }: KnownClient): MemberAccess {
   const database = logins.find((login) => login.database)?.database;
   return access.postgres && database ? { ...access, postgres: { ...access.postgres, database } } : access;
@@ -52,12 +52,14 @@ export const postgresAttachSupport: AttachSupport = {
       };
     }),
 
+  /** Returns a factory for the reader of changed rows; null for a standby, which shows writes late. */
   async findRowSource(access, client) {
-    const own = withClientDatabase(access, client);
-    const isWritable = await withPostgresClient(own, timeoutMs, isPostgresWritable);
-    return isWritable ? () => new PostgresRowReader(own) : null;
+    const databaseAccess = withClientDatabase(access, client);
+    const isWritable = await withPostgresClient(databaseAccess, timeoutMs, isPostgresWritable);
+    return isWritable ? () => new PostgresRowReader(databaseAccess) : null;
   },
 
+  /** Lists the functions and keywords that cannot change a table, so that the relay can tell reads from writes. */
   async readFacts(access, client) {
     const rows = await withMonitoringClient(withClientDatabase(access, client), timeoutMs, (server) =>
       server.query<{ name: string }>(harmlessNamesSql),

@@ -34,14 +34,15 @@ export class CommitTracker {
    * follow.
    */
   complete(statement: RelayedStatement | undefined, tag: string): void {
-    const index = statement?.results.length ?? 0;
+    // A statement may have several commands, as in `BEGIN; SAVEPOINT a`, and gets one result for each.
+    const commandIndex = statement?.results.length ?? 0;
     const count = / (\d+)$/.exec(tag)?.[1];
     const rows = count === undefined ? null : Number(count);
     if (statement !== undefined) this.#add(statement, { rows, error: null, fate: 'open' });
 
     if (tag === 'COMMIT') this.endTransaction('committed');
     else if (/^(SAVEPOINT|RELEASE|ROLLBACK|PREPARE TRANSACTION|COMMIT PREPARED)/.test(tag))
-      this.#followTransactionCommand(tag, parseCommands(statement?.text ?? '')[index]);
+      this.#followTransactionCommand(tag, parseCommands(statement?.text ?? '')[commandIndex]);
   }
 
   /**
@@ -109,6 +110,7 @@ export class CommitTracker {
 
   #followTwoPhaseCommit(tag: string, name: string): void {
     if (tag === 'PREPARE TRANSACTION') {
+      // The fate stays unknown until a connection sends COMMIT PREPARED or ROLLBACK PREPARED.
       if (this.#prepared.size < maxPreparedTransactions) this.#prepared.set(name, [...this.#open]);
       this.endTransaction('unknown');
       return;

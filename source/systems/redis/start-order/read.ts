@@ -127,7 +127,8 @@ async function askPosition(member: StoredMember): Promise<ReplicationPosition | 
  * Removes the record of a conflict that has ended, because one side's data is gone.
  */
 async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeFacts[]> {
-  // A node that has not stopped has its data in memory, even without a file.
+  // A node that has not stopped has its data in memory, even without a file. One that has `copied` a master has
+  // that master's data instead of its own.
   const isOwnDataGone = ({ state, data, history }: NodeFacts): boolean =>
     (state === 'stopped' && data === 'missing') || history?.kind === 'copied';
   async function addConflict(node: NodeFacts): Promise<NodeFacts> {
@@ -159,6 +160,10 @@ function openDirectory({ startup, readFiles }: StoredMember, directory: string):
   return (names) => readFiles(names.map((name) => posix.resolve(startup.workingDirectory || '/', directory, name)));
 }
 
+/**
+ * Reads a node's data files. Without any, `data` is `volatile` if the node saves nothing by design, `missing` if the
+ * files do not exist, and `unknown` if the settings do not show where they would be.
+ */
 async function readNodeData(member: StoredMember, setup: DataSetup): Promise<Pick<NodeFacts, 'data' | 'marker'>> {
   const { directory, files, isCertain } = setup;
   if (isCertain && files?.length === 0) return { data: 'volatile' };
@@ -191,8 +196,10 @@ async function readLikelyData(member: StoredMember, setup: DataSetup): Promise<S
   return null;
 }
 
+/** `loads` is the file that the server loads at its start: its append-only file, or else the same as `snapshot`. */
 type DataFiles = Pick<DataSetup, 'loads' | 'snapshot'>;
 
+/** Lists the files to read: the snapshot first, and then the names under which an append-only file may exist. */
 function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
   if (loads === undefined || snapshot === undefined) return [];
   return loads === snapshot ? [snapshot] : [snapshot, ...listLogNames(loads)];
