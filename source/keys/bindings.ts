@@ -4,7 +4,9 @@ import type { KeyBinding } from './types.ts';
 /**
  * All key bindings, used by the footer, help, palette and `paws-top keys`. A chord is a key with its modifiers, and is
  * unique within its scope. `hint` puts a binding in the footer, where low priorities are dropped first. `needs` names a
- * capability that the platform must have, unless the user supplies the command in `orFaultCommand`.
+ * capability that the platform must have, unless the user supplies the command in `orFaultCommand`. A binding with
+ * `changesStack` is unavailable with --read-only. One with `yieldsKey` gives up its key if the user's settings assign
+ * that key to another binding.
  */
 // biome-ignore format: keep each binding on two lines
 export const keyBindings: readonly KeyBinding[] = [

@@ -64,7 +64,9 @@ export type DiscoveredStack = {
   readonly access: readonly MemberAccess[];
   readonly logins?: ProjectFile['logins'];
   readonly commands?: ProjectFile['commands'];
+  /** The project file's `client-probes`. If it is false, entry points are not probed with new connections. */
   readonly probesClients?: boolean;
+  /** The codes of the findings and the ids of the checks that the project file turns into notes. */
   readonly accepted?: ProjectFile['accepted'];
   /** Set for the stack that is included with paws-top. */
   readonly shipped?: true;

@@ -56,6 +56,7 @@ export class TunnelHealthTracker implements TunnelHealth {
     this.#fail(`${this.#options.name} failed: ${error.message}`);
   }
 
+  /** Records that a connection broke after it had opened. */
   breakOff(): void {
     this.#fail(`${this.#options.name} broke off`);
   }

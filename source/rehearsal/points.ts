@@ -148,6 +148,7 @@ export function listPoints(regular: readonly CleanStatement[]): CutPoint[] {
       const isRedundant = redundant.has(logged.statement);
       points.push({
         subject,
+        // A COMMIT's trigger also names its first write, so that another transaction's COMMIT is not cut in its place.
         trigger: logged.commitTriggers[kind] ?? trigger,
         writes,
         isWrite,

@@ -181,6 +181,7 @@ async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): 
 /** Whether the request met a trial's cut or fault, or checked the recovery from it. */
 function isDisturbed({ runs, replacedRuns }: Rehearsal, request: TracedRequest): boolean {
   const all = [...runs, ...replacedRuns].flatMap((run) => [run.requests, run.repetition?.requests ?? []]);
+  // A fault's run begins with clean requests, the last of which has `precedesFault`. In other runs, all requests count.
   return all.some((requests) => requests.indexOf(request) > requests.findIndex(({ precedesFault }) => precedesFault));
 }
 
@@ -191,7 +192,10 @@ async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {
 
 const findWriteId = (run: TrialRun): string => (findCutRequest(run) ?? run.requests.at(-1))?.id ?? '';
 
-/** Runs the user's checks for a trial. A new result replaces only a pass, so that a failure is never forgotten. */
+/**
+ * Runs the user's checks for a trial. With `mayBeLate`, a failing check is repeated while late writes may still arrive.
+ * A new result replaces only a pass, so that a failure is never forgotten.
+ */
 async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
   const waitMs = mayBeLate ? findLateWaitMs(rehearsal) : 0;
   const check = (await rehearsal.verifyData?.(findWriteId(run), waitMs)) ?? null;
@@ -366,7 +370,10 @@ function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], do
   print(`  ${parts.filter(Boolean).join('  ')}`);
 }
 
-/** After the last fault, a restart is worth its time only for a read, a check or a repetition. */
+/**
+ * Whether a broken application must be restarted. After the last fault, that is worth its time only for a read, a check
+ * or a repetition.
+ */
 function needsApplication(rehearsal: Rehearsal): boolean {
   const { runs, plannedCount, writes, verifyData } = rehearsal;
   const faults = runs.filter(({ planned }) => isFault(planned));

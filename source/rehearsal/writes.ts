@@ -23,6 +23,7 @@ export class TestWrites {
   readonly hasId: boolean;
   /** There is a read with `{id}`. A read without one is a counter, which verifier.ts follows instead. */
   readonly hasRead: boolean;
+  /** How long a write may take to become readable. */
   readonly withinMs: number;
   /** The read has shown that it counts the copies of an id, so it can reveal a duplicate. */
   countsCopies = false;
@@ -54,8 +55,9 @@ export class TestWrites {
   }
 
   /**
-   * Starts a write, and returns without waiting for its answer. The application gets it only after the caller's next
-   * `await`, so the caller can still set `request.hold`. `failure` resolves with null for an acknowledgement.
+   * Starts a write, and returns without waiting for its answer. `cutAt` is the trigger (see points.ts) at which to cut
+   * its connection. The application gets the write only after the caller's next `await`, so a race can still set
+   * `request.hold`, which holds it back at a statement. `failure` resolves with null for an acknowledgement.
    */
   async start(cutAt: string | null = null) {
     await this.log.separateRows();
@@ -80,7 +82,10 @@ export class TestWrites {
     return this.#client.describeLastAnswer();
   }
 
-  /** Call it after an acknowledged write. @throws StackError `precondition` */
+  /**
+   * Checks that the read can tell a stored id from a missing one. Until then, no id is read back. Call it after an
+   * acknowledged write. @throws StackError `precondition`
+   */
   async proveRead(): Promise<void> {
     const { read } = this.app;
     if (read === undefined || !this.hasRead) return;
@@ -111,8 +116,8 @@ export class TestWrites {
   }
 
   /**
-   * Reads all ids back, as a drill does at its end. That replaces all earlier results, so that only it can prove a
-   * pass.
+   * Reads all ids back, as a drill does at its end. The results replace all earlier ones, so if this read fails, every
+   * id counts as unread.
    */
   async readAllBack(): Promise<void> {
     const reader = this.#findProvenReader();

@@ -63,6 +63,7 @@ const refreshesImage = (policy: string): boolean => !['missing', 'if_not_present
 /** Returns the services whose images are built, and those whose images Compose may pull or build by its own rules. */
 export function findImageWork(draft: Draft): Readonly<Record<'built' | 'fetched', Services>> {
   const { facts, request, selection } = draft;
+  // The pulls and builds of this change are done already.
   if (request.hasImages) return { built: [], fetched: [] };
 
   const needsImage = (service: ServiceFacts): boolean =>
@@ -124,7 +125,10 @@ export function createUpCall(draft: Draft, flags: readonly string[], services: S
   return createCall(draft, 'create', args, services);
 }
 
-/** Returns the call in which Compose alone decides what to replace; null if one call cannot cover the selection. */
+/**
+ * Returns the call in which Compose alone decides which of the `open` services to create or replace. Returns null if
+ * one call cannot cover them, or if the project must always name what it replaces, as the included stack does.
+ */
 export function writePlainCall(draft: Draft): ComposeCall | null {
   const { facts, request, selection } = draft;
   const open = [...selection.open];
@@ -141,7 +145,7 @@ export function writeExplicitCalls(draft: Draft): readonly ComposeCall[] {
   const { facts, selection } = draft;
   function toCall(group: Services, flag: string): ComposeCall {
     const dependencies = selection.dependenciesOf(group).filter((service) => !group.includes(service));
-    // A provider gives its dependents their variables, so it must be part of the call.
+    // A provider service runs a program instead of a container. It sets its dependents' variables, so it is included.
     const call = createUpCall(draft, [flag], [...group, ...dependencies.filter(({ isProvider }) => isProvider)]);
     return dependencies.some(({ input }) => input !== call.input) ? isolate(call) : call;
   }

@@ -68,6 +68,7 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   const name = await selectProjectName(context, await retryOnce(() => listAllContainersOn(platform)));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));
+  // Refuse to delete the volumes of another project that has the included stack's name.
   if (volumes && meansIncludedStack(context))
     await assertNameIsFree(await loadComposeProject(context), engine.cli, env);
 

@@ -37,8 +37,11 @@ export type UpOptions = StackCommandOptions & {
   readonly pull?: 'always' | 'missing' | 'never' | undefined;
   readonly renewAnonVolumes?: boolean;
   readonly runJobs?: boolean;
+  /** After the start, sync or rebuild at each save, as `develop.watch` declares. */
   readonly watch?: boolean;
+  /** The Redis node whose data is kept, and copied by the others. */
   readonly leader?: string | undefined;
+  /** Drop the values that an earlier shell gave the containers. */
   readonly resetVariables?: boolean;
   /** Decides when the stack is ready. Default: when every container is healthy. */
   readonly ready?: ReadinessCheck | undefined;

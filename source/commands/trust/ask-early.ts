@@ -84,6 +84,7 @@ export async function askBeforeStart(context: StartContext): Promise<void> {
   }
 
   const path = findNearestFile(findTargetFolder(context));
+  // Look for the keys that name addresses or commands. `app` and `rehearse` are for drills on the screen.
   const keys = [...systemNames, ...(opensScreen ? ['app', 'rehearse'] : [])];
   // Matches a key such as `redis:` at the start of a line, or inside `{ … }`.
   const keyPattern = new RegExp(`(^|[{,]\\s*)["']?(${keys.join('|')})["']?\\s*:`, 'm');

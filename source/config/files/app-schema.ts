@@ -47,7 +47,7 @@ const detailed = z.strictObject({
   read: mappingOrOtherSchema(read, urlOnly).optional().describe('Request or command that fetches {id} again.'),
 });
 
-/** The values are checked by the same code as those of `--app`. */
+/** The values are checked by the same code as those of `--app`. `ids` says whether a write must contain `{id}`. */
 const createAppSchema = (ids: IdRule) =>
   mappingOrOtherSchema(detailed, urlOnly).transform((value, context): readonly HealthCheckedApp[] => {
     try {

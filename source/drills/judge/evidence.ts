@@ -90,6 +90,7 @@ export type DrillEvidence = {
   readonly measurements: readonly WriteMeasurement[];
   readonly apps: readonly AppDrillResult[];
   readonly workload?: WorkloadResult | undefined;
+  /** Describes the data that the fault discards by design, such as unlogged tables. It does not change the verdict. */
   readonly crashLosses?: readonly string[] | undefined;
   /** The user's limits, by system. */
   readonly limits: LimitsBySystem;

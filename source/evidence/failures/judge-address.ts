@@ -13,13 +13,13 @@ import type { Diagnosis, ErrorLine, FailingService, NetworkSubject } from './typ
 export type AddressCase = NetworkSubject &
   ErrorLine & {
     readonly service: FailingService;
-    /** It has no entry for a container whose sockets were not read. */
+    /** Each container's listening ports, if they were read. Other hosts can reach only the `open` ones. */
     readonly ports: ReadonlyMap<ContainerDetails, Listeners>;
     /** The peers that the service depends on. */
     readonly dependencies: readonly ContainerDetails[];
-    /** Those of them that are no members. */
+    /** The `dependencies` that are applications, and not members of a system. */
     readonly neededApplications?: readonly ContainerDetails[];
-    /** Those of other projects too. */
+    /** Unlike `service.peers`, this includes the containers of other projects. */
     readonly allContainers: readonly ContainerDetails[];
   };
 
@@ -37,7 +37,7 @@ export function judgeAddress(facts: AddressCase): Diagnosis | null {
   const { kind, host, service } = facts;
   const { container, origin, extraHosts } = service.details;
   if (kind === 'published-port') return judgeTakenPort(facts);
-  // These have routes that the containers do not show.
+  // The containers do not show where a host leads with a shared network namespace, an orchestrator or `extra_hosts`.
   if (/^(?:host$|container:)/.test(container.network ?? '') || origin.isReplaceable || extraHosts?.includes(host))
     return null;
   if (isLoopback(host)) return facts.origin === 'health-check' ? judgeOwnPort(facts) : judgeLoopback(facts);
@@ -99,7 +99,7 @@ function judgeLoopback(facts: AddressCase): Diagnosis | null {
   };
 }
 
-/** Without a port, only a single dependency that is no database can be what was meant. */
+/** For an error without a port, suggests the only application that the service depends on, if that has one port. */
 function suggestDependency(facts: AddressCase): Diagnosis | null {
   const [target, other] = facts.neededApplications ?? [];
   const [port, otherPort] = (target && facts.ports.get(target)?.open) ?? [];
@@ -214,7 +214,10 @@ function advisePort(target: string, open: readonly number[], facts: AddressCase)
   return `In ${service.name}, use ${nameOf(other)}:${facts.port} if ${nameOf(other)} is meant, or else ${target}:${open[0]}. Then restart it.`;
 }
 
-/** Returns the one service that listens on the port, or else the one such dependency. */
+/**
+ * Returns the only service that listens on the port. If several do, it narrows the search to the dependencies, and then
+ * to the dependencies that were started after the failing service.
+ */
 function findOnlyListener({ port, ports, service, dependencies }: AddressCase): ContainerDetails | undefined {
   const listens = (peer: ContainerDetails): boolean =>
     shareNetwork(peer, service.details) && ports.get(peer)?.open.includes(port ?? 0) === true;

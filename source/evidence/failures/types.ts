@@ -19,7 +19,7 @@ export type NetworkSubject = {
   readonly kind: 'address' | 'name' | 'published-port';
   readonly host: string;
   readonly port: number | null;
-  /** The label of the target that gives the port to a proxy. */
+  /** The name of the Traefik label on the target's container, if `port` comes from that label. */
   readonly label?: string | undefined;
 };
 
@@ -34,14 +34,16 @@ export type FailingService = {
   readonly details: ContainerDetails;
   /** The other containers of its stack. */
   readonly peers: readonly ContainerDetails[];
+  /** Compose builds its image. */
   readonly hasBuild: boolean;
+  /** It belongs to the included stack. */
   readonly isShipped?: boolean;
   readonly upCommand: string;
 };
 
-/** `text` states only what was observed. It has no fix if the facts allow several. */
+/** `text` states only what was observed. There is no `fix` if the facts allow several. */
 export type Diagnosis = Partial<Advice> & {
   readonly text: string;
-  /** The container whose own trouble this is a consequence of. */
+  /** Another container whose problem causes this error, such as a server that is not running. */
   readonly culprit?: ContainerDetails;
 };

@@ -1,4 +1,4 @@
-/** Asks the servers about the work that meets errors. A stack without errors is asked nothing. */
+/** Samples the servers' counters for the statements and commands that fail. A stack without errors is asked nothing. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { toProblem } from '../../base/errors.ts';
@@ -24,7 +24,7 @@ type Sample<Reading> = Reading & { readonly at: number };
 export class Series<Reading> {
   /** Those of the last minute or so, oldest first. */
   samples: readonly Sample<Reading>[] = [];
-  /** These go back further, however far apart they are. Of several equal readings, the first and the last are kept. */
+  /** Up to `maxHistory` readings of any age. Of consecutive equal readings, only the first and the last are kept. */
   history: readonly Sample<Reading>[];
   attempts = 0;
   triedAt = Number.NEGATIVE_INFINITY;
@@ -67,7 +67,10 @@ export type StatementReading = Omit<WorkReading, 'catalog'> & {
 export type StatementSeries = Series<StatementReading>;
 export type CommandSeries = Series<CommandCounts>;
 
-/** @throws StackError */
+/**
+ * Reads the counters of the object that a failed statement uses, and looks for the failure's cause in the catalog.
+ * `pid` is the server process that had the error, if it is on this server. @throws StackError
+ */
 export async function readStatementWork(
   load: NonNullable<SystemInspection['loadStatementWork']>,
   access: MemberAccess,

@@ -72,10 +72,12 @@ function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly
   return runs.reduce((sum, run) => sum + (run.rows ?? rows), 0) / rows;
 }
 
+/** Judges a write whose number of runs varies between clean requests, which is what `isRegular: false` means. */
 function findLoopDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace) {
   const found = judgeLoop(expected.loop, runs, trace);
   if (found === null) return null;
   if (!found.isCertain) return toDifference(expected.example, found.kind, weigh(expected, false));
+  // An atomic loop may count as repeated without a comparison of its values, so a repeated `set` need not be harmless.
   return found.kind === 'missing'
     ? toMissing(expected)
     : toRepeated(expected, !expected.loop.isAtomic || expected.example.action !== 'set');
@@ -147,7 +149,10 @@ function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, une
   return hasUnusualRun && alike.flatMap(([, stored]) => stored).length === alike.length;
 }
 
-/** Lists how the request differs from clean ones, with at most one finding for each write. */
+/**
+ * Lists how the request differs from clean ones, with at most one finding for each write. `accepted` has the user's
+ * patterns for the tables and keys whose differences are only notes.
+ */
 export function listFindings(matching: Matching, trace: RequestTrace, accepted: readonly string[]): StatementFinding[] {
   const all = [...matching.runs.keys()];
   // These runs reached the server, but the relay did not see whether they were committed.
@@ -204,7 +209,8 @@ export function compareTotals(
       (write) => !expectedKeys.has(write.key) && write.verb === verb && write.target === target,
     );
 
-    // One statement may serve several requests, and one request's batch may be stored row by row.
+    // One statement may serve several requests, and one request's batch may be stored row by row. So the number of
+    // stored copies is known only to lie between `atLeast` and `atMost`.
     const atMost = Math.max(runs.length, countCopies(first, runs)) + substitutes.length;
     const stored = runs.filter(isStored);
     const atLeast = Math.min(stored.length, countCopies(first, stored));

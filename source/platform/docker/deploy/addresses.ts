@@ -33,6 +33,7 @@ export async function settleAddresses(
   const { platform, cli } = context.setup;
   const { name, isShipped } = context.project;
   const hasLocalPorts = publishesOnThisMachine(platform);
+  // Only the included stack gets its addresses chosen. A user's project keeps those of its files.
   if (!isShipped) {
     const check = { ...input, project: context.project, hasLocalPorts };
     return { ...check, containers: await waitForReleasedPorts(context, check) };

@@ -63,7 +63,11 @@ const missingExtensions = Object.entries(objectsByExtension).map(
   }),
 );
 
-/** The messages of PostgreSQL 15 and libpq, of PgBouncer 1.18, and of drivers. The first match wins. */
+/**
+ * The messages of PostgreSQL 15 and libpq, of PgBouncer 1.18, and of drivers. The first match wins, and its first group
+ * becomes the fix's `name`. An `isAmbiguous` pattern counts only if the line also names the database or its driver.
+ * `sqlState` is given only where it is needed to judge the error's effect.
+ */
 export const postgresErrors: readonly KnownClientError[] = [
   { kind: 'hba', pattern: /(?:no pg_hba\.conf entry|pg_hba\.conf rejects connection) for host "[^"]*"/ },
   { kind: 'login', pattern: /\b(?:password|Peer|Ident) authentication failed for user ["'][^"']*["']/ },

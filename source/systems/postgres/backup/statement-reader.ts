@@ -20,7 +20,8 @@ export class StatementReader {
     // Skip empty lines and psql commands, which are not part of any statement.
     if (line === '' || line.startsWith('\\')) return [];
 
-    // Skip the tokenizer for simple lines, which speeds up pg_dump --inserts files. No line ends inside quotes.
+    // Skip the tokenizer for simple lines, which speeds up pg_dump --inserts files. A line never ends inside
+    // quotes, because the splitter keeps a quoted newline within its line.
     const isPlain = this.isInStatement() || /^[A-Za-z]/.test(line);
     const semicolon = line.indexOf(';');
     if (isPlain && semicolon < 0) {

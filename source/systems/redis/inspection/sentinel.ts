@@ -41,6 +41,7 @@ export const sentinelInspection: SystemInspection = {
 
       return { member, name: 'master discovery', login: access.credentials.username, purpose: 'discovery', probe };
     });
+    // The checks for failover obstacles are expensive, so they are skipped for a while after none was found.
     if (!checksCandidates) return { entryPoints, findings: [] };
 
     const obstacles = await Promise.all(
@@ -69,7 +70,8 @@ export const sentinelInspection: SystemInspection = {
   listReferrals: ({ sentinel }) =>
     (sentinel ?? []).flatMap(({ reading }) => reading.value?.masters ?? []).map(({ address }) => address),
   knownErrors: knownRedisErrors,
-  // Sentinel logs events such as `# +sdown` as warnings. They are noise here: the timeline and polling cover them.
+  // Sentinel logs events such as `# +sdown` as warnings. They are `noise` here: the timeline and polling cover them.
+  // `events` may still be quoted to explain a failure, unlike `unrelated` lines. `machinery` affects the verdict.
   log: {
     unrelated: /TCP backlog setting/,
     decidesFailovers: true,
