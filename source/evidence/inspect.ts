@@ -93,6 +93,7 @@ class StackInspection {
 
   /** Runs all checks at the same time, turns their results into findings, and then looks for their explanations. */
   async inspect(input: InspectionInput, inspections: Inspections): Promise<Evidence> {
+    // Collects what could not be read, which the evidence lists as not checked.
     const unchecked = createReadFailureCollector();
     const clustersOf: Context['clustersOf'] = (system) => clustersIn(input.report, system).map(({ report }) => report);
     const context = {
@@ -117,6 +118,7 @@ class StackInspection {
     if (input.probesClients === false) unchecked.add('the entry points: client probes are off');
 
     const causes = await pendingCauses;
+    // These members refuse paws-top, but have connected clients.
     const servingOthers = await findMembersServingOthers(context, links);
     const at = this.#options.now();
     const recurrences = logs.flatMap((log) => log.recurrences);
@@ -194,7 +196,10 @@ class StackInspection {
     };
   }
 
-  /** `context.members` are those of the `running` members that respond. */
+  /**
+   * Runs the system's own inspection, probes the entry points that it lists, and then checks the prerequisites.
+   * `context.members` are those of the `running` members that respond.
+   */
   async #probeSystem(
     system: SystemName,
     inspection: SystemInspection,

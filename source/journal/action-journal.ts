@@ -58,6 +58,7 @@ async function listPendingChanges({ env, engine, journal, lockFolder }: Context)
   const isOfHolder = ({ owner }: JournalEntry): boolean => owner.pid === holder?.pid;
 
   function isPending(entry: JournalEntry): boolean {
+    // An attachment is a relay in a client's container, which changes no member.
     if (isAttachmentEntry(entry) || !isEntryOnEngine(env, entry, engine)) return false;
     if (!isActionEntry(entry)) return true;
     // An action's entry blocks changes only while the action runs. The next action undoes older entries itself.
@@ -65,6 +66,7 @@ async function listPendingChanges({ env, engine, journal, lockFolder }: Context)
   }
 
   const pending = entries.filter(isPending);
+  // `isHeldForChange` is true if this process holds the lock itself.
   const isLockedByOther = holder !== null && !isHeldForChange(lockFolder);
   const messages = await Promise.all(pending.map(describePendingEntry));
   // A drill takes the lock before it writes its first entry, so a lock without an entry also blocks changes.

@@ -58,6 +58,7 @@ export function createMonitorEventAttributor({
       });
       if (engineEvent === undefined) return event;
 
+      // An event of a shutdown, such as the exit, is dated back to the signal that began the shutdown.
       const at = shutdowns.shutdownStartOf(engineEvent);
       let initiator = findInitiator({ id: engineEvent.containerId, type: engineEvent.type }, at);
       // An event marked `cause` may start an incident. Attribute it to the action that was running on its subject.

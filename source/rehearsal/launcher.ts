@@ -7,15 +7,15 @@ const shownOutputLines = 20;
 
 /** Runs the application's server behind the relays. */
 export type AppLauncher = {
-  /** Otherwise, it is the user's running service, which is restarted only after a failure. */
+  /** True if paws-top starts the process. False for the user's container, which is restarted only after a failure. */
   readonly ownsProcess: boolean;
-  /** Starts it; each further call restarts it. It need not be ready yet. @throws StackError */
+  /** Starts the application, without waiting until it is ready. Each further call restarts it. @throws StackError */
   start(): Promise<void>;
   /** Called once, at the end. */
   stop(): Promise<void>;
   /** Returns a text such as "exited with 1", or null while it runs. */
   describeExit(): string | null;
-  /** Returns its last lines, with secrets redacted. */
+  /** Returns the last lines of the application's output, with secrets redacted. */
   readOutput(): readonly string[];
 };
 

@@ -42,7 +42,10 @@ export const toDiagnosis = (
   lastingCauses: listLastingCauses(problems, snapshot, supervision),
 });
 
-/** Returns null if the stack cannot be read. */
+/**
+ * Returns null if the stack cannot be read. `supervision` says whether an orchestrator is deploying the stack, in which
+ * case a container that does not run is no lasting cause.
+ */
 export async function diagnoseProject(
   project: string,
   openDependencies: ActionDependenciesOpener,
@@ -95,7 +98,10 @@ export const createAcceptanceCheck =
     return state?.snapshot.accepted?.includes('containers.not-serving') === true;
   };
 
-/** Returns the error with its causes and fixes added. They replace the end of a service's log if each has evidence. */
+/**
+ * Returns the error with its causes and fixes added. The output of a failed service's error is the end of its log,
+ * which is dropped if every cause has evidence of its own.
+ */
 export async function addDiagnosis(
   error: unknown,
   project: string,
@@ -113,6 +119,7 @@ export async function addDiagnosis(
   if (causes.length === 0) return error;
 
   const { code, summary, output } = error;
+  // The name and the rest of the text are compared separately, because the summary may say `shop-web-1` for `web`.
   const isInSummary = ({ text, member = '' }: Finding): boolean =>
     causes.length === 1 && summary.includes(member) && summary.endsWith(text.slice(member.length));
   // The first line of a cause is its text, which is left out if the summary already says the same.

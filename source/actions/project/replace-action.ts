@@ -1,4 +1,7 @@
-/** Recreate and Rebuild. Like a restart, they take one service down at a time, and the leader last. */
+/**
+ * The actions Recreate and Rebuild. Like a restart, they take one service down at a time, and the leader last. The
+ * parameter `builds` is true for Rebuild, which builds the image first.
+ */
 
 import type { StackChange } from '../../model/guard.ts';
 import { cancelChoice, refusedPreview } from '../../systems/contract/actions/preview.ts';
@@ -26,7 +29,10 @@ import { findQuestion, listOptionChoices } from './variants.ts';
 
 type Replacements = ReadonlyMap<ActionTarget, PreparedChange>;
 
-/** Compose replaces all replicas of a service together, so one target stands for each service. */
+/**
+ * Keeps the plans of the last preview (`renew`), so that the guard and the run use the same ones (`get`). Compose
+ * replaces all replicas of a service together, so one target stands for each service.
+ */
 const plans = createPlanStore(async (context, builds: boolean): Promise<Replacements> => {
   const byService = new Map(
     context.targets.map((target) => [containerRowOfTarget(target, context.stackState)?.service, target]),
@@ -48,6 +54,7 @@ const toOperation = (replacements: Replacements, builds: boolean, apply = async 
   pastParticiple: builds ? 'rebuilt' : 'recreated',
 });
 
+/** Describes the planned changes to the guard. The dialog's `choice` is `handover` if a leader switches over first. */
 export async function listReplacements(
   context: ActionContext,
   builds: boolean,
@@ -60,6 +67,7 @@ export async function listReplacements(
 
 export async function previewReplacement(context: ActionContext, builds: boolean): Promise<ActionPreview> {
   const replacements = await plans.renew(context, builds);
+  // An open question, such as whether to run a job, is shown in place of the plan.
   const question = findQuestion([...replacements.values()], context.input);
   if (question !== null) return question;
   for (const [{ name }, { plan, facts, request }] of replacements) {
@@ -85,7 +93,7 @@ export async function previewReplacement(context: ActionContext, builds: boolean
   );
   choices.push(...listOptionChoices([...replacements.values()], context.input));
 
-  // A switchover cannot help members that all go down together, so Enter does not confirm that.
+  // A switchover cannot help members that all go down together, so the default choice is then to cancel.
   const replacesSeveralMembers = planned.some(
     ({ changes }) =>
       changes.filter((change) => change.kind === 'replace' && memberOfTarget(change, context.stackState) !== null)

@@ -46,6 +46,7 @@ type DataUser = {
   readonly isSharing?: boolean;
 };
 
+/** `setup` comes from the server's files. It is null if they do not matter, or have not been read. */
 function toDataUser(name: string, startup: Startup, mounts: Mounts, setup: DataSetup | null): DataUser {
   const declared = needsOwnDirectory(startup) ? findDataDirectory(startup) : null;
   // Some servers, such as Redis, can share a directory as long as they write different files.
@@ -79,6 +80,7 @@ async function readRunningSetup(
 ): Promise<DataSetup | null> {
   const setup = await readDataSetup(details, createRestartReader(platform, details));
   const ask = findSystemRules(details)?.askSetup;
+  // A setup without a `source` depends on no file or script that could have been edited.
   const isKnownWithoutAsking = setup === null || (setup.isCertain && setup.source === null);
   if (ask === undefined || isKnownWithoutAsking || details.container.project !== project) return setup;
 
@@ -118,6 +120,7 @@ const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.
 /** Returns a warning if two servers can reach the same mount, and the files of at least one of them are unknown. */
 function describeDoubt(user: DataUser, other: DataUser): string | null {
   const files = [user.files, other.files];
+  // Each server must have at least one file, or `unknown`, which also has a length.
   if (!files.includes('unknown') || !files.every((names) => names?.length)) return null;
   const shared = listPossiblePlaces(user).find((place) => canReach(other.mounts, place));
   if (shared === undefined) return null;
@@ -140,6 +143,7 @@ function describeOrphanUse({ mounts }: DataUser, orphan: DataUser): string | nul
     const held = findPlace(path, orphan.mounts);
     if (wanted === null || held?.target !== path) continue;
     if (isSamePlace(wanted, held)) return `still uses the data in ${formatPlace(wanted)}`;
+    // Docker Desktop in WSL reports a hash in place of a bind mount's source, so the two cannot be compared.
     if (wanted.type === 'bind' && isOpaquePath(held.source)) return `may still use the data in ${formatPlace(wanted)}`;
   }
   return null;

@@ -137,8 +137,8 @@ export class ErrorCollector {
   listLastErrors({ lastFailure, source }: ClassifiedLog): readonly ErrorGroup[] {
     if (lastFailure === null) return [];
     const failedAt = lastFailure.at - source.skewMs;
-    // The error need not be the group's last, because the user may have repeated the statement by hand since. Earlier
-    // occurrences are counted only for each second, so they match within that much more.
+    // The error need not be the group's last, because the user may have repeated the statement by hand since. The
+    // group's `seconds` keep only one time for each second, so the comparison allows one second more.
     const coincides = ({ lastAt, seconds }: ErrorGroup): boolean =>
       lastAt > failedAt - sameAttemptMs && seconds.some(({ at }) => Math.abs(at - failedAt) < 1_000 + sameAttemptMs);
     return this.#listGroups().filter((group) => coincides(group) && !this.#isRecurring(group));
@@ -177,6 +177,7 @@ export class ErrorCollector {
     return messages;
   }
 
+  /** Returns the error with which an init script (docker-entrypoint-initdb.d) of this member ended, if any. */
   findInitError(member: string | null): string | null {
     return [...this.#logs.values()].find(({ name }) => name === member)?.initError ?? null;
   }
@@ -233,7 +234,10 @@ export class ErrorCollector {
     }
   }
 
-  /** `peerLostAt` is when the last of the stopped containers with a known role has exited. */
+  /**
+   * `peerLostAt` is when the last of the stopped containers with a known role has exited. A log is read from before
+   * that time, to include the reaction to it.
+   */
   #createSourceOptions(platform: Platform, details: ContainerDetails) {
     const stopped = (this.#snapshot?.containers ?? []).filter(({ role, state }) => role && state !== 'running');
     const peerLostAt = Math.max(0, ...stopped.map(({ finishedAt }) => finishedAt ?? 0)) || undefined;
@@ -367,6 +371,7 @@ export class ErrorCollector {
 
   /**
    * Whether a client has exited with this error, and no start or recovery of its servers may have repaired that since.
+   * An error of the set-up, such as a wrong password, counts for as long as the client is not running.
    */
   #keepsClientDown(group: ErrorGroup): boolean {
     if (!this.#hasMadeClientExit(group)) return false;
@@ -386,7 +391,7 @@ export function hasJustCrashedWith(
   if (lastExitAt - last.at >= exitWindowMs) return false;
 
   const uptimeMs = now - startedAt;
-  // An error of the present run has ended nothing yet, unless that is the pattern.
+  // An error of the present run has not made the client exit yet, so it counts only in a crash loop.
   if (last.at >= startedAt) return isCrashLooping(container, now) && uptimeMs < stableMs;
 
   // The pause between two crashes shows how long the client takes to get to its error.
@@ -406,7 +411,10 @@ export function hasExitedWith(
   return hasFailed && (finishedAt ?? loggedAt) - loggedAt < exitWindowMs;
 }
 
-/** Lists the logs that may have errors of clients, the servers' first. */
+/**
+ * Lists the logs that may have errors of clients. Only the first `maxSources` are read, so the servers come first, and
+ * then the clients with published ports. The role `backend` is the included stack's sample application.
+ */
 function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: ClassifiedLog['side'] }>[] {
   const servers = listLoggingServers(snapshot);
   const logs = [];

@@ -20,16 +20,19 @@ export type Occurrence = ServerRecord &
     readonly signature: string;
     /** The server rejected the statement's text or a parameter, and so has read no table. */
     readonly isBeforeExecution?: boolean;
+    /** The server rejected the value of a parameter, such as `$1`. */
     readonly isAboutParameter?: boolean;
   };
 
+/** For example, `ERROR:  invalid input syntax for type uuid: "x"` gives `invalid input syntax for type uuid`. */
 const toSignature = (text: string): string => withoutNumbers(text.slice(0, 200).replace(/^ERROR: +|: ".*/g, ''));
 
+/** Matches the errors of PostgreSQL's own processes, such as replication and autovacuum. */
 const ownProcesses =
   /primary server|\bWAL\b|wal(?:receiver|sender)|(?<!non-)replication|timeline|background worker|autovacuum/;
 const replicationCommand = /^(?:\w+_REPLICATION\w*|BASE_BACKUP|TIMELINE_HISTORY|IDENTIFY_SYSTEM)\b/;
 
-/** Leaves out the errors of the server's own processes, and of a pg_isready that logs in as the container's user. */
+/** False for an error of the server's own processes, of paws-top, or of a pg_isready that logs in as `root`. */
 function isAboutClient({ text, statement }: ServerRecord): boolean {
   if (/^(?:role|database) "root" does not/.test(text)) return false;
   if (statement === null) return !ownProcesses.test(text.replace(/"[^"]*"/g, ''));
@@ -140,12 +143,12 @@ function guessClientProtocol(text: string, env: Variables): ErrorRow['protocol']
 
 /** Tells which server a network error is about; null if it is no database. */
 function locateNetworkError(message: string, line: string, env: Variables, getTrace: () => string) {
-  const ownServer = findServer(message, env);
-  const ownProtocol = guessClientProtocol(line, env);
+  const serverInLine = findServer(message, env);
+  const protocolInLine = guessClientProtocol(line, env);
   // If the line itself names neither a server nor a driver, the lines around it may.
-  const around = ownServer === null && ownProtocol === null ? getTrace() : '';
-  const server = ownServer ?? findAddress(around.replace(/^\s+(?:at|from|File) .*/gm, ''));
-  const protocol = ownProtocol ?? guessClientProtocol(around, env);
+  const around = serverInLine === null && protocolInLine === null ? getTrace() : '';
+  const server = serverInLine ?? findAddress(around.replace(/^\s+(?:at|from|File) .*/gm, ''));
+  const protocol = protocolInLine ?? guessClientProtocol(around, env);
   if (protocol === null && !isDatabaseAddress(server, env)) return null;
 
   const address = server && (server.port === undefined ? server.host : joinHostPort(server.host, server.port));

@@ -47,8 +47,11 @@ export type AgentFunctions = TunnelFunctions & {
   countLingering(): number;
   /** Shows that paws-top is not suspended. */
   keepAlive(): void;
+  /** Returns the statements that were traced since the last call; undefined before `startTrace`. */
   takeBatch(): TraceBatch | undefined;
+  /** Cuts the connection at the next execution of a statement, once. Null cancels that. */
   armCut(cut: ArmedCut | null): void;
+  /** Holds a fault on the traced connections. Null releases it. */
   setFault(fault: RelayFault | null): void;
   /** Stops redirecting, and closes each connection between two transactions. */
   drain(): Promise<void>;
@@ -56,6 +59,7 @@ export type AgentFunctions = TunnelFunctions & {
 
 /** What the agent calls in its *owner*, the paws-top process that started it. */
 export type OwnerFunctions = TunnelFunctions & {
+  /** Hands a new connection to the owner's relay. The IDs identify its two sockets in the tunnel. */
   acceptTunnelled(connection: Readonly<{ system: string; clientId: number; serverId: number }>): void;
   /** Closes each tunnelled connection once it is between two transactions. */
   closeWhenIdle(): void;

@@ -25,13 +25,14 @@ export function drawList(group: TopologyGroup, columns: number, isFolded: boolea
   const allNodes = [...tiers.flat(), ...members];
   const nameOf = (key: string | null): string => allNodes.find((node) => node.key === key)?.name ?? '';
   const { shown, hiddenCount } = fold(members);
-  // The placeholder for an unknown application has no facts.
+  // A healthy client is left out of a folded list. If no client is known, a placeholder named `application` stands for
+  // them. It has no facts, and is never listed.
   const isListed = ({ kind, level, facts }: TopologyNode): boolean =>
     kind !== 'client' || level !== 'ok' || (!isFolded && facts.length > 0);
   const nodes = [...tiers.flat().filter(isListed), ...shown];
 
   const longestName = Math.max(0, ...nodes.map(({ name }) => name.length));
-  // The width allows for a mark and a star, so that it does not change with the roles.
+  // The width allows for a problem's mark and the leader's star, so that it does not change with the roles.
   const nameWidth = Math.min(Math.floor(columns / 3), longestName + 4);
   const factWidth = Math.min(maxFactWidth, Math.floor(columns / 4));
   const neededHostWidth = Math.max(0, ...nodes.map(({ host }) => (host === null ? 0 : host.length + 1)));
@@ -76,7 +77,7 @@ export function drawList(group: TopologyGroup, columns: number, isFolded: boolea
   return [titleCells(group, columns), ...rows, ...coordinatorLines];
 }
 
-/** Draws a cluster's title and the names of its members, wrapped to the width. */
+/** Draws the title and the members of a cluster that elects the leader, such as etcd, wrapped to the width. */
 function drawCoordinator(
   cluster: TopologyCluster,
   { shown, hiddenCount }: FoldedNodes,

@@ -19,7 +19,8 @@ export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 're
     .flatMap(({ reading }) => reading.value?.masters ?? [])
     .map(({ address, replicas }) => toMemberNames([address, ...replicas.map((replica) => replica.address)]));
 
-  // After a reset, a Sentinel no longer lists its original master, so that address is taken from its configuration.
+  // After a reset, a Sentinel no longer lists its original master, so that address is taken from its configuration
+  // (`declaredSet`). A Sentinel with several masters is left out, because those are separate clusters.
   const bySentinelConfig = (sentinel ?? [])
     .filter(({ reading }) => reading.value?.masters.length === 1)
     .map(({ declaredSet = [], reading }) => toMemberNames([...declaredSet, reading.value?.masters[0]?.address ?? '']));

@@ -114,6 +114,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
 
 /**
  * Reports the failed nodes that the cluster lists, but that are none of the members. All of `nodes` must have answered.
+ * Such a node is only a note, unless it ran in a container that still runs another member (its `neighbour`).
  */
 function vanishedNodeReasons(view: RedisClusterView, nodes: readonly RedisNode[]): readonly Finding[] {
   // Without containers, paws-top cannot tell that no server runs at an address.

@@ -40,7 +40,11 @@ export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedCha
   return blockers;
 }
 
-/** A project that is down shows only in its volumes. @throws StackError `precondition` if they are not the included stack's */
+/**
+ * Checks that no other project has the included stack's name. A project that is down leaves only its volumes, so this
+ * looks for any that the included Compose file does not define. The check is skipped if passwords are stored for the
+ * name. @throws StackError `precondition`
+ */
 export async function assertNameIsFree(
   { name, file }: ComposeProject,
   cli: RunSubprocess,

@@ -134,6 +134,7 @@ async function startServices(context: BringUpContext, services: readonly string[
   if (review === undefined) {
     assertUnblocked(change.plan);
     await assertChangeIsSafe(change, context);
+    // These sentences explain the order in which members start so that the newest data survives.
     const aboutData = change.facts.order?.effects ?? [];
     for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) {
       if (aboutData.includes(sentence)) progress.note(sentence);
@@ -142,6 +143,8 @@ async function startServices(context: BringUpContext, services: readonly string[
   }
 
   const execution = { ...context, progress: { note, detail: progress.detail, signal } };
+  // A failed start is undone only if a container had to be removed first to free its port or name (`makesWay`), and
+  // the change switches no members of a cluster.
   const isReversible = change.plan.departures.some(({ makesWay }) => makesWay) && !switchesClusterMembers(change);
   await executeSwitch(change, {
     ...execution,

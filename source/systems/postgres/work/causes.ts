@@ -1,4 +1,9 @@
-/** Finds in the catalog why a statement fails. The suggested fixes never change a row or remove a constraint. */
+/**
+ * Finds in the catalog why a statement fails. The suggested fixes never change a row or remove a constraint.
+ *
+ * The field `sql` of a table, column, index or trigger is its name, quoted for use in a statement. A cause has
+ * `isProof` if no application could expect the error, which then counts as a failure whatever the counters say.
+ */
 
 import { formatList } from '../../../base/format.ts';
 import { isLeftToDefault } from '../../advice/client-errors/statement-target.ts';
@@ -60,6 +65,7 @@ const findMissingPartition: Rule = (failure, { name, schema, sql, partitioning }
   if (partitioning === null || !failure.text.startsWith(`no partition of relation "${name}"`)) return undefined;
 
   const text = `${name} has no partition for the new rows`;
+  // A table that is partitioned by hash (`h`) cannot have a default partition.
   if (partitioning === 'h') return { text, fix: `Create a partition of ${sql} for each remainder that has none.` };
   const create = `CREATE TABLE ${quoteIdentifier(schema)}.${quoteIdentifier(`${name}_default`)} PARTITION OF ${sql} DEFAULT`;
   return { text, fix: `Create that partition, or a default one. ${adviseToRun(failure, create)}` };
@@ -133,6 +139,7 @@ const findFailingTrigger: Rule = ({ context = '' }, { name, triggers }) => {
   };
 };
 
+/** Finds a table that the statement misses because its name differs in case, or because it is in another schema. */
 const findHiddenTable: Rule = (failure, { name, schema, sql }) => {
   const wanted = /^relation "([^".]+)" does not exist/.exec(failure.text)?.[1];
   if (wanted?.toLowerCase() !== name.toLowerCase()) return undefined;

@@ -98,15 +98,15 @@ export function openRedisRouteConnection(
   };
 }
 
-/** Uses a new connection and closes it afterwards. @throws StackError */
+/** Uses a new connection and closes it afterwards. `runId` selects the key of the test writes. @throws StackError */
 export async function withConnection<T>(
   directory: ServerDirectory,
   server: string,
-  run: string,
+  runId: string,
   use: (connection: RedisRouteConnection) => Promise<T>,
   timeoutMs = ledgerRequestTimeoutMs,
 ): Promise<T> {
-  const connection = openRedisRouteConnection(directory, server, ledgerKeyOf(run));
+  const connection = openRedisRouteConnection(directory, server, ledgerKeyOf(runId));
   return awaitReply(use(connection), server, timeoutMs).finally(connection.close);
 }
 
