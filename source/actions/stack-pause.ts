@@ -9,7 +9,10 @@ import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../
 import { loadSystemOperations } from './operable-systems.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';
 
-/** Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. */
+/**
+ * Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. The
+ * clients are the unrecognised containers (null) and the sample application (`backend`).
+ */
 const order: readonly ContainerRow['role'][] = [null, 'backend', ...systemNames.toReversed()];
 
 /** Returns the stack's containers in the given state, sorted into pause order. */

@@ -103,7 +103,10 @@ export function findDetachedData(
 export const describeUnreadSetup = (source: string): string =>
   sanitizeLine(`its data directory depends on ${source}, which paws-top cannot check`);
 
-/** A name with a folder is not a snapshot's, since `dbfilename` cannot be a path (Redis's src/config.c). */
+/**
+ * Tells Redis's `appendonlydir/appendonly.aof` from its snapshot, `dump.rdb`. A snapshot's name has no folder, since
+ * `dbfilename` cannot be a path (Redis's src/config.c).
+ */
 const isAppendOnlyFile = (name: string): boolean => name.includes('/');
 
 /** Judges a server whose next start would load another file than it writes now. Returns undefined for any other server. */
@@ -123,7 +126,10 @@ function findFateOfLoadedFile(change: ContainerChange, data: MemberData): DataFa
   return isLost ? { outcome: 'lost', why, keepsFiles: true, fix } : { outcome: 'unknown', why: `${why}; ${fix}` };
 }
 
-/** Judges whether the next start uses the same data directory, given that its configuration may have been edited. */
+/**
+ * Judges whether the next start uses the same data directory. `nextStart` is the answer for the present container,
+ * whose configuration file may have been edited. `doubt` says why the directory of its replacement is unknown.
+ */
 function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nextStart }: MemberData): DataFate {
   // A `move` to another directory is judged by `findDetachedData`.
   if (move !== undefined || nextStart === undefined || nextStart.outcome === 'kept')

@@ -33,7 +33,7 @@ export type UnhealedFault = {
   readonly code?: ErrorCode;
 };
 
-/** A container of the stack whose last inspection failed. */
+/** A container of the stack whose details the platform failed to return at the last request, as in `docker inspect`. */
 export type InspectionFailure = {
   readonly container: string;
   readonly problem: Problem;
@@ -75,7 +75,7 @@ export type Snapshot = {
   readonly uninspected?: readonly InspectionFailure[];
   /** The running containers of `docker compose run`; absent if there are none. */
   readonly oneOffs?: readonly Container[];
-  /** The project files whose members were left out; absent if there are none. */
+  /** The project files whose members were left out, because the user has not trusted them; absent if there are none. */
   readonly untrustedFiles?: readonly string[];
   /** Absent unless the stack is a Compose project whose files are on this machine. */
   readonly project?: ProjectFacts;
@@ -100,7 +100,10 @@ export type Snapshot = {
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
   /** The last single test write to each leader. Only commands without a heartbeat send them, so they are never recorded. */
   readonly testWrites?: readonly (HeartbeatState & { readonly system: SystemName })[];
-  /** Test writes that a server other than its system's first leader denied to paws-top. Clients may still write. */
+  /**
+   * The test writes for which paws-top lacks permission, although clients may still write. On the leader of a system's
+   * first cluster, which is the one that the heartbeat uses, such a write is a failure in `testWrites` instead.
+   */
   readonly forbiddenWrites?: readonly HeartbeatState[];
 } & BySystem<MembersOrNone>;
 

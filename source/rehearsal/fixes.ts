@@ -37,11 +37,14 @@ export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[
   if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
   // No read or check can vouch for an extra row.
   if (trial.outcome === 'unverified' && trial.data !== undefined && hasPossibleCopy(trial.data)) return [];
+  // The missing work was done only after paws-top had restarted the application.
   if (trial.needsRestart) return [restartFix];
+  // Another trial's failure ended the wait for the missing writes, so they might still have come.
   if (trial.isInterrupted) return [];
+  // The missing work was done only after paws-top had ended the demotion or the black hole.
   if (trial.needsRelease) return listRecoveryFixes(trial, libraries);
-  const isUndone = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
-  if (isUndone && listLeftovers(trial.data).length > 0) return [leftoverFix];
+  const isWorkMissing = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
+  if (isWorkMissing && listLeftovers(trial.data).length > 0) return [leftoverFix];
   const dataFix = dataFixes[trial.outcome];
   if (dataFix !== undefined) return [dataFix];
   return trial.health === 'working' ? [] : listRecoveryFixes(trial, libraries);

@@ -16,7 +16,10 @@ const intervalMs = 10;
 /** A statement without an answer for this long is waiting for a lock of the first request. */
 const lockWaitMs = 300;
 
-/** Sends requests twice in sequence. A race must store the same. @throws StackError `precondition` */
+/**
+ * Learns what a *pair* stores, which is a request and then its twin, without any overlap. A race must store the same.
+ * @throws StackError `precondition` if every pair lacks a write that the clean requests made
+ */
 export async function learnPairs(context: CutContext, count: number): Promise<void> {
   const { writes, expectation, signal } = context;
   const pairs: TracedRequest[] = [];
@@ -58,6 +61,7 @@ async function waitForTwin({ limitMs, signal }: CutContext, request: TracedReque
   await waitUntil(() => isAnswered || isLocked(), { intervalMs, timeoutMs: limitMs / 3, signal });
 }
 
+/** `trigger` names the moment within the first request at which it is held back (see request-log.ts). */
 export async function runRaceTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
   const { writes, application, limitMs, signal } = context;
   const release = Promise.withResolvers<void>();

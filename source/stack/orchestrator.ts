@@ -100,6 +100,7 @@ function serviceReasons({ name, among, targets }: LeaderRoute, clusters: readonl
   return [createReason('containers.service-not-leader', hasLeader ? 'degraded' : 'down', null, text)];
 }
 
+/** Reports a label that marks the leader's pod, if several members of one cluster (`targets`) carry it. */
 const labelReasons = ({ name, targets }: LeaderRoute, clusters: readonly Cluster[]): readonly Finding[] =>
   clusters.flatMap(({ members, leader }) => {
     const labelled = members.filter((member) => targets.includes(member.container)).map((member) => member.name);

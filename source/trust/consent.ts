@@ -76,7 +76,8 @@ export async function previewConsent(
   { question, digests, mayAsk }: Omit<ConsentRequest, 'risk'>,
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<TrustDecision> {
-  // Warnings are redirected while the screen has the terminal.
+  // The user is `ready` for a question, `busy` if one would disturb the screen or a command, or `absent`. Warnings are
+  // redirected while the screen has the terminal.
   const presence = mayAsk && mayAskNow() && !areWarningsRedirected() ? 'ready' : 'busy';
   // A watchdog has no terminal, but must not go on where the process that started it would refuse.
   const withoutTerminal = env[startupEnvVarNames.hasUser] ? 'busy' : 'absent';

@@ -1,3 +1,4 @@
+/** Decides which keys work in the screen's present state. An *intent* is what a key asks for, such as `sort`. */
 import { isLogBinding, isStackChangingIntent } from '../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../keys/types.ts';
 import { markedRowKeys } from './actions/state-marks.ts';
@@ -35,7 +36,7 @@ export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
       return canGoBack(state);
     case 'graph-span':
       return hasGraphs(state);
-    case 'stopped':
+    case 'stopped': // shows or hides the stopped containers
       return !hasLayers && state.pane === 'containers';
     case 'sort':
       return (
@@ -54,7 +55,7 @@ export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
       return top === undefined || !staticDialogs.has(top.kind);
     case 'accept':
       return canAccept(top);
-    case 'hold':
+    case 'hold': // pauses the live display
       return !state.replay;
     case 'pane-step':
       // Switching panes closes all layers, which would discard the typed text.
@@ -123,7 +124,7 @@ const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
 export function isBindingAvailable(state: UiState, binding: KeyBinding): boolean {
   if (binding.scope === 'sessions') return state.sessions && !state.replay;
   if (binding.scope === 'trace') return state.canAttach;
-  // `hold` pauses the live display. A replay has its own key to play and pause.
+  // A replay has its own key to play and pause.
   if (binding.intent.ui === 'hold') return !state.replay;
   if (isLogBinding(binding) && !state.logs) return false;
   return keyHandlerOf(binding.intent)?.isAvailable(state) ?? true;

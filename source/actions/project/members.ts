@@ -105,7 +105,10 @@ export function listClusterContainers(change: PreparedChange): readonly string[]
   return change.plan.changes.filter(({ service }) => services.includes(service)).map(({ container }) => container);
 }
 
-/** Lists the systems, such as an etcd without Patroni, whose quorum no wait for the verdict covers. */
+/**
+ * Lists the clusters whose quorum must be awaited separately, because the change does not wait for the verdict, as for
+ * an etcd without Patroni. Empty unless the whole project is started, and no drill holds a fault on it (`held`).
+ */
 export function listQuorumSystems(change: PreparedChange): readonly SystemName[] {
   const { services, starts, held = [] } = change.request;
   if (services !== null || starts !== 'all' || held.length > 0 || startsWholeCluster(change)) return [];

@@ -28,7 +28,7 @@ export function judgeCoverage({ targets, baseline, drills, skipped }: SuiteCover
   for (const id of new Set(baseline.map(({ drill }) => drill))) {
     if (running.includes(id) || selectBaselineRuns(baseline, id).length === 0) continue;
     const why = skipped.find(({ drill }) => drill === id)?.why;
-    // A drill without a reason was not even considered for this stack.
+    // A drill that neither runs nor was skipped does not apply to this stack.
     if (why === undefined && !shouldStillApply(id, running)) continue;
     const text = `${id} is in the baseline, but cannot run now: ${why ?? 'it does not apply to this stack'}`;
     failures.push({ code: 'drill.baseline-skipped', text });
@@ -40,6 +40,7 @@ export function judgeCoverage({ targets, baseline, drills, skipped }: SuiteCover
 function shouldStillApply(id: string, running: readonly string[]): boolean {
   // The family of `host-cut:db1` is `host-cut`. Drills defined in a drill file have no known family, and never apply.
   const [family = ''] = id.split(':');
+  // A drill of the catalogue is expected, but not its variant for a named member (`DRILL:MEMBER`), which no suite runs.
   if (drillCatalogue.some((drill) => drill.id === family)) return family === id;
   const isPlatformDrill = family === hostCutId || podDrillIds().includes(family);
   return isPlatformDrill && !running.some((other) => other.startsWith(`${family}:`));

@@ -12,6 +12,7 @@ import { type ClassifiedTrial, judgeTrial } from './trial.ts';
 export type RehearsedFault = {
   readonly kind: 'rehearsed';
   readonly trials: readonly Trial[];
+  /** What the ids of the test writes begin with; null if none was written. */
   readonly idPrefix: string | null;
   /** The number of test writes that may have left data. */
   readonly requests: number;
@@ -47,7 +48,9 @@ export type RehearsedFault = {
   readonly hasRaces: boolean;
   /** The number of cuts that were not reached, and would have touched no data. */
   readonly negligibleTrials: number;
+  /** The servers whose relay the application never connected to. */
   readonly unusedServers: readonly string[];
+  /** The user named each server, so an unused one is a doubt, and not only a note. */
   readonly expectsAllServers: boolean;
   /** The values of `--only` that name no trial. */
   readonly unmatched: readonly string[];
@@ -65,7 +68,7 @@ const unseenIdText =
 const twoPhaseText =
   'Nothing was cut between PREPARE TRANSACTION and its commit, which would leave locks behind; test that with paws-top relay on a server of your own';
 
-/** Returns the doubts that concern the whole rehearsal, and not one trial. */
+/** Returns the doubts, which are reasons for an inconclusive verdict, that concern no single trial. */
 function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
   const { isBypassed, unusedServers, expectsAllServers, unmatched, uncutWrites, lateWrites, cleanAnswer } = fault;
   const noWriteText = `The write is answered with ${cleanAnswer}, but commits no data through the relay. Check its login and its body`;

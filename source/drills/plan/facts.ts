@@ -98,7 +98,10 @@ async function findForbiddenFaults(
   return forbidden;
 }
 
-/** Reads where the members and the project's other containers store data, for the guard's check for data loss. */
+/**
+ * Reads where the members and the project's other containers store data, for the guard's check for data loss. If the
+ * user's commands inject the faults (`hasCommands`), members without a container are included too.
+ */
 function readStorage(
   { platform, project }: DrillContext,
   all: readonly ContainerDetails[],

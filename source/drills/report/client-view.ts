@@ -28,6 +28,7 @@ type ClientFigures = Pick<SystemDrillResult, 'availability'> & { readonly client
 
 /** Returns `no downtime`, `downtime 2.1 s`, or the longest and the total of several outages. */
 export function describeDowntime({ client: { outages, totalOutageMs }, availability }: ClientFigures): string {
+  // A problem of paws-top itself, such as a stall, left `untestedMs` unobserved. Only `minOutageMs` is then certain.
   const trouble = availability?.ownTrouble;
   if (outages.length === 0) return trouble === undefined ? 'no downtime' : 'downtime unknown';
 

@@ -33,7 +33,7 @@ export type Baseline = {
 export const minScore = 3;
 const levelScores: Readonly<Partial<Record<LogLevel, number>>> = { fatal: 3, error: 2, warning: 1 };
 const wordingScores: Readonly<Partial<Record<Wording, number>>> = { reason: 4, failure: 2, state: 1.5 };
-/** That another server is away is rarely news, whatever the level. */
+/** The wording `absence` says only that another server does not answer. That is rarely news, whatever the level. */
 const absenceScore = 2;
 const signScores = {
   keepsRepeating: 3,
@@ -155,6 +155,7 @@ function scoreText(message: Message): number {
 const scoreSigns = (signs: Record<Sign, boolean>): number =>
   (Object.keys(signs) as Sign[]).reduce((sum, sign) => sum + (signs[sign] ? signScores[sign] : 0), 0);
 
+/** Counts the distinct seconds in which a message was logged since its last long pause, so a burst counts once. */
 const countRepetitions = ({ times }: Message): number => measureRun(times, maxRetryPauseMs).seconds;
 
 /** Whether a message has come again after a pause, and its next occurrence is not overdue. */

@@ -34,6 +34,7 @@ const marginMs = { before: 5_000, after: 15_000 };
 const orphanFix =
   'Add init: true to its service. As PID 1, PostgreSQL takes the death of a process left by docker exec or a health check for a crash.';
 
+/** Adds a note for each server that has crashed, and lists the clients that have failed since a crash or a restart. */
 export function withRestarts(evidence: Evidence, input: RestartInput): Evidence {
   const servers = listServers(input.snapshot, null);
   const notes = servers.map((server) => noteCrashes(server, input)).filter((note) => note !== null);
@@ -171,9 +172,11 @@ function hasOnlyFailedAfter(time: number, { responses, source }: ClassifiedLog):
  */
 function mayHaveFailedSince({ server, from, to }: Absence, log: ClassifiedLog, { links = [] }: Evidence): boolean {
   const { details, source, name } = log;
-  const isOlder = (details.lastStartAt ?? details.container.startedAt ?? Infinity) < from;
+  const hasStartedEarlier = (details.lastStartAt ?? details.container.startedAt ?? Infinity) < from;
+  // The server returned before the first line that was read, but within `logWindowMs` of the last one.
   const isUnread = (source.lines[0]?.at ?? 0) > to && to > (source.lines.at(-1)?.at ?? 0) - logWindowMs;
-  const own = links.filter(({ client, member }) => client === name && member === server.name);
-  const isUnconnected = own.length > 0 && own.every(({ connections, problem }) => connections === 0 && !problem);
-  return isOlder && isUnread && isUnconnected && hasOnlyFailedAfter(to, log);
+  const serverLinks = links.filter(({ client, member }) => client === name && member === server.name);
+  const isUnconnected =
+    serverLinks.length > 0 && serverLinks.every(({ connections, problem }) => connections === 0 && !problem);
+  return hasStartedEarlier && isUnread && isUnconnected && hasOnlyFailedAfter(to, log);
 }

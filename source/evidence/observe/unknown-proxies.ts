@@ -33,6 +33,7 @@ const isFailure = ({ isOngoing, kind }: ErrorRow): boolean =>
 
 /** Returns a function that probes the proxies. Unless something fails, it rarely repeats a probe, which they may log. */
 export function createProxyCheck() {
+  /** The last result for each login at a proxy. It is kept only if it is no failure and the verdict is ok. */
   const reusable = new Map<string, { readonly at: number; readonly row: EntryPointRow }>();
 
   async function probeIfDue(key: string, use: ProxyUse, context: LinkContext): Promise<EntryPointRow> {
@@ -95,7 +96,10 @@ function listProxyUses(context: LinkContext): readonly ProxyUse[] {
   return uses;
 }
 
-/** Networks of one name on two hosts are the same network only under an orchestrator. */
+/**
+ * Whether the client reaches a container under the name `host`, on a network that they share. Networks of one name on
+ * two machines are the same network only under an orchestrator (`isReplaceable`).
+ */
 const isReachedAs = (host: string, { container, networks }: ContainerDetails, client: ContainerDetails): boolean =>
   (container.host === client.container.host || client.origin.isReplaceable === true) &&
   networks
@@ -127,11 +131,11 @@ function toFinding(
   { platform }: LinkContext,
 ): Finding {
   // A proxy that closes the connection may have told its log or another client why.
-  const answered = classifyError(row.detail ?? '');
-  const isClosed = answered?.kind === 'disconnected';
+  const probeError = classifyError(row.detail ?? '');
+  const isClosed = probeError?.kind === 'disconnected';
   const reason = isClosed ? logged.find(({ kind, perSecond }) => kind === 'unavailable' && perSecond > 0) : undefined;
-  const known = reason === undefined ? answered : classifyError(reason.text);
-  // A tunnel that does not work closes its connections too.
+  const known = reason === undefined ? probeError : classifyError(reason.text);
+  // A closed connection is proof only on a local engine. Elsewhere, a broken tunnel may have closed it.
   const servesNoOne =
     ((isClosed && platform.local) || known?.kind === 'unavailable') && !isRecentlyStarted(proxy.container);
   const level = logged.some(isFailure) || servesNoOne ? 'down' : 'ok';

@@ -124,6 +124,7 @@ export class MemberPollers {
           else await poller.pendingPoll;
         };
         const { roundTripMs, problem } = poller.history;
+        // Polls whose round-trip time is displayed run first, one at a time. `quick` is an extra poll during a failure.
         const isTimed = kind !== 'quick' && roundTripMs !== undefined && problem === null;
         due.push({ run, isTimed });
       }

@@ -14,7 +14,8 @@ export function createPublishedPortCheck(
 ): NonNullable<ContainerPlatform['checkPublishedPort']> {
   let checker: PortChecker | undefined;
   return async (details, port) => {
-    // A running container on a local engine needs no check: the engine would not have started it without binding the port.
+    // A local engine runs a container only after binding its port, so only a stopped one (without a pid) is in doubt.
+    // A desktop engine forwards ports to this machine, and may run a container whose port it could not bind here.
     const isInDoubt = engine.local ? details.pid === null : engine.machine.forwardsPorts === true;
     const endpoint = isInDoubt ? await resolvePortBinding(engine.machine, details, port) : null;
     if (endpoint === null) return { state: 'usable' };

@@ -5,7 +5,10 @@ import type { Pod, PodContainer } from './objects.ts';
 
 type Volume = NonNullable<Pod['spec']['volumes']>[number];
 
-/** The disruptions that delete the pod. Only after `stop` does the kubelet start the container again in the same pod. */
+/**
+ * The disruptions that delete the pod, which is also how paws-top restarts one. Only after `stop` does the kubelet
+ * start the container again in the same pod.
+ */
 const podDeletions: readonly Disruption[] = ['restart', 'recreate', 'remove'];
 
 /** The sources that end with their pod. An inline `csi` volume is ephemeral too. */

@@ -14,7 +14,10 @@ type RelayAccess = Pick<ListeningRelay, 'system' | 'address' | 'variables'> & {
   readonly target: { server: HostAndPort };
 };
 
-/** Returns the changes to `env`. An undefined variable must be unset. */
+/**
+ * Returns the changes to `env`. An undefined variable must be unset. `typedAddresses` are the servers' addresses that
+ * the user gave on the command line.
+ */
 export function buildRelayVariables(
   relays: readonly RelayAccess[],
   env: Env,

@@ -1,4 +1,4 @@
-/** Makes the values of two requests comparable: replaces ids and times, and measures the steps between numbers. */
+/** Makes the values of two requests comparable: replaces ids and times, and measures how much their numbers differ. */
 import { crc32 } from 'node:zlib';
 import { timeValue } from '../../systems/contract/relay/effects.ts';
 
@@ -13,7 +13,10 @@ const isoTime = /(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d{1,9})?(?:Z| ?[+-]\
 /** Seconds since 1970, or a finer unit. The lookbehind rules out a negative number, and the decimals of another. */
 const unixTime = /(?<!^-|\d\.)\b(\d{10})(?:\d{3}){0,3}(?:\.\d{1,9})?\b/g;
 
-/** Replaces a time with its distance from now, in days. That is constant for an expiry, but not for an extended date. */
+/**
+ * Formats a time's distance from now in days: `{time}` is now, and `{time}7` is in a week. An expiry of "now plus a
+ * week" thus looks the same in every request, but a stored date that each request extends does not.
+ */
 function formatOffset(offsetMs: number): string {
   return Math.abs(offsetMs) < maxZoneOffsetMs ? timeValue : `${timeValue}${Math.round(offsetMs / dayMs)}`;
 }
@@ -75,7 +78,7 @@ function subtract(after: string, before: string): number {
   return Number(`${scale(after) - scale(before)}e-${decimals}`);
 }
 
-/** Returns by how much each number in a text has moved, or null if anything else differs. */
+/** Returns each number's change, such as `[5, 0]` from `10 of 20` to `15 of 20`; null if anything else differs. */
 export function listSteps(before: string, after: string): number[] | null {
   if (before.replace(numbers, '0') !== after.replace(numbers, '0')) return null;
   const earlier = before.match(numbers) ?? [];

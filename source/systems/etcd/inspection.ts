@@ -14,9 +14,9 @@ import { readEtcdClock, readEtcdPrerequisites } from './prerequisites.ts';
 export const quotaGaugeName = 'database quota';
 const quotaFix = 'In the UI, press `x` on etcd and choose "Free space", or raise --quota-backend-bytes.';
 
-/** Judges the database's size against its quota. `from` overrides the usual size from which there is a finding. */
-export const judgeQuota = (row: LimitRow, from?: number): readonly Finding[] =>
-  judgeLimit('has reached its quota, at which etcd rejects writes', quotaFix, from)(row);
+/** Reports a database that is near its quota. `thresholdBytes` overrides the size from which it is reported. */
+export const judgeQuota = (row: LimitRow, thresholdBytes?: number): readonly Finding[] =>
+  judgeLimit('has reached its quota, at which etcd rejects writes', quotaFix, thresholdBytes)(row);
 
 /** The last quota read from each member. It changes only with a restart, so most inspections reuse it. */
 const knownQuotas = new WeakMap<MemberAccess, number | null>();

@@ -3,7 +3,7 @@
  *
  * A node's `reading.value` is its last poll result, however old, and tells what the server was. Its `status` is the same
  * result, but null once that is too old to be trusted. Its `presence` is `current` if it answers, and `gone` if its
- * container is stopped or paused. `status.full` says why it rejects writes.
+ * container is stopped or paused.
  */
 
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';

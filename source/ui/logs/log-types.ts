@@ -47,7 +47,7 @@ export type LogLayout = {
   /** Moves `by` lines from `from` (default: the newest), stopping at either end. Returns null if no line is shown. */
   step(from: LogLineId | null, by: number): LogLineId | null;
   first(): LogLineId | null;
-  /** Returns the slots of all lines that pass the filter, oldest first. They are valid until the buffer changes. */
+  /** Returns where the log buffer stores each line that passes the filter, oldest first. Valid until it changes. */
   slots(): Int32Array;
   last(): LogLineId | null;
   /** Returns the next search match in a direction, or null if there is none. */

@@ -21,7 +21,10 @@ function quoteTableName(name: string): string {
   return parts.map((part) => (part.startsWith('"') ? part : quoteIdentifier(foldCase(part)))).join('.');
 }
 
-/** Checks that the table has a key, without which a published table refuses DELETE, and is logged, so that it survives a crash. */
+/**
+ * `is_suitable`: the table is logged, so that it survives a crash, and has a key, without which a published table
+ * refuses DELETE. `is_unpublished`: the database has publications, but none includes the table.
+ */
 const tableSql = `select relpersistence = 'p' and exists (
     select from pg_catalog.pg_index join pg_catalog.pg_attribute on attrelid = indrelid and attnum = indkey[0]
     where indrelid = c.oid and indisprimary and indnatts = 1 and attname = 'id'
@@ -81,6 +84,7 @@ export function createTableStorage(run: string, name: string): TestWriteStorage 
       return rows.map(({ id }) => id.slice(prefix.length));
     },
     async explainMissing(_, isOldestMissing) {
+      // An unpublished table gets none of the writes, so it cannot explain a loss that has spared the oldest one.
       if (!isUnpublished || !isOldestMissing) return null;
       const text = `no publication includes the table ${sanitizeLine(table)}; add it, and measure again`;
       return { cause: 'not-replicated', text };
