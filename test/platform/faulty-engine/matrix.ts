@@ -7,7 +7,7 @@
 import { appendFileSync } from 'node:fs';
 import type { FaultyEngine } from '../../helpers/faulty-engine.ts';
 import { type FaultCase, formatCase, listCases, type RequestLog, recordRequests } from './cases.ts';
-import { listDeviations, listJournalFiles, listRemoved, type ProjectState } from './state.ts';
+import { type Facts, listDeviations, listJournalFiles, listRemoved, type ProjectState } from './state.ts';
 import { type Outcome, runCommand, type Shell } from './user.ts';
 
 /** A project behind its own proxy. It runs one case at a time. */
@@ -37,6 +37,8 @@ export type Scenario<S extends Subject> = {
   /** The project must end as it began or as after the healthy run. Compose, in contrast, may stop halfway. */
   readonly isAtomic: boolean;
   findOtherProblems?(run: Run): readonly string[];
+  /** The settings that are right for this run, if it has stopped halfway. */
+  findHalfwaySettings?(run: Run): Facts | null;
 };
 
 export type MatrixOptions<S extends Subject> = {
@@ -150,7 +152,8 @@ function judge<S extends Subject>(scenario: Scenario<S>, run: Run, healthy: Run)
   for (const object of listRemoved(before, after))
     if (!allowedRemovals.includes(object)) problems.push(`removed ${object}`);
 
-  problems.push(...listDeviations(after.settings, before.settings, healthy.after.settings));
+  const halfway = scenario.findHalfwaySettings?.(run) ?? before.settings;
+  problems.push(...listDeviations(after.settings, before.settings, halfway, healthy.after.settings));
   if (code === 0) {
     const deviations = listDeviations(after.conditions, healthy.after.conditions);
     problems.push(...deviations.map((deviation) => `reported success, but ${deviation}`));

@@ -64,6 +64,14 @@ const refusedDown = defineCommand('down with the only copy in an anonymous volum
   isAtomic: true,
 });
 
+const profile = defineCommand('profile', 'profile --add tools --remove admin --yes', {
+  // While both profiles have a container, both stay on (source/manual/project-changes.md).
+  findHalfwaySettings({ code, before, after }: Run) {
+    const hasBoth = ['admin', 'tool'].every((service) => `container NAME-${service}-1` in after.conditions);
+    return code !== 0 && hasBoth ? { ...before.settings, 'last-start.json profiles': '["admin","tools"]' } : null;
+  },
+});
+
 const restore = defineCommand('restore', 'restore shop.sql --database shop --yes', {
   isAtomic: true,
   findOtherProblems({ output, after }: Run): readonly string[] {
@@ -96,7 +104,7 @@ export const scenariosByCommand = {
   screen: [screen],
   up: [upAfterEdit, upAfterDown],
   down: [refusedDown, defineCommand('down', 'down . --yes')],
-  profile: [defineCommand('profile', 'profile --add tools --remove admin --yes')],
+  profile: [profile],
   restore: [restore],
   drill: [
     defineDrill({ break: 'pause' }, 'POST /containers/{id}/pause'),
