@@ -171,7 +171,7 @@ function createDiscovery(
     ignoresUntrustedFiles,
   }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles'>>,
 ) {
-  /** Once set, discovery selects these containers without a Compose project, and no Compose project. */
+  /** The containers to watch, if they belong to no Compose project. While it is set, discovery ignores all projects. */
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
   let hasFoundStack = false;
   let watch: ProjectWatch | undefined;
@@ -179,8 +179,8 @@ function createDiscovery(
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
   const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected) => {
-    // A continuous monitor does not usually wait for Compose to parse the project's files. It does while it waits for a
-    // stack to appear: such a project is starting, and without its files, that start would open incidents.
+    // A continuous monitor does not usually wait for Compose to parse the project's files. It does if it has found no
+    // stack so far. One that appears then is starting, and only its files show that its servers are not simply down.
     const awaitsStack = latest !== null && !hasFoundStack;
     const skipSlowCompose = isContinuous && !awaitsStack;
     latest = { platform, details };
@@ -197,9 +197,9 @@ function createDiscovery(
     await maskPasswordsOf(discovered.topology, details);
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
     // Containers without a project are named after their network. Once such a stack is found, keep watching it, even if
-    // that network is removed. The exception is `up`, which waits for a project that may have the network's name.
-    const keepsStack = isContinuous || flags.project === undefined;
-    if (keepsStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
+    // that network is removed. A command that names a project does not: `up` may be about to create one of that name.
+    const mayWatchPlainStack = isContinuous || flags.project === undefined;
+    if (mayWatchPlainStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
     return ignoresUntrustedFiles
       ? { ...discovered, topology: { ...discovered.topology, untrustedFiles: [] } }
       : discovered;

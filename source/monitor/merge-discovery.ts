@@ -66,8 +66,8 @@ function keepOldAddresses(before: DiscoveredStack, { topology, access }: Discove
 }
 
 /**
- * Keeps the known containers of the servers that store a member's cluster state. A server whose container is no longer
- * found has been stopped or removed; it has not moved out of the engine.
+ * Keeps the known containers of the servers that store a member's cluster state. A server without a container is
+ * normally taken for one on another machine. If it had a container before, that one has been stopped or removed.
  */
 function keepRemovedServers(previous: StateStore | undefined, current: StateStore | undefined): Pick<Member, 'store'> {
   if (current === undefined) return {};
@@ -84,23 +84,23 @@ export const isWithoutContainers = ({ project, containers }: Topology): boolean 
   project !== undefined && containers.every(({ isNotStarted }) => isNotStarted);
 
 /**
- * Lists the members whose container is gone, unless the project is down or no longer enables or declares them.
- * Discovery lists a declared service without a container as not started, but one that has run before is missing.
+ * Lists the members whose container has disappeared, unless the project is down or no longer enables or declares them.
+ * Discovery has no memory: it marks a declared service without a container as not started, even if it has run before.
  */
 function listVanishedMembers(before: Topology, current: Topology): readonly Container[] {
   // An orchestrator itself lists the missing containers that it controls.
   const members = before.containers.filter((old) => old.role !== null && !old.hasController && !old.isNotStarted);
   const byKey = new Map(current.containers.map((container) => [containerKey(container), container]));
-  const isWithoutRow = (old: Container): boolean => !byKey.has(containerKey(old));
+  const isUnlisted = (old: Container): boolean => !byKey.has(containerKey(old));
   const isNotStarted = (old: Container): boolean => byKey.get(containerKey(old))?.isNotStarted === true;
   if (isWithoutContainers(current)) return [];
 
-  // Every service that the Compose files declare has a row, so a member without one was removed on purpose.
+  // Discovery lists every service that the Compose files declare, so an unlisted member was removed on purpose.
   const hasReadableFiles = current.project !== undefined && current.project.fileProblem === undefined;
   if (hasReadableFiles) return members.filter(isNotStarted);
-  // A profile defines the members, and discovery has already marked those that are missing.
+  // Only the included stack has a `profile`. Discovery knows its members, and has already marked the missing ones.
   if (current.profile !== null) return [];
-  return members.filter((old) => isWithoutRow(old) || isNotStarted(old));
+  return members.filter((old) => isUnlisted(old) || isNotStarted(old));
 }
 
 /** Keeps members whose container has disappeared, marked as missing. */

@@ -75,7 +75,10 @@ export function openRedisRouteConnection(
     return typeof reply === 'number' ? { outcome: 'acked' } : classifyRedisWriteError(reply);
   }
 
-  /** Tests a write. A master answers MOVED for a slot that it gave away, so the role decides whether it is read-only. */
+  /**
+   * Tests a write. MOVED is classified as read-only, but a master also sends it for a slot that it gave away. So the
+   * node's role decides.
+   */
   async function probe(): Promise<WriteOutcome> {
     const result = await add(placeholderElement);
     if (result.outcome !== 'failed' || !result.readOnly) return result;
