@@ -1,5 +1,5 @@
 /** Runs a confirmed change of profiles: starts the new services, moves leaders, removes the old services, and waits. */
-import { StackError } from '../../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { serverProblemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';
 import { applyAddressChoices } from '../../../platform/compose/choose-addresses.ts';
@@ -68,9 +68,10 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
       await rememberNewProfiles();
       const onRemove = (service: string): void => reportStep(options, 'remove', service);
       await removeServiceContainers({ engine, project, containers, onRemove, signal }).catch(async (error: unknown) => {
-        // The removal has failed, for example in a stop hook. The old profiles still have containers, so they stay on.
+        // The removal has failed, for example in a stop hook. While the old profiles have containers, they stay on.
         const profiles = new Set([...plan.profiles.before, ...plan.profiles.after]);
-        if (!signal.aborted) await rememberProfiles(engine, project, [...profiles]);
+        const staysOn = !signal.aborted && (await mayStillExist(containers, dependencies));
+        if (staysOn) await rememberProfiles(engine, project, [...profiles]);
         throw error;
       });
     }
@@ -103,6 +104,12 @@ async function listRemainingDepartures({
 }: ProfileChangeOptions): Promise<readonly Departure[]> {
   const existing = await dependencies.containers();
   return departures.filter((departure) => !departure.makesWay || selectDeparting([departure], existing).length > 0);
+}
+
+/** Compose also fails if only the engine's answer was lost, and the containers are then gone. */
+async function mayStillExist(departures: readonly Departure[], dependencies: ActionDependencies): Promise<boolean> {
+  const existing = await dependencies.containers().catch(fallbackOnStackError(null));
+  return existing === null || selectDeparting(departures, existing).length > 0;
 }
 
 /**
