@@ -245,7 +245,8 @@ if (runsLongScenarios()) {
 
     project.edit('compose.yaml', 'appendonly yes', 'appendonly no');
     await expectExit(project, 'up . --yes');
-    await enableLog('saved');
+    // This run of `logged` had appendonly off too, so its append-only file of the first run is outdated.
+    for (const service of ['saved', 'logged']) await enableLog(service);
     await expectExit(project, 'down . --yes');
     project.edit('compose.yaml', 'appendonly no', 'appendonly yes');
     await expectExit(project, 'up . --yes');
