@@ -185,7 +185,8 @@ async function predictNextStart(
   };
   const path = posix.resolve(workingDirectory || '/', directory);
   if (inUse === undefined) {
-    const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(false));
+    const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(null));
+    if (isEmpty === null) return toFate(false, `${path}, which paws-top cannot read`);
     // A running server that writes files as soon as it starts cannot be using an empty directory.
     const hasFilesElsewhere = rules.writesAtStart === true && container.state === 'running';
     return isEmpty ? toFate(isCertain && hasFilesElsewhere, `${path}, which has no files`) : { outcome: 'kept' };

@@ -158,7 +158,7 @@ test.each<[string, Situation, object]>([
   [
     'names a folder that cannot be read',
     { setup: {}, details: etcd('running'), platform: { isFolderEmpty: refuse } },
-    { outcome: 'kept' },
+    { outcome: 'unknown' },
   ],
   ['names a folder on a platform that reads none', { setup: {}, details: etcd('running') }, { outcome: 'kept' }],
   ['names a missing folder', { setup: { directory: '/new' }, location: reported, platform: missingFolder }, lost],
