@@ -22,6 +22,7 @@ beforeEach(() => {
   env = { HOME: root, TOKEN: 'marked-secret', OTHER: 'other-secret', PAWS_TOP_TRUST: 'strict' };
   warnings = [];
   redirectWarnings((text) => warnings.push(text));
+  // The redirection repeats the warnings of earlier tests.
   warnings = [];
 });
 afterEach(() => rmSync(root, { recursive: true }));
@@ -65,6 +66,11 @@ test("the secrets in a file's own text are neither stored nor put into a warning
   const text = `hosts: "tcp://u:literal@a.invalid"\napp: ["http://u:literal@a.invalid/literal", { command: literal }]
 notify: { ntfy: "https://a.invalid/literal/$TOKEN" }`;
   expect(JSON.stringify(toAnswer(question(text), true))).not.toContain('literal');
+
+  env.PAWS_TOP_TRUST = 'warn';
+  for (const use of ['hosts', 'app', 'notify.ntfy'] as const) await allows(text, use);
+  expect(warnings).toHaveLength(3);
+  expect(warnings.join()).not.toContain('literal');
 });
 
 test('an ordinary file, and a part that the command does not use, need no consent', async () => {

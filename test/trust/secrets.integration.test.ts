@@ -54,6 +54,7 @@ beforeAll(async () => {
   project = createProject({
     'compose.yaml': { services, volumes: { data: null } },
     '.env': `DB_PASSWORD=${mark}dotenv\n`,
+    'pause.yaml': { steps: [{ break: 'pause', target: 'db', hold: '1s' }] },
     '../kubeconfig': kubeconfig,
   });
   home = join(project.folder, '..');
@@ -100,7 +101,6 @@ test('an ordinary project asks no question, and a strict script has no complaint
   expect(await run('', 'n\r', /OK/)).toMatchObject({ questions: 0 });
   expect(await run('status --wait', 'n\r')).toMatchObject({ questions: 0, code: 0 });
 
-  project.write('pause.yaml', { steps: [{ break: 'pause', target: 'db', hold: '1s' }] });
   const { stdout, stderr } = await script('drill --file pause.yaml --dry-run', { PAWS_TOP_TRUST: 'strict' });
   expect(stdout).toContain(`localhost:${webPort}`);
   expect(stderr).not.toMatch(/trust/i);

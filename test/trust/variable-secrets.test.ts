@@ -41,8 +41,7 @@ test.each<[string, string, string[]]>([
   ['URL', 'postgres://shop_owner:shop@db/shop', []],
   ['URLS', 'redis://:hush@a redis://:quiet@b', ['hush', 'quiet']],
 ])('the secrets in %s=%s', (name, value, expected) => {
-  expect(listVariableSecrets({ [name]: value })).toEqual(expect.arrayContaining(expected));
-  if (expected.length === 0) expect(listVariableSecrets({ [name]: value })).toEqual([]);
+  expect(new Set(listVariableSecrets({ [name]: value }))).toEqual(new Set(expected));
 });
 
 test('a variable without a value has no secret', () => {

@@ -689,7 +689,7 @@ test.each<Case>([
   ['a clock and a state', omit(() => set("due = now(), state = 'paid'", [], ownCart)), 'all'],
   ['the steps of a clock and of a total', omit(() => set("due = due + '1 s', total = total + 5", [], ownCart)), 'all'],
   ['a number of attempts', omit(() => set('attempts = 1', [], ownCart)), 'dropped; damage missing carts'],
-])('the rows cannot show a missing update of %s', check);
+])('a missing update is damage unless the rows could show it: %s', check);
 
 type Statements = ReturnType<typeof send>;
 

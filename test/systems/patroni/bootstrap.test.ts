@@ -54,7 +54,8 @@ test("the fix reaches the client's finding in the whole verdict", () => {
 
 test('a value that edit-config may have changed is not mentioned without an error that names it', () => {
   expect(judgeParameters({ max_connections: 200 }, { max_connections: 100 })).toEqual([]);
-  expect(judgeParameters({ max_connections: 200 }, { max_connections: 100 }, 'other')[0]?.fix).toBeUndefined();
+  const findings = judgeParameters({ max_connections: 200 }, { max_connections: 100 }, 'other');
+  expect(findings.map(({ code, fix }) => [code, fix])).toEqual([['containers.requests-failing', undefined]]);
 });
 
 test.each([
@@ -70,5 +71,7 @@ test.each([
 });
 
 test('a value that may hold a password is not printed', () => {
-  expect(JSON.stringify(judgeParameters({ archive_command: 'push hidden1' }, {}))).not.toContain('hidden1');
+  const findings = judgeParameters({ archive_command: 'push hidden1' }, {});
+  expect(findings).toMatchObject([{ code: 'patroni.bootstrap-ignored' }]);
+  expect(JSON.stringify(findings)).not.toContain('hidden1');
 });

@@ -307,7 +307,7 @@ describe('on the included stack', () => {
   });
 
   test('there is no choice once the volumes with the other data are gone', () => {
-    expect(orderIncluded({ r1: lost, r2: lost, r3: { ...refusing, isAwaited: true } })).not.toContain('refused');
+    expect(orderIncluded({ r1: lost, r2: lost, r3: { ...refusing, isAwaited: true } })).toBe(' | r1 r2 | ');
   });
 
   test('--leader has a stage although every container runs', () => {
