@@ -51,6 +51,7 @@ const after = (recording: Recording, ms: number): Recording => ({
 test('a failure whose end cannot be seen is a problem for ten minutes, and then a note', async () => {
   const recording = recordFailures(violation, closed);
   expect((await replay(recording)).verdict).toMatchObject({ level: 'degraded', reasons: [{ isLastKnown: true }] });
+  expect(await judge(after(recording, 540_000))).toBe('degraded');
   for (const ms of [600_000, 86_400_000]) {
     const { verdict } = await replay(after(recording, ms));
     expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'containers.last-failure', member: 'web' }] });

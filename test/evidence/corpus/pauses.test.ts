@@ -54,7 +54,7 @@ test.for(cases)('$name is $level when its requests are 30 s apart', async ({ nam
     levels.push(await judgeAt(recording, at));
   // A success shows only in the difference between two readings of a counter, so a silent failure takes up to seven.
   const settled = level === 'ok' ? levels : levels.slice(Math.min(6, levels.length - 1));
-  expect(settled).toEqual(settled.map(() => level));
+  expect(new Set(settled)).toEqual(new Set([level]));
 });
 
 // Redis's counts have no times, so a first look cannot tell whether their failures are weeks old.

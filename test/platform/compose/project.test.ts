@@ -193,7 +193,7 @@ test.each([
   expect(Object.fromEntries(deviating.map(({ name, value }) => [name, value]))).toEqual(expected);
 });
 
-test("a setting is split where the files' own values end, and any other split is a guess", () => {
+test("a setting is split where the files' own values end, or else at the first separator", () => {
   const observe = (defaults: Record<string, string>) =>
     observeVariables(
       { environment: { DB: '${APP}-${STAGE}' } },
@@ -201,7 +201,10 @@ test("a setting is split where the files' own values end, and any other split is
       defaults,
     ).deviating;
   expect(observe({ APP: 'my-shop', STAGE: 'dev' })).toMatchObject([{ name: 'STAGE', value: 'test' }]);
-  expect(observe({})).toMatchObject([{ name: 'APP' }, { name: 'STAGE' }]);
+  expect(observe({})).toMatchObject([
+    { name: 'APP', value: 'my' },
+    { name: 'STAGE', value: 'shop-test' },
+  ]);
 });
 
 test('a variable that is passed through, and that the container lacks, is known to have been unset', () => {
