@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
-import { runMatrix } from './matrix.ts';
+import { runMatrix, selectsAllCases } from './matrix.ts';
 import { scenariosByCommand } from './scenarios.ts';
 import { openShop, type Shop } from './shop.ts';
 
@@ -12,7 +12,9 @@ const subjects = [0, 1, 2, 3].map((index) => (): Promise<Shop> => {
 });
 
 afterAll(async () => {
-  for (const shop of shops.values()) await (await shop).remove();
+  // A shop that did not open has failed its test, and has removed itself.
+  for (const shop of await Promise.allSettled(shops.values()))
+    if (shop.status === 'fulfilled') await shop.value.remove();
 });
 
 test('restore does not turn to another project if it cannot find out which is meant', async () => {
@@ -30,6 +32,7 @@ if (runsLongScenarios()) {
       const { caseCount, reachedCount, failures } = await runMatrix(scenarios, { subjects });
       process.stdout.write(`${command}: ${caseCount} cases, of which ${reachedCount} met their fault\n`);
       expect(failures).toEqual([]);
+      if (selectsAllCases) expect(reachedCount).toBeGreaterThan(0);
     },
   );
 }

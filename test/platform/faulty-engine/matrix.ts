@@ -52,6 +52,8 @@ export type MatrixResult = { caseCount: number; reachedCount: number; readonly f
 
 const busySubjectCount = 2;
 
+export const selectsAllCases = !process.env.PAWS_TEST_FAULTS;
+
 export const isSelectedByVariable = (description: string): boolean =>
   new RegExp(process.env.PAWS_TEST_FAULTS ?? '').test(description);
 

@@ -42,11 +42,22 @@ export async function openShop() {
   const storeItem = (item: string) =>
     query(name, `create table if not exists items (name text); truncate items; insert into items values ('${item}')`);
 
-  await project.compose('--profile admin up --detach');
-  await storeItem('new');
-  project.write('shop.sql', `${await project.exec('db', 'pg_dump', '--username=postgres', 'shop')}\n`);
-  const started = await runCommand('up . --yes', shell);
-  if (started.code !== 0) throw new Error(`${name} did not start: ${started.output}`);
+  async function remove(): Promise<void> {
+    await engine.close();
+    await removeUnusableContainers(name, true);
+    await project.remove();
+  }
+
+  try {
+    await project.compose('--profile admin up --detach');
+    await storeItem('new');
+    project.write('shop.sql', `${await project.exec('db', 'pg_dump', '--username=postgres', 'shop')}\n`);
+    const started = await runCommand('up . --yes', shell);
+    if (started.code !== 0) throw new Error(`${name} did not start: ${started.output}`);
+  } catch (error) {
+    await remove();
+    throw error;
+  }
   const settings = new Map(listSettingsFiles(stateHome).map((path) => [path, readFileSync(path)]));
   let hadAnonymousVolume = false;
 
@@ -68,11 +79,7 @@ export async function openShop() {
       await storeItem('old');
     },
     readState: async () => readProjectState({ name, folder, stateHome }, await readData(name)),
-    async remove(): Promise<void> {
-      await engine.close();
-      await removeUnusableContainers(name, true);
-      await project.remove();
-    },
+    remove,
   };
 }
 

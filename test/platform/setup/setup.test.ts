@@ -252,10 +252,13 @@ test('the restart times out if dockerd does not exit', async () => {
   );
   // The short limit is for the exit, so the start must not count against it.
   const isResponding = () => vi.waitUntil(() => readPids(started).length > 0, 10_000);
-  await expect(startDockerd({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
-    errorWith('no-engine.start-failed', /exit.* 1 s/),
-  );
-  process.kill(Number(readFileSync(started, 'utf8')), 'SIGKILL');
+  try {
+    await expect(startDockerd({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
+      errorWith('no-engine.start-failed', /exit.* 1 s/),
+    );
+  } finally {
+    for (const pid of readPids(started)) process.kill(pid, 'SIGKILL');
+  }
 });
 
 test('if dockerd exits immediately, the error includes its last log lines', async () => {
