@@ -143,6 +143,14 @@ describe('etcd', () => {
     );
   });
 
+  test('reports the recovery of the quorum once, even if a leader is seen before a restarted member answers', () => {
+    const lost = reportWith(h.stopped('etcd1'), h.stopped('etcd3'), h.leaderless('etcd2'));
+    const elected = reportWith(h.silent('etcd1'), h.stopped('etcd3'));
+    expect(elected.etcd).toMatchObject({ leader: 'etcd2', quorum: { healthy: 1, needed: 2 } });
+    expect(eventLines(lost, elected)).toContain('good etcd.quorum-restored');
+    expect(eventLines(lost, elected, reportWith())).not.toContain('good etcd.quorum-restored');
+  });
+
   test('reports a new term under the same leader, and raised and cleared alarms', () => {
     const voted = ['etcd1', 'etcd2', 'etcd3'].map((name) => h.withMemberStatus('etcd', name, () => ({ term: 6 })));
     expect(change(...voted)).toEqual(['info etcd.term-changed']);

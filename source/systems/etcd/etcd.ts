@@ -17,8 +17,12 @@ function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[] {
   const events: ChangeEvent[] = [];
   if (!isQuorumLost(old) && isQuorumLost(now))
     events.push(createChangeEvent('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`));
-  if (isQuorumLost(old) && hasQuorum(now))
-    events.push(createChangeEvent('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`));
+  // A leader proves the quorum, even while too few voters answer paws-top. The ratio would then understate it.
+  const isHeld = hasQuorum(now) || (now.verdict !== 'down' && now.leader !== null);
+  if (isQuorumLost(old) && isHeld) {
+    const text = hasQuorum(now) ? `quorum restored · ${ratio}` : 'quorum restored';
+    events.push(createChangeEvent('etcd.quorum-restored', 'good', text));
+  }
 
   events.push(...leaderChanges(old, now));
   for (const { previous, current } of pairRowsByName(old.members, now.members))
