@@ -147,7 +147,8 @@ export async function waitForMembers(
 }
 
 /**
- * Whether all of a service's containers exist, and each running member in them has answered a poll. There may be none.
+ * Whether all of a service's containers exist, and each running member in them has answered a poll. A container in
+ * which no member was found is not waited for.
  */
 function hasAnswered({ service, system }: MemberService, { snapshot }: StackState): boolean {
   const rows = snapshot.containers.filter((row) => row.service === service);

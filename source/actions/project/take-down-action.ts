@@ -7,7 +7,7 @@ import { createActionMover, createPlanStore } from './run-action.ts';
 import { formatCommands, planTakeDown, takeDown } from './take-down.ts';
 import { tabulateContainers } from './take-down-text.ts';
 
-/** The preview makes a plan with `renew`, and the run takes that same plan with `get`. Neither needs an argument. */
+/** The preview makes a plan with `renew`, and the run takes that same plan with `get`. */
 const takeDownPlans = createPlanStore(async ({ dependencies }, _: null) => {
   const plan = await planTakeDown(dependencies.engine, { project: dependencies.project });
   if (plan.containers.some(({ origin }) => origin.isReplaceable))

@@ -28,7 +28,6 @@ export type Attempt = {
 export const isUnreached = (error: ErrorRow | undefined): boolean =>
   error !== undefined && ['name', 'network', 'refused'].includes(error.kind);
 
-/** Whether the server and the client both use PostgreSQL's protocol, or neither does. */
 const isSameFamily = (server: Server, settings: ClientSettings): boolean =>
   (server.protocol === 'postgres') === (settings.protocol === 'postgres');
 

@@ -113,7 +113,7 @@ function quotesOwnError({ evidence = [] }: Finding, subjects: readonly ActionTar
   });
 }
 
-/** Counts the containers that do not run or have lost their network. One that would start without any counts twice. */
+/** Counts the containers that do not run or are cut off. A stopped one that would start without a network counts twice. */
 function countAbsent({ report, snapshot }: StackView): number {
   const stopped = report.containers.filter(({ state, isJob }) => state !== 'running' && !isJob);
   const cutOff = report.verdict.reasons.filter(({ code }) => conditionOf(code) === 'network-lost');
