@@ -28,7 +28,7 @@ import { isLongRun, measureRun, minFailures } from './classify/recurrence.ts';
 import type { Inspections } from './inspect.ts';
 import {
   findFailingCommands,
-  hasCommandRecovered,
+  haveCommandsRecovered,
   listNeverSucceeded,
   mayCommandFail,
   minCommandFailures,
@@ -256,10 +256,16 @@ export class OutcomeWatch {
     const errors = this.#listOwnErrors(log);
     const logged = errors.filter(({ group }) => group.origin.side === 'client');
     const ofRedis = logged.find(({ group: { last } }) => last.protocol !== null && last.protocol !== 'postgres');
-    if (ofRedis !== undefined)
-      return [...this.#commands.values()].some(({ series }) =>
-        hasCommandRecovered(series.history, ofRedis.group.last, failure.at),
-      );
+    if (ofRedis !== undefined) {
+      const { unresolved } = log.requests;
+      const servers = [...this.#commands.values()].map(({ series }) => series.history);
+      return haveCommandsRecovered(servers, {
+        error: ofRedis.group.last,
+        count: Math.min(minFailures, unresolved.length, ofRedis.group.count),
+        since: (unresolved[0] ?? failure).at - sameRequestMs,
+        until: failure.at,
+      });
+    }
     // The samples belong to the server's record of an error, so that is matched with the client's.
     const isLogged = ({ group }: OutcomeInput): boolean => logged.some((own) => isSameError(group, own.group));
     return errors.some((error) => (error.client === log.name || isLogged(error)) && hasEnded(error));

@@ -44,21 +44,43 @@ const redirections = ['MOVED', 'ASK'];
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 
+/** A client's failed requests, and the error that it has logged with the last one. */
+type ClientFailure = {
+  readonly error: Pick<ErrorRow, 'kind' | 'text'>;
+  /** Its commands have failed at least this often after `since`, and not after `until`. */
+  readonly count: number;
+  readonly since: number;
+  readonly until: number;
+};
+
 /**
- * Whether a command that had failed has succeeded after `failedAt`, and has not failed since. `error` is what a client
- * logged at that time, and only decides whether the success of a script (EVALSHA) counts.
+ * Whether the commands behind a client's failure have succeeded since, given each server's samples. Redis does not say
+ * whose command has failed. So the commands that work again must have failed often enough to be the client's, and those
+ * without a success too rarely.
  */
-export function hasCommandRecovered(
-  samples: Samples,
-  error: Pick<ErrorRow, 'kind' | 'text'>,
-  failedAt: number,
-): boolean {
-  const later = samples.filter(({ at }) => at > failedAt);
+export function haveCommandsRecovered(servers: readonly Samples[], failure: ClientFailure): boolean {
+  const suspects = servers.flatMap((samples) => listSuspects(samples, failure));
+  const sumFailures = (list: typeof suspects): number => list.reduce((sum, { failed }) => sum + failed, 0);
+  const recovered = suspects.filter(({ streak }) => streak.hasSucceeded && streak.failures === 0);
+  const unproven = suspects.filter(({ streak }) => !streak.hasSucceeded);
+  return sumFailures(recovered) >= failure.count && sumFailures(unproven) < failure.count;
+}
+
+/** Lists a server's commands that may be the client's, each with how often it may have failed for that client. */
+function listSuspects(samples: Samples, { error, since, until }: ClientFailure) {
+  const before = samples.findLast(({ at }) => at < since);
+  const later = samples.filter(({ at }) => at > until);
+  const hasCountedError = Object.entries(later[0]?.errors ?? {}).some(
+    ([code, count]) => count > (before?.errors[code] ?? 0) && classifyErrorCounter(code).kind === error.kind,
+  );
+  if (!hasCountedError) return [];
+
+  const countFailed = (command: string, sample: Sample | undefined): number => sample?.commands[command]?.failed ?? 0;
   // Every script fails once, before the server has it. Its success therefore says nothing about most errors.
   const mayBeOfScript = error.kind === 'privilege' || isConnectionError(error.kind) || /script/i.test(error.text);
   return listStreaks(later, 0)
     .filter(({ command }) => command !== 'EVALSHA' || mayBeOfScript)
-    .some(({ hasSucceeded, failures }) => hasSucceeded && failures === 0);
+    .map((streak) => ({ streak, failed: countFailed(streak.command, later[0]) - countFailed(streak.command, before) }));
 }
 
 /** Names the commands that have never succeeded. Their counts have no times, so the failures may be long over. */

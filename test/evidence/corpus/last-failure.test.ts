@@ -282,29 +282,51 @@ test('a command that keeps failing is found on a Redis server that has no contai
   expect(verdict).toMatchObject({ level: 'degraded', reasons: [{ code: 'containers.client-errors' }] });
 });
 
-test.for([
-  ['LPUSH', 'ok'],
-  ['EVALSHA', 'degraded'],
-] as const)(
-  'after requests have failed with WRONGTYPE, a success of %s makes the verdict %s',
-  async ([command, level]) => {
-    const recording = loadRecording('wrong-key-type');
-    const { at } = recording.snapshot;
-    const web = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
-    const lines = [0, 2_000, 4_000].flatMap((ms) => {
-      const time = new Date(at + ms).toISOString();
-      return [
-        `${time} ReplyError: WRONGTYPE Operation against a key holding the wrong kind of value`,
-        `${time} POST /jobs 500`,
-      ];
-    });
-    function withSuccesses(succeeded: number): Recording {
-      const counts = { LPUSH: { succeeded: 0, failed: 3 }, EVALSHA: { succeeded: 0, failed: 1 } };
-      const commands = { ...counts, [command]: { ...counts[command], succeeded } };
-      const value = { commands, errors: { WRONGTYPE: 3, NOSCRIPT: 1 } };
-      return { ...recording, logs: { ...recording.logs, [web]: lines }, readings: { cache: [{ at, value }] } };
-    }
-    expect(await judge(after(withSuccesses(0), 40_000))).toBe('degraded');
-    expect(await judge(after(withSuccesses(9), 60_000))).toBe(level);
-  },
-);
+/** The successes and the failures of each command. */
+type Counts = Readonly<Record<string, readonly [number, number]>>;
+
+/** Three requests have failed with `error`. Redis's counters are read at `readAtMs` after the first one. */
+function recordCommands(error: string, counts: Counts, readAtMs: number): Recording {
+  const recording = loadRecording('wrong-key-type');
+  const { at } = recording.snapshot;
+  const web = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
+  const lines = (readAtMs < 0 ? [] : [0, 2_000, 4_000]).flatMap((ms) => {
+    const time = new Date(at + ms).toISOString();
+    return [`${time} ReplyError: ${error}`, `${time} POST /jobs 500`];
+  });
+  const entries = Object.entries(counts).map(([name, [succeeded, failed]]) => [name, { succeeded, failed }]);
+  const failures = Object.values(counts).reduce((sum, [, failed]) => sum + failed, 0);
+  const value = { commands: Object.fromEntries(entries), errors: { WRONGTYPE: failures } };
+  const readings = { cache: [{ at: at + Math.min(readAtMs, 0), value }] };
+  return after({ ...recording, logs: { ...recording.logs, [web]: lines }, readings }, readAtMs);
+}
+
+const wrongType = 'WRONGTYPE Operation against a key holding the wrong kind of value';
+
+test.for<[string, Counts, Counts, string]>([
+  ['the failed command', { LPUSH: [0, 3] }, { LPUSH: [9, 3] }, 'ok'],
+  ['both failed commands', { LPUSH: [0, 2], SADD: [0, 1] }, { LPUSH: [9, 2], SADD: [9, 1] }, 'ok'],
+  ['the failed command, beside a mistyped one', { LPUSH: [0, 3], ZADD: [0, 1] }, { LPUSH: [9, 3] }, 'ok'],
+  ['a script', { LPUSH: [0, 3], EVALSHA: [0, 1] }, { EVALSHA: [9, 1] }, 'degraded'],
+  ['a command that has failed once', { LPUSH: [0, 3], GET: [5, 1] }, { GET: [9, 1] }, 'degraded'],
+  ['one of two that may have failed', { LPUSH: [0, 3], GET: [5, 20] }, { GET: [9, 20] }, 'degraded'],
+  ['a command that has failed too rarely', { GET: [5, 1] }, { GET: [9, 1] }, 'degraded'],
+])('after requests have failed with WRONGTYPE, a success of %s', async ([, first, changed, level]) => {
+  expect(await judge(recordCommands(wrongType, first, 40_000))).toBe('degraded');
+  expect(await judge(recordCommands(wrongType, { ...first, ...changed }, 60_000))).toBe(level);
+});
+
+test('no success of a command ends an error that the server has not counted', async () => {
+  const error = "ERR unknown command 'JSON.SET', with args beginning with: ";
+  expect(await judge(recordCommands(error, { GET: [5, 20] }, 40_000))).toBe('degraded');
+  expect(await judge(recordCommands(error, { GET: [9, 20] }, 60_000))).toBe('degraded');
+});
+
+test("a command that failed only before a client's requests neither ends nor prolongs their failure", async () => {
+  const earlier: Counts = { ZADD: [0, 20], GET: [5, 20] };
+  await replay(recordCommands(wrongType, earlier, -60_000));
+  const judgeAt = (ms: number, counts: Counts) => judge(recordCommands(wrongType, { ...earlier, ...counts }, ms));
+  expect(await judgeAt(40_000, { LPUSH: [0, 3] })).toBe('degraded');
+  expect(await judgeAt(60_000, { LPUSH: [0, 3], GET: [9, 20] })).toBe('degraded');
+  expect(await judgeAt(80_000, { LPUSH: [9, 3], GET: [9, 20] })).toBe('ok');
+});
