@@ -13,8 +13,10 @@ export type StoredData = {
   readonly hasKeys: boolean;
   readonly isAppendOnly: boolean;
   readonly modifiedAt: number;
-  /** When the append-only file got its last command; null if it has none. */
+  /** When the append-only file got its last command; null if it is not known to have any. */
   readonly loggedAt: number | null;
+  /** The last change of the append-only file was either a command or the end of a slow rewrite. */
+  readonly mayHaveUnreadCommands?: boolean;
   /** The size of the append-only file, without its manifest. */
   readonly logBytes?: number | null;
   /** Null unless the snapshot is the newest file, and says where it was in its master's stream. */
@@ -68,7 +70,7 @@ export type NewestData =
   | { readonly kind: 'unknown' };
 
 /** Two files that were written at the same moment may differ by this much. */
-const fileTimeErrorMs = 1_000;
+export const fileTimeErrorMs = 1_000;
 /** The time of something that is still going on, which sorts after every real time. */
 const ongoing = Number.MAX_SAFE_INTEGER;
 
@@ -128,6 +130,22 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   if (ahead !== undefined) return pickNewestCopy(ahead, lastMaster);
   if (doubtful !== undefined) return undecided([lastMaster, ...doubtful]);
   return { kind: 'found', node: lastMaster, lastMaster };
+}
+
+/** Whether `node` may have commands that could not be read, with which `source` would not have the newest data. */
+export function mayHideNewerData(
+  node: NodeFacts,
+  source: NodeFacts,
+  nodes: readonly NodeFacts[],
+  saved: SavedMaster | null,
+): boolean {
+  const files = filesOf(node);
+  if (node === source || !files?.mayHaveUnreadCommands) return false;
+
+  const assumed = { ...node, data: { ...files, loggedAt: files.modifiedAt } };
+  const replace = (other: NodeFacts): NodeFacts => (other === node ? assumed : other);
+  const newest = findNewestData(nodes.map(replace), saved && { ...saved, node: replace(saved.node) });
+  return newest.kind !== 'found' || newest.node !== source;
 }
 
 /**

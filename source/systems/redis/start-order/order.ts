@@ -29,6 +29,7 @@ import {
   holdsKeys,
   isLiveCopy,
   listDisputedNodes,
+  mayHideNewerData,
   type NewestData,
   type NodeFacts,
   type SavedMaster,
@@ -170,14 +171,17 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
 
 function orderByEvidence(group: GroupFacts): StartOrder {
   const { nodes, sentinels } = group;
-  const newest = findNewestData(nodes, findSavedMaster(group));
+  const saved = findSavedMaster(group);
+  const newest = findNewestData(nodes, saved);
   const isAnyStarted = nodes.some(({ isStarted }) => isStarted);
   if (awaitsChoice(nodes) || (isAnyStarted && hasMarkedConflict(nodes, newest)))
     return refuseUndecided(nodes.filter(holdsKeys));
   if (isAnyStarted && nodes.some(isFenced)) return refuseConflict(nodes);
   if (newest.kind === 'found') {
     const reason = newest.node === newest.lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
-    return orderAfter(newest.node, reason, group, 'newest');
+    const why = `its append-only file may end with writes that ${newest.node.name} lacks; if so, add --leader NAME to paws-top up`;
+    const doubted = nodes.filter((node) => mayHideNewerData(node, newest.node, nodes, saved));
+    return { ...orderAfter(newest.node, reason, group, 'newest'), doubts: doubted.map(({ name }) => ({ name, why })) };
   }
   if (newest.kind === 'nothing' || !isAnyStarted) return anyOrder;
   // Masters that all run already are a split brain, which the verdict reports.

@@ -13,12 +13,12 @@ import { readRedisSetup } from '../data-setup.ts';
 import { findBitnamiMaster, sentinelConfigPaths } from '../discovery.ts';
 import { withRedisSession } from '../inspection/client-probe.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
-import { type ReplicationPosition, readPosition } from '../snapshot-keys.ts';
+import { type ReplicationPosition, readPosition, readSavedAt } from '../snapshot-keys.ts';
 import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import type { RedisProbeResult } from '../types.ts';
 import { clearConflict, hasSavedConflict } from './conflicts.ts';
 import { historyLine, type NodeHistory, readHistory } from './history.ts';
-import type { NodeFacts, StoredData } from './newest.ts';
+import { fileTimeErrorMs, type NodeFacts, type StoredData } from './newest.ts';
 
 /** `master` is the host that the node is set to replicate from. */
 export type NodeSetup = { readonly member: StoredMember; readonly setup: DataSetup; readonly master: string | null };
@@ -36,6 +36,8 @@ const includedCommand = ['redis-server', '/data/redis.conf'];
 const markerNames = ['diverged', 'unconfirmed'];
 /** The data directories of the official images and Bitnami's (docker-library/redis, Dockerfile; bitnami/containers). */
 const usualDirectories = ['/data', '/bitnami/redis/data', '/bitnami/valkey/data'];
+/** Generous limits for a rewrite of an append-only file: it takes 5 s, and another second for each megabyte. */
+const slowestRewrite = { fixedMs: 5_000, bytesPerMs: 1_000 };
 /** The defaults in redis.conf. */
 const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb' };
 
@@ -206,12 +208,21 @@ function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
 }
 
 /**
- * Whether a part of an append-only file has commands. It usually begins with one, but they may follow a timestamp
+ * Says whether a part of an append-only file has commands. It usually begins with one, but they may follow a timestamp
  * (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first command selects a database
  * (src/aof.c, feedAppendOnlyFile).
  */
-const hasCommands = ({ head }: FileEntry): boolean =>
-  head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n');
+function detectCommands({ head, isWhole, size, modifiedAt }: FileEntry): 'yes' | 'no' | 'maybe' {
+  if (head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n')) return 'yes';
+  // Only a snapshot that commands may follow has this AUX field (src/rdb.c, rdbSaveInfoAuxFields).
+  if (isWhole || !head.includes('aof-preamble')) return 'no';
+
+  // The snapshot ends beyond what was read. It has the time at which its rewrite began, and once that rewrite has ended,
+  // only a command changes the file.
+  const changedForMs = modifiedAt - (readSavedAt(head) ?? 0);
+  if (changedForMs <= fileTimeErrorMs) return 'no';
+  return changedForMs > slowestRewrite.fixedMs + size / slowestRewrite.bytesPerMs ? 'yes' : 'maybe';
+}
 
 /** Takes the entries of `listDataNames`. Returns null if the file that the server loads does not exist. */
 async function readStoredData(
@@ -227,16 +238,17 @@ async function readStoredData(
 
   // An append-only file has a manifest, a base that may be an RDB file, and commands (redis.io, "Redis persistence").
   const isManifest = ({ head }: FileEntry): boolean => head.toString('latin1', 0, 5) === 'file ';
-  const commands = log.filter(hasCommands);
+  const commands = log.filter((file) => detectCommands(file) === 'yes');
   const loaded = log.length > 0 ? log.filter((file) => !isManifest(file)) : files;
   const modifiedAt = Math.max(...loaded.map((file) => file.modifiedAt), 0);
   // The snapshot's position counts only if no append-only file is as new. Without one, `modifiedAt` is its own time.
   const isSnapshotNewest = saved != null && saved.modifiedAt > (log.length > 0 ? modifiedAt : modifiedAt - 1);
   return {
-    hasKeys: loaded.some((file) => hasCommands(file) || hasData(file)),
+    hasKeys: commands.length > 0 || loaded.some(hasData),
     isAppendOnly: log.length > 0,
     modifiedAt,
     loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),
+    mayHaveUnreadCommands: log.some((file) => detectCommands(file) === 'maybe'),
     logBytes: log.length > 0 ? loaded.reduce((sum, file) => sum + file.size, 0) : null,
     position: isSnapshotNewest ? readPosition(saved.head) : null,
   };

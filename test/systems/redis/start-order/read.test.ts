@@ -118,3 +118,45 @@ test.each([
   const [node] = await readGroup([await readNodeSetup(member)]);
   expect(node?.data).toMatchObject({ hasKeys, loggedAt: hasKeys ? 1_000 : null });
 });
+
+/** A node whose 20 MB append-only file has a snapshot from `savedAt`. Times are in seconds. */
+function withLargeLog(savedAt: number, modifiedAt: number, field = 'aof-preamble'): Partial<StoredMember> {
+  const time = Buffer.alloc(4);
+  time.writeInt32LE(savedAt);
+  const text = `REDIS0009\xfa\x05ctime\xc2${time.toString('latin1')}\xfa${String.fromCharCode(field.length)}${field}\xc0\x01`;
+  const head = Buffer.from(text, 'latin1');
+  const file = { kind: 'file', head, isWhole: false, size: 20_000_000, modifiedAt: modifiedAt * 1_000 };
+  return {
+    readFiles: async (paths) => paths.map((path) => (path === '/data/appendonly.aof' ? (file as never) : null)),
+  };
+}
+
+async function orderLogs(first: Partial<StoredMember>, second: Partial<StoredMember>) {
+  const master = createMember('r1', { ...startWith(['--appendonly', 'yes']), project: 'blog', ...first });
+  const replicaStartup = startWith(['--appendonly', 'yes', '--replicaof', 'r1', '6379']);
+  const replica = createMember('r2', { ...replicaStartup, project: 'blog', ...second });
+  const { candidates, doubts } = await orderRedisStart([master, replica], null);
+  return { candidates, doubted: doubts.map(({ name }) => name) };
+}
+
+test.each([
+  ['got the same writes', withLargeLog(50, 100), [], []],
+  ['copied its idle master later', withLargeLog(500, 501), [], []],
+  ['took long to write the base file of Redis 7', withLargeLog(500, 900, 'aof-base'), [], []],
+  ['either took long to copy its master, or got later writes', withLargeLog(500, 510), [], ['r2']],
+  ['got later writes', withLargeLog(50, 900), ['r1', 'r2'], []],
+])('a replica with a large append-only file, which %s', async (_, replica, candidates, doubted) => {
+  expect(await orderLogs(withLargeLog(10, 100), replica)).toEqual({ candidates, doubted });
+});
+
+test.each([
+  ['before', withLargeLog(10, 199), [], []],
+  ['after', withLargeLog(10, 300), ['r1', 'r2'], []],
+  ['perhaps after', withLargeLog(290, 300), [], ['r1']],
+])('a former master with a large append-only file, written %s the failover', async (_, log, candidates, doubted) => {
+  const run = { startedAt: 0, endedAt: 400_000, isCleanExit: true };
+  const former = { run, readLog: async () => [{ at: 1, text: '1:M 03 Jan 2027 * Ready to accept connections' }] };
+  const promoted = { run, readLog: async () => [{ at: 200_000, text: '1:M 03 Jan 2027 * MASTER MODE enabled' }] };
+  const order = await orderLogs({ ...former, ...log }, { ...promoted, ...withLargeLog(10, 350) });
+  expect(order).toEqual({ candidates, doubted });
+});
