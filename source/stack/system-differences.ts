@@ -25,9 +25,9 @@ const listClusters = (report: Report): readonly ClusterEntry[] =>
 /** Updates the last known reports. A cluster whose state is now unknown keeps its previous report. */
 export function updateLastKnownReports(next: Report, before: LastKnownReports = {}): LastKnownReports {
   const reports: Record<string, SystemReport> = {};
-  for (const { key, report } of listClusters(next)) {
+  for (const { key, system, report } of listClusters(next)) {
     const last = before[key];
-    const isKnown = !isUnknown(report) && !isRecoveryUnproven(report, last);
+    const isKnown = !isUnknown(report) && !(systems[system] as System).isRecoveryUnproven?.(last, report);
     if (isKnown) reports[key] = { ...report, ...keepKnownWritable(report, last) };
     else if (last !== undefined) reports[key] = last;
   }
@@ -50,9 +50,10 @@ export function systemDifferences(previous: Report, next: Report, lastKnown: Las
     if (old === undefined || isUnknown(current)) return [];
 
     const baseline = lastKnown[key] ?? old;
-    if (hasRenamedMember(baseline, current) || isRecoveryUnproven(current, baseline)) return [];
+    const rules = systems[system] as System;
+    if (hasRenamedMember(baseline, current) || rules.isRecoveryUnproven?.(baseline, current)) return [];
 
-    const changed = (systems[system] as System).changes(baseline, current);
+    const changed = rules.changes(baseline, current);
     return cluster === '' ? changed : changed.map((difference) => scopeToCluster(cluster, difference));
   };
 
@@ -86,15 +87,6 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
   report.verdict === 'unknown' ||
   (report.verdict !== 'down' && report.members.every((row) => row.reading !== 'ok')) ||
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
-
-/** Whether a quorum that was lost is no longer known to be lost, although too few voters answer to prove it restored. */
-function isRecoveryUnproven(current: SystemReport, last: SystemReport | undefined): boolean {
-  if (last?.verdict !== 'down' || current.verdict === 'down' || !('quorum' in current)) return false;
-  // etcd's leader is proof of its quorum, even if only a minority of the voters is monitored.
-  if ('leader' in current) return false;
-  const { healthy, needed, majority } = current.quorum;
-  return healthy < Math.max(needed, majority);
-}
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
 function responsivenessChanges(

@@ -155,6 +155,8 @@ type Assessable<S extends SystemTypes> = {
 type EventSource<S extends SystemTypes> = {
   /** Lists the changes between two reports. Changes in member reachability are handled generically for all systems. */
   changes(old: S['report'], now: S['report']): readonly ChangeEvent[];
+  /** Whether `now` only seems to end the outage in `old`. It then causes no events, and `old` stays the last known state. */
+  isRecoveryUnproven?(old: S['report'] | undefined, now: S['report']): boolean;
   /** Interprets one of the system's own facts, such as `etcd.leader`, for incident tracking. */
   interpretFact?(fact: Fact): FactInterpretation;
   /** Events from before monitoring began, taken from the system's own history and timed by its own clock. */

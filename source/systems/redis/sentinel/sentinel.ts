@@ -36,6 +36,9 @@ export const sentinel: System<Sentinel> = {
   listReferrals: listReportedMasters,
   canLose: ({ quorum }) => quorum.canLose,
   changes: diffSentinelReports,
+  // A lost quorum is restored only once enough Sentinels answer.
+  isRecoveryUnproven: (old, { verdict, quorum }) =>
+    old?.verdict === 'down' && verdict !== 'down' && quorum.healthy < Math.max(quorum.needed, quorum.majority),
   interpretFact: interpretSentinelFact,
   status: async () => (await import('./status.ts')).sentinelStatusTable,
   topology: () => import('./topology.ts'),
