@@ -98,7 +98,7 @@ function listVanishedMembers(before: Topology, current: Topology): readonly Cont
   // Discovery lists every service that the Compose files declare, so an unlisted member was removed on purpose.
   const hasReadableFiles = current.project !== undefined && current.project.fileProblem === undefined;
   if (hasReadableFiles) return members.filter(isNotStarted);
-  // Only the included stack has a `profile`. Discovery knows its members, and has already marked the missing ones.
+  // A profile defines the members, and discovery has already marked those that are missing.
   if (current.profile !== null) return [];
   return members.filter((old) => isUnlisted(old) || isNotStarted(old));
 }
