@@ -55,7 +55,7 @@ test('a setting is not changed if the state before the change cannot be read', a
   const patroni = await fakePatroni({ onGet: () => null });
   const fake = fakeActionDependencies(healthySnapshot(), patroni);
   const given = fake.runContext([clusterTarget('patroni')], { input: 'ttl = 40' });
-  await expect(findAction('patroni.edit').run(given)).rejects.toMatchObject({ name: 'StackError' });
+  await expect(findAction('patroni.edit').run(given)).rejects.toMatchObject({ code: 'timeout' });
   expect(patroni.changes).toEqual([]);
 });
 

@@ -1,4 +1,5 @@
 /** A working day with `develop.watch`, in a real terminal. Each test continues from the previous one. */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { lockStack } from '../../source/journal/stack-lock.ts';
 import { findWatchLockHolder } from '../../source/platform/compose/watch-lock.ts';
@@ -64,9 +65,14 @@ test('a broken build shows its output under f, and its repair raises no alarm', 
 test("a save waits for another process's drill, and then arrives without a new container", async () => {
   const { events } = await project.watch(async () => {
     const lock = await lockStack(process.env, project.name);
-    await screen.waitFor(/api +running.*watch paused/);
-    project.write('src/greeting', 'queued');
-    await lock.release();
+    try {
+      await screen.waitFor(/api +running.*watch paused/);
+      const compose = await findWatchLockHolder(project.name, process.env);
+      await expect.poll(() => readFileSync(`/proc/${compose?.pid}/status`, 'utf8')).toContain('T (stopped)');
+      project.write('src/greeting', 'queued');
+    } finally {
+      await lock.release();
+    }
     await waitForAnswer('v2 queued');
   });
   expect(events).toEqual({});

@@ -1,4 +1,5 @@
 /** When watching pauses, begins anew and ends. A script stands in for Compose, and prints what the test appends to a file. */
+import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -77,9 +78,10 @@ async function startSession({ isBroken = false } = {}) {
 }
 
 test('a drill suspends Compose, which then handles the saves of the meantime', async () => {
-  const { session, lock, print, readCalls, readActivity } = await startSession();
+  const { session, lock, print, readCalls, readPid, readActivity } = await startSession();
   const drill = await lock();
   await poll(() => session.state).toBe('paused');
+  await poll(() => execFileSync('ps', ['-o', 'stat=', '-p', String(readPid())], { encoding: 'utf8' })).toMatch(/^T/);
   print('Syncing service "api" after 1 changes were detected');
   await session.yieldTo(async () => expect(readActivity()).toBe('watching'), new AbortController().signal);
 

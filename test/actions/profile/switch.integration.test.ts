@@ -65,6 +65,6 @@ test('profile --add asks nothing at a terminal, and a script still needs --yes',
   const args = ['profile', '--add', 'tools'];
   const terminal = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
   onTestFinished(terminal.close);
-  await terminal.exit;
+  expect(await terminal.exit).toMatchObject({ code: 0 });
   expect(await project.running()).toEqual(['tool-1', 'web-1']);
 });

@@ -32,11 +32,12 @@ const services: Readonly<Record<string, Service>> = {
   two: { ...shared, profiles: ['b'] },
   broken: { ...shared, profiles: ['c'] },
   stuck: { image: 'app', profiles: ['d'] },
+  silent: { image: 'app', profiles: ['e'] },
   migrate: { image: 'app', profiles: ['jobs', 'tools'] },
   tool: { image: 'app', profiles: ['tools'], depends_on: { migrate: { condition: 'service_completed_successfully' } } },
 };
 
-/** `events` lists what Compose has done. It cannot start `broken`, nor remove `stuck`. */
+/** `events` lists what Compose has done. It cannot start `broken`, nor remove `stuck`. It fails after removing `silent`. */
 async function openProject(existing: readonly string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-switch-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -78,6 +79,7 @@ async function openProject(existing: readonly string[]) {
       events.push(`remove ${name}`);
       fake.remove(name);
     }
+    if (argv.includes('rm') && named.includes('silent')) return null;
     for (const name of argv.includes('up') ? missing : []) {
       events.push(`create ${name}`);
       fake.put(toContainer(name, name === 'broken' ? 'created' : 'running'));
@@ -156,11 +158,19 @@ test('after a failed start, the services and the profiles are as before', async 
   });
 });
 
-test('a profile whose removal has failed stays on, also once its containers are gone', async () => {
+test('a profile whose removal has failed stays on, also if its containers are removed later', async () => {
   const { dependencies, fake, switchTo } = await openProject(['stuck']);
   await expect(switchTo('b')).rejects.toMatchObject({ code: 'rejected.command-failed' });
   for (const id of ['stuck', 'two']) fake.remove(id);
   expect((await prepareProfileChange(dependencies, 'a')).plan.profiles.before).toEqual(['b', 'd']);
+});
+
+test('a profile is off if Compose has removed its containers before it failed', async () => {
+  const { dependencies, fake, switchTo } = await openProject(['silent']);
+  await expect(switchTo('b')).rejects.toMatchObject({ code: 'rejected.command-failed' });
+  // Without any container, only the remembered profiles count.
+  fake.remove('two');
+  expect((await prepareProfileChange(dependencies, 'a')).plan.profiles.before).toEqual(['b']);
 });
 
 test.each([

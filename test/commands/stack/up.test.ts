@@ -364,6 +364,14 @@ test('if Compose fails, down removes nothing by itself', async () => {
   expect(stderr).toContain('it went wrong');
 });
 
+test('if Compose cannot read the files, down removes the planned containers and the networks itself', async () => {
+  const fake = fakeDocker([member('db')], [], { 'docker ps': 'a b', 'docker network ls': 'n' });
+  const run: RunSubprocess = async (argv, options) =>
+    argv.includes('config') ? { exitCode: 1, stdout: '', stderr: 'invalid compose project' } : fake.run(argv, options);
+  expect(await downWith(fake, { run })).toBe(0);
+  expect(fake.changed()).toEqual(['docker stop id-db', 'docker rm --force id-db', 'docker network rm n']);
+});
+
 test('a timeout of Compose is not taken for files that it cannot read', async () => {
   const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
   const run: RunSubprocess = async (argv, options) =>

@@ -232,7 +232,12 @@ test.each<[string, Partial<AppDrillResult>, Run, string]>([
   ['proves nothing', { unproven: 'redirected' }, {}, 'inconclusive app-unproven'],
   ['fails as often as allowed', {}, maxFailed(5), 'passed'],
   ['fails more often', {}, maxFailed(4.9), 'failed limit-failed-requests'],
-  ['fails more often, and is excused', { excused: 'database' }, maxFailed(4.9), 'passed'],
+  [
+    'fails more often, and is excused',
+    { excused: 'database', failingSinceMs: 0 },
+    maxFailed(4.9),
+    'inconclusive app-inconclusive',
+  ],
   ['fails more often in a stopped drill', {}, { ...maxFailed(4.9), stopped: true }, 'inconclusive stopped'],
   ['gets no request', { requests: 0, failed: 0 }, maxFailed(100), 'passed'],
   [
