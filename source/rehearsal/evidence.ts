@@ -11,7 +11,7 @@ import { isDamaged, type Trial, type WriteComparison, type WriteDifference } fro
 import { systemTitle } from '../systems/systems.ts';
 import type { Expectation } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
-import { compareRepeats, type FaultFinding, selectWorstFinding } from './rows/failure-judge.ts';
+import { type FaultFinding, selectWorstFinding } from './rows/failure-judge.ts';
 import { allTables, toTableId } from './rows/types.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
 import { recordsActivity } from './trace/expected.ts';
@@ -59,7 +59,7 @@ function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFi
   // write, because they may make the same writes.
   const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
   const inTotal: FaultFinding[] = isReliable ? [{ data: totals }] : [];
-  if (isReliable && apps.length === 1) inTotal.push({ data: compareRepeats(path.expectation.profile, requests) });
+  if (isReliable && apps.length === 1) inTotal.push({ data: path.expectation.compareRepeats(requests) });
   const inFailedRequests = path.expectation.compareFailures(requests, apps.length > 1);
   return selectWorstFinding([...inTotal, ...inFailedRequests]) ?? inTotal[0] ?? null;
 }
@@ -115,8 +115,8 @@ function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
 function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComparison): boolean {
   if (!writes?.hasRead || path === null) return false;
   const { timing, writes: expected } = path.expectation;
-  const isCovered = ({ kind, target, reason }: WriteDifference): boolean => {
-    if (reason === 'possible-copy' || reason === 'unattributed') return false;
+  const isCovered = ({ kind, target, reason, mayFireTrigger }: WriteDifference): boolean => {
+    if (reason === 'possible-copy' || reason === 'unattributed' || mayFireTrigger) return false;
     if (kind === 'changed' && reason !== 'opaque') return false;
     if (kind === 'unexpected' && !timing.hasWorker) return false;
     // Any difference but a missing write may be a duplicate, which only a read that counts can rule out.

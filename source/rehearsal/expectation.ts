@@ -7,7 +7,7 @@
 import { waitUntil } from '../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../model/drills/rehearsal.ts';
 import type { TracedRequest } from './request-log.ts';
-import { compareFailures, type FaultFinding } from './rows/failure-judge.ts';
+import { compareFailures, compareRepeats, type FaultFinding, type FaultRequest } from './rows/failure-judge.ts';
 import { compareRequest } from './rows/judge.ts';
 import { learnProfile, type Profile } from './rows/profile.ts';
 import { compareRace, listDoubledTables } from './rows/race-judge.ts';
@@ -156,14 +156,22 @@ export class Expectation {
 
   /** Judges each failed one of these requests. `hasOtherTraffic`: a health check may make the same writes. */
   compareFailures(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultFinding[] {
-    const observed = requests.map(({ id, statements, rows, isAcknowledged, isOverlapped }) => ({
+    return compareFailures(this.profile, this.#toFaultRequests(requests, hasOtherTraffic));
+  }
+
+  /** Call it only if no other traffic makes the same writes. */
+  compareRepeats(requests: readonly TracedRequest[]): WriteComparison {
+    return compareRepeats(this.profile, this.#toFaultRequests(requests, false));
+  }
+
+  #toFaultRequests(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultRequest[] {
+    return requests.map(({ id, statements, rows, isAcknowledged, isOverlapped }) => ({
       id,
       statements,
       rows: this.#rows.isBehind(statements) ? undefined : rows,
       isAcknowledged,
       isAlone: !isOverlapped && !hasOtherTraffic && !this.timing.hasWorker,
     }));
-    return compareFailures(this.profile, observed);
   }
 
   hasStoredNothing(request: TracedRequest): boolean {

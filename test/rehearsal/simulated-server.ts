@@ -4,8 +4,10 @@ import type { RelayFault } from '../../source/model/drills/rehearsal.ts';
 import { createRelay, type Relay } from '../../source/rehearsal/relay/relay.ts';
 import type { ProtocolReader } from '../../source/systems/contract/relay/attached.ts';
 import type { CommandResult } from '../../source/systems/contract/relay/effects.ts';
+import type { RowReader } from '../../source/systems/contract/relay/rows.ts';
 import type { RelayedStatement, StatementObserver } from '../../source/systems/contract/relay/types.ts';
 import { createSqlDescriber } from '../../source/systems/postgres/relay/effect.ts';
+import { type ReachLink, TableReach } from '../../source/systems/postgres/relay/rows/catalog.ts';
 
 /** `store` is called when the statement is committed. */
 export type Query = { readonly text: string; readonly rows?: number; readonly store?: () => void };
@@ -14,6 +16,22 @@ export type Connection = { state: Answer; uncommitted: { statement: RelayedState
 
 const noBytes = Buffer.alloc(0);
 const stateDuring = { outage: 'closed', demotion: 'read-only', blackhole: 'silence' } as const;
+
+/** The reader of a role that may read the catalog, but no table. */
+export function simulateRowReader(links: readonly ReachLink[]): RowReader {
+  const reach = new TableReach(links);
+  return {
+    async read(listStatements) {
+      const statements = await listStatements();
+      const isWritten = (table: string): boolean => statements.some((statement) => reach.mentions(statement, table));
+      const tables = ['carts', 'orders', 'stock', 'jobs'].filter(isWritten);
+      return { changes: [], unread: tables.map((table) => ({ table, why: 'permission denied' })) };
+    },
+    mayChange: (statement, table) => reach.mentions(statement, table),
+    hasNoTriggers: (statement) => reach.hasNoTriggers(statement),
+    close() {},
+  };
+}
 
 export function simulateServer() {
   const connections = new Set<Connection>();

@@ -7,8 +7,9 @@ import * as libraries from '../../source/rehearsal/libraries.ts';
 import * as points from '../../source/rehearsal/points.ts';
 import { reportRehearsal } from '../../source/rehearsal/report.ts';
 import type { RehearsalSettings } from '../../source/rehearsal/state.ts';
+import type { ReachLink } from '../../source/systems/postgres/relay/rows/catalog.ts';
 import { runOnSimulatedClock } from '../helpers/simulated-clock.ts';
-import { type Answer, type Connection, type Query, simulateServer } from './simulated-server.ts';
+import { type Answer, type Connection, type Query, simulateRowReader, simulateServer } from './simulated-server.ts';
 
 /** The defaults are those of a correct application that inserts one row, and answers a failure with 500. */
 export type Shop = {
@@ -57,6 +58,10 @@ export type Shop = {
   readonly addsJob?: boolean;
   /** It first sets a cart's state on a new connection, and does so again in each retry. */
   readonly setsCart?: boolean;
+  /** It repeats a failed write once, before it answers. */
+  readonly retriesAtOnce?: boolean;
+  /** It inserts the order without the request's id. */
+  readonly omitsId?: boolean;
 };
 
 const queryTimeoutMs = 1_000;
@@ -80,7 +85,8 @@ function simulateShop(shop: Shop) {
 
   function listQueries(id: string): Query[] {
     const order = findOrder(id);
-    const text = `INSERT INTO orders VALUES ('${id}')${shop.isIdempotent ? ' ON CONFLICT DO NOTHING' : ''}`;
+    const value = shop.omitsId ? 'book' : id;
+    const text = `INSERT INTO orders VALUES ('${value}')${shop.isIdempotent ? ' ON CONFLICT DO NOTHING' : ''}`;
     const isSkipped = shop.isIdempotent && order.rows > 0;
     const writes: Query[] = [isSkipped ? { text, rows: 0 } : { text, rows: 1, store: () => order.rows++ }];
     const second = shop.addsJob ? `INSERT INTO jobs VALUES ('${id}')` : 'UPDATE stock SET n = n - 1 WHERE id = 1';
@@ -148,9 +154,14 @@ function simulateShop(shop: Shop) {
     if (!isStored && shop.retryMs !== undefined) await storeLater(id, shop.retryMs, true);
   }
 
+  async function storeNow(id: string): Promise<boolean> {
+    if (await tryToStore(id)) return true;
+    return shop.retriesAtOnce === true && tryToStore(id);
+  }
+
   async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
     if (shop.workerMs !== undefined) void storeLater(id, shop.workerMs, false);
-    else if (!(await tryToStore(id))) {
+    else if (!(await storeNow(id))) {
       if (shop.retryMs !== undefined) void storeLater(id, shop.retryMs, true);
       else if (!shop.ignoresFailures) return { ...toFailure('app.wrong-status'), status: 500 };
     }
@@ -192,12 +203,14 @@ function simulateShop(shop: Shop) {
 }
 
 type Settings = Partial<RehearsalSettings> & {
+  /** The catalog that paws-top can read. Without it, paws-top cannot log in. */
+  readonly links?: readonly ReachLink[];
   readonly hasRead?: boolean;
   readonly ownsProcess?: boolean;
   readonly reorder?: (cuts: points.CutPoint[]) => points.CutPoint[];
 };
 
-export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, ...settings }: Settings) {
+export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, links, ...settings }: Settings) {
   const { relay, launcher, answer, isDamaged } = simulateShop(shop);
   const url = 'http://127.0.0.1/{id}';
   const read = { request: { url }, withinMs: 0 };
@@ -214,7 +227,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
     ...settings,
     relays: [relay],
     // No rows can be read, so the statements decide.
-    rowSources: [{ system: 'postgres', open: null }],
+    rowSources: [{ system: 'postgres', open: links === undefined ? null : () => simulateRowReader(links) }],
     areRelaysNamed: true,
     launcher: { ...launcher, ownsProcess: settings.ownsProcess ?? true },
     argv: [],

@@ -126,8 +126,44 @@ describe.each(['answer-lost', 'demotion'])(
       const { verdict, why } = await rehearseSimulatedShop(shop, { ...settings, only: [kind] });
       expect(verdict, why).toBe('passed');
     });
+
+    test('passes if the catalog has no trigger for its table', async () => {
+      const links = [{ kind: 'trigger', name: 'orders', text: 'send_mail' }] as const;
+      const { verdict, why } = await rehearseSimulatedShop(shop, { links, only: [kind] });
+      expect(verdict, why).toBe('passed');
+    });
+
+    test.each([false, true])('is inconclusive if its table has a trigger (hasRead: %s)', async (hasRead) => {
+      const links = [{ kind: 'trigger', name: 'carts', text: 'send_mail' }] as const;
+      const { verdict, trials } = await rehearseSimulatedShop(shop, { links, hasRead, only: [kind] });
+      expect(verdict).toBe('inconclusive');
+      expect(trials[0]).toMatchObject({
+        outcome: 'unverified',
+        data: { differences: [{ target: 'carts', reason: 'opaque', mayFireTrigger: true }] },
+        fixes: [expect.not.stringContaining('--app-read')],
+      });
+    });
   },
 );
+
+describe('the requests that fail in an outage do not hide', () => {
+  // The first request after the outage meets the pool's closed connection, and repeats its earlier writes.
+  const shop = { setsCart: true, retriesAtOnce: true };
+
+  test.each([
+    ['an insert with the id', false, 'repeated'],
+    ['an insert without the id', true, 'unverified'],
+  ])('the repetition of %s', async (_, omitsId, outcome) => {
+    const traits = { omitsId, insertsOnNewConnection: true, updatesStock: true };
+    const result = await rehearseSimulatedShop({ ...shop, ...traits }, { only: ['outage'], accepted: ['carts'] });
+    expect(result).toMatchObject({ isDamaged: true, outcomes: [`postgres:outage ${outcome}`] });
+  });
+
+  test('the repetition of an update that may fire a trigger', async () => {
+    expect((await rehearseSimulatedShop(shop, { only: ['outage'] })).outcomes).toEqual(['postgres:outage unverified']);
+    expect((await rehearseSimulatedShop(shop, { only: ['outage'], links: [] })).verdict).toBe('passed');
+  });
+});
 
 test('a longer timeout finds a later retry', async () => {
   const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });

@@ -76,6 +76,8 @@ export type WriteDifference = {
     | 'opaque'
     | 'possible-copy'
     | 'unattributed';
+  /** The repeated write may have fired a trigger again. A read of the id cannot show that trigger's effect. */
+  readonly mayFireTrigger?: boolean;
   readonly system: string;
   /** The table, function or key. */
   readonly target: string;

@@ -1,13 +1,13 @@
 /**
  * Judges the requests that were sent during a fault. `compareTotals` checks only the sum of their writes. This file
- * adds what that sum cannot show: a failed request that stored part of its work, and a repeated call or UPDATE. The
- * code is pure.
+ * adds what that sum cannot show: a failed request that stored part of its work, a repeated call or UPDATE, and
+ * a repetition that is hidden because other requests stored nothing. The code is pure.
  *
  * The `Profile` has what clean requests store. Each request carries a unique id, and a write is *traceable* if its
  * transaction contains that id. A *call* of a function or a script has an unknown effect, and the action `opaque`.
  */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
-import { decideResult, toDifference } from '../trace/compare.ts';
+import { compareTotals, decideResult, toDifference } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
 import { judgeRewrite } from '../trace/rewrites.ts';
 import { isInDoubt, isStored, listStoredWrites, listWrites, type RequestTrace } from '../trace/stored.ts';
@@ -94,37 +94,77 @@ export function compareFailures(profile: Profile, requests: readonly FaultReques
   return [...findings, { data: { result: decideResult(differences, false, false), committed: [], differences } }];
 }
 
-/** Whether the requests have run a write more often than usual, and nothing shows that this did no harm. */
-function hasUnprovenRepeat(profile: Profile, expected: ExpectedWrite, requests: readonly RequestTrace[]): boolean {
-  const { key, action } = expected.example;
-  const usualCount = profile.writes.filter(({ example }) => example.key === key).length;
-  const listRuns = (request: RequestTrace) => listStoredWrites(request).filter((write) => write.key === key);
-  if (requests.flatMap(listRuns).length <= requests.length * usualCount) return false;
-  if (action === 'opaque') return true;
+/** Keeps the statements that contain the request's id, which cannot be those of another request. */
+const selectOwnStatements = (request: RequestTrace): RequestTrace => ({
+  ...request,
+  statements: request.statements.filter(({ carriesId }) => carriesId),
+});
 
-  return requests.some((request) => {
+/** Returns a doubt if the requests have run a write more often than usual, and nothing shows that this did no harm. */
+function findUnprovenRepeat(
+  profile: Profile,
+  expected: ExpectedWrite,
+  requests: readonly RequestTrace[],
+): WriteDifference | null {
+  const { example } = expected;
+  const usualCount = profile.writes.filter((write) => write.example.key === example.key).length;
+  const listRuns = (request: RequestTrace) => listStoredWrites(request).filter(({ key }) => key === example.key);
+  const hasOwnRepeat = requests.some((request) => listRuns(selectOwnStatements(request)).length > usualCount);
+  if (!hasOwnRepeat && requests.flatMap(listRuns).length <= requests.length * usualCount) return null;
+  const doubt = toDifference(example, 'repeated', { weight: 'unknown', reason: 'opaque' });
+  if (example.action === 'opaque') return doubt;
+
+  const repeats = requests.flatMap((request) => listRuns(request).slice(usualCount));
+  if (mayFireTrigger(profile, repeats)) return { ...doubt, mayFireTrigger: true };
+  const areSame = requests.every((request) => {
     const runs = listRuns(request);
     const usual = runs.slice(0, usualCount);
-    const repeats = runs.slice(usualCount);
-    const areSame = repeats.every((run) =>
-      usual.some((first) => judgeRewrite(first, run, expected, request) === 'same'),
-    );
-    return !areSame || mayFireTrigger(profile, repeats);
+    return runs
+      .slice(usualCount)
+      .every((run) => usual.some((first) => judgeRewrite(first, run, expected, request) === 'same'));
   });
+  return areSame ? null : doubt;
 }
 
-/** Judges repeated calls, and repeated writes that set values. `compareTotals` judges those that add or adjust. */
-export function compareRepeats(profile: Profile, requests: readonly RequestTrace[]): WriteComparison {
+/** Lists the repeated calls, and the repeated writes that set values. */
+function listUnprovenRepeats(profile: Profile, requests: readonly RequestTrace[]): WriteDifference[] {
   const differences = new Map<string, WriteDifference>();
   for (const expected of profile.writes.filter(({ isJudged, isRegular }) => isJudged && isRegular)) {
     const { example } = expected;
     if (example.action !== 'set' && example.action !== 'opaque') continue;
     // A queue runs its scripts, and rewrites the key of its job, in each attempt.
     if (hasWorker(profile) && (example.action === 'opaque' || example.exactKey !== undefined)) continue;
-    if (hasUnprovenRepeat(profile, expected, requests))
-      differences.set(example.key, toDifference(example, 'repeated', { weight: 'unknown', reason: 'opaque' }));
+    const doubt = findUnprovenRepeat(profile, expected, requests);
+    if (doubt !== null) differences.set(example.key, doubt);
   }
-  return { result: differences.size > 0 ? 'unknown' : 'all', committed: [], differences: [...differences.values()] };
+  return [...differences.values()];
+}
+
+/** Lists the repeated writes that add or adjust. */
+function listSurplus(profile: Profile, requests: readonly FaultRequest[]): WriteDifference[] {
+  const findSurplus = (traces: readonly RequestTrace[]) => compareTotals(profile.writes, traces, 0).differences;
+  const repeating = requests.filter(
+    (request) => request.isAcknowledged && findSurplus([selectOwnStatements(request)]).length > 0,
+  );
+  const traced = repeating.flatMap((request) => compareTraceable(profile, request).differences);
+  // A surplus write without the id may also be the late work of a failed request.
+  const inSum = findSurplus(requests.filter((request) => !repeating.includes(request)));
+  return [
+    // Missing writes are judged by their sum.
+    ...traced.filter(({ kind }) => kind !== 'missing'),
+    ...inSum.map((difference) => ({ ...difference, ...unattributed })),
+  ];
+}
+
+/**
+ * Looks for the repetitions that the sum of all `requests` cannot show. That sum allows one copy of each write for each
+ * request, so a failed request that stored nothing would make room for another one's duplicate.
+ */
+export function compareRepeats(profile: Profile, requests: readonly FaultRequest[]): WriteComparison {
+  // A failed request that ran alone has all of its own statements, and `compareFailures` judges those.
+  const counted = requests.filter(({ isAcknowledged, isAlone }) => isAcknowledged || !isAlone);
+  const differences = [...listSurplus(profile, counted), ...listUnprovenRepeats(profile, counted)];
+  return { result: decideResult(differences, true, false), committed: [], differences };
 }
 
 const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial'];

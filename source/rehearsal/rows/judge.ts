@@ -40,7 +40,7 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
-import { isTarget, listTables, mayFireTrigger, reaches } from './reach.ts';
+import { hasNoTriggers, isTarget, listTables, mayFireTrigger, reaches } from './reach.ts';
 import { addsAgain, addsOtherKind, mayRecordAttempt, repeatsEffect } from './repetition.ts';
 import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
@@ -334,8 +334,7 @@ class Comparison {
 
   /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
   #mayHideEffect({ write, expected }: StatementFinding, runs: readonly Write[], isRead: boolean): boolean {
-    // Only a write to a Redis key has an `exactKey`, and Redis has no triggers.
-    if (write.exactKey !== undefined || this.#request.rows === undefined) return false;
+    if (runs.every(hasNoTriggers) || this.#request.rows === undefined) return false;
     if (!isRead && expected?.isJudged && mayFireTrigger(this.#profile, runs)) return true;
     return [write, ...runs].flatMap(listTables).some((tableId) => {
       const table = this.#profile.tables.get(tableId);

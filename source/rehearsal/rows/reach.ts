@@ -13,6 +13,9 @@ export const isTarget = ({ statement, target }: Write, tableId: string): boolean
 /** The target counts too, because a row that is added and removed between two readings links its statement to no table. */
 export const reaches = (write: Write, tableId: string): boolean =>
   listTables(write).includes(tableId) || isTarget(write, tableId);
+/** Only a Redis write has an exact key, and Redis has no triggers. */
+export const hasNoTriggers = ({ exactKey, statement }: Write): boolean =>
+  exactKey !== undefined || statement.hasNoTriggers === true;
 
 /**
  * Whether these runs of a write may have fired a trigger. Use it if the request's own rows cannot tell, so that the rows
@@ -37,8 +40,7 @@ export function mayFireTrigger(profile: Profile, runs: readonly Write[]): boolea
   }
 
   return runs.some((run) => {
-    // Only a Redis write has an exact key, and Redis has no triggers.
-    if (run.exactKey !== undefined) return false;
+    if (hasNoTriggers(run)) return false;
     return listTables(run).length === 0 || listTables(run).some((tableId) => hasOtherEffect(run, tableId));
   });
 }

@@ -29,7 +29,7 @@ export type ReviewFacts = StatementFinding & {
   readonly hasSimilarRun: boolean;
 };
 
-/** `doubt` makes the finding `unknown`, and `excuse` makes it `harmless`. */
+/** `doubt` makes the finding `unknown` because of a trigger, and `excuse` makes it `harmless`. */
 type Decision = 'keep' | 'drop' | 'doubt' | 'excuse';
 type Rule = readonly [decision: Decision, applies: (facts: ReviewFacts) => boolean | undefined];
 
@@ -37,6 +37,12 @@ const generalRules: readonly Rule[] = [
   ['drop', ({ isShownByRows }) => isShownByRows],
   // A second `SET state = 'paid'` stores the same value, but fires the table's triggers again.
   ['doubt', ({ difference, mayHideEffect }) => difference.reason === 'same-result' && mayHideEffect],
+  // So does a second UPDATE with other values, whose own effect is unknown already.
+  [
+    'doubt',
+    ({ difference: { kind, weight }, write, mayHideEffect }) =>
+      kind === 'repeated' && weight === 'unknown' && write.action === 'set' && mayHideEffect,
+  ],
   ['keep', ({ isRead }) => !isRead],
   // The rows alone judge a write that no clean request makes.
   ['drop', ({ expected }) => expected === undefined],
@@ -78,7 +84,7 @@ export function reviewFinding(facts: ReviewFacts): WriteDifference | null {
   const results: Record<Decision, WriteDifference | null> = {
     keep: difference,
     drop: null,
-    doubt: { ...difference, weight: 'unknown', reason: 'opaque' },
+    doubt: { ...difference, weight: 'unknown', reason: 'opaque', mayFireTrigger: true },
     excuse: { ...difference, weight: 'harmless', reason: 'same-result' },
   };
   return results[decision];

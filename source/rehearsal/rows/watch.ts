@@ -132,11 +132,14 @@ class ServerWatch {
     return true;
   }
 
-  /** Returns the statements that can reach the table, and adds the table to their `tables`. */
+  /** Returns the statements that can reach the table, and records in each what the catalog says about it. */
   #linkWriters(statements: readonly TracedStatement[], table: string): TracedStatement[] {
     const tableId = toTableId({ server: this.#server, table });
     const writers = statements.filter((statement) => this.#reader?.mayChange(statement, table));
-    for (const writer of writers) writer.tables = [...new Set(writer.tables).add(tableId)];
+    for (const writer of writers) {
+      writer.tables = [...new Set(writer.tables).add(tableId)];
+      if (this.#reader?.hasNoTriggers?.(writer)) writer.hasNoTriggers = true;
+    }
     return writers;
   }
 

@@ -34,6 +34,8 @@ export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'>
   deliversJob?: boolean;
   /** The tables that the statement can reach, among those that changed or were unreadable when it ran. See `toTableId`. */
   tables?: readonly string[];
+  /** The server's catalog shows that the statement runs no trigger, rule or function. */
+  hasNoTriggers?: boolean;
 };
 
 /** Returns a key that is the same for each execution of a statement. */

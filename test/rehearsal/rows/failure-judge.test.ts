@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { WriteComparison, WriteDifference } from '../../../source/model/drills/rehearsal.ts';
 import { compareRepeats, selectWorstFinding } from '../../../source/rehearsal/rows/failure-judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
+import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
 import { request, send, updated } from './requests.ts';
 
 const paid = () => updated('carts', { state: 'open' }, { state: 'paid' });
@@ -10,6 +11,7 @@ const pay = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts']
 const payWithTrigger = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts', 'stock']);
 const call = () => send('SELECT place_order()', ['carts']);
 const poll = () => send('DELETE FROM jobs RETURNING *', [], { deliversJob: true });
+const acknowledge = (observed: ObservedRequest) => ({ ...observed, isAcknowledged: true, isAlone: true });
 
 test.each([
   ['an update without a trigger', () => request(pay(), paid()), pay, 'all'],
@@ -26,8 +28,19 @@ test.each([
 ])('a request of a fault repeats %s', (_, clean, repeat, result) => {
   const profile = learnProfile([clean(), clean(), clean()]);
   const repeated = request(clean().statements as ReturnType<typeof send>, repeat());
-  expect(compareRepeats(profile, [clean(), clean()]).result).toBe('all');
-  expect(compareRepeats(profile, [clean(), repeated]).result).toBe(result);
+  expect(compareRepeats(profile, [clean(), clean()].map(acknowledge)).result).toBe('all');
+  expect(compareRepeats(profile, [clean(), repeated].map(acknowledge)).result).toBe(result);
+});
+
+test.each([
+  ['an insert', "INSERT INTO orders VALUES ('paws7')", 'repeated'],
+  ['an update', "UPDATE orders SET state = 'paid' WHERE ref = 'paws7'", 'unknown'],
+])('a failed request that overlapped with others does not hide the repetition of %s with the id', (_, sql, result) => {
+  const write = () => send(sql, [], { carriesId: true });
+  const profile = learnProfile([request(write()), request(write()), request(write())]);
+  const failed = { ...request(), isAcknowledged: false, isAlone: false };
+  expect(compareRepeats(profile, [failed, acknowledge(request(write()))]).result).toBe('all');
+  expect(compareRepeats(profile, [failed, acknowledge(request(write(), write()))]).result).toBe(result);
 });
 
 test('the doubt about one request does not hide that about the others, but damage does', () => {

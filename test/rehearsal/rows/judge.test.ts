@@ -672,6 +672,17 @@ test.each<Case>([
   ],
 ])('a value is set twice in rows that cannot be read, and %s', check);
 
+test.each([false, true])(
+  'a second value may fire a trigger, unless the catalog rules that out: %s',
+  (hasNoTriggers) => {
+    const setTo = (state: string) => send(`UPDATE carts SET state = '${state}'`, ['carts'], { hasNoTriggers });
+    const clean = () => withUnread(request(setTo('paid')), 'carts');
+    const { differences } = compare({ clean, cut: withUnread(request(setTo('paid'), setTo('sent')), 'carts') });
+    expect(differences).toMatchObject([{ kind: 'repeated', weight: 'unknown' }]);
+    expect(differences[0]?.mayFireTrigger).toBe(hasNoTriggers ? undefined : true);
+  },
+);
+
 const omit = (create: () => ReturnType<typeof send>): Scenario => ({
   clean: (index) =>
     request(

@@ -25,7 +25,10 @@ beforeAll(async () => {
     create table pairs (a text, b text, primary key (a, b));
     create table large as select generate_series(1, 50000) as n;
     create function touch() returns trigger language plpgsql as 'begin update large set n = -n where abs(n) = 1; return new; end';
-    create trigger touch after insert on jobs for each row execute function touch()`);
+    create trigger touch after insert on jobs for each row execute function touch();
+    create table ruled (n int); create rule announce as on update to ruled do also notify ruled;
+    create table logs (n int) partition by range (n); create table logs_1 partition of logs default;
+    create trigger touch after update on logs_1 for each row execute function touch()`);
 }, 300_000);
 afterAll(() => servers?.stop());
 
@@ -65,6 +68,20 @@ test.each([
   const described = changes.map(({ table, before, after }) => `${before ? '-' : ''}${after ? '+' : ''}${table}`);
   expect({ changes: described.sort(), unread }).toEqual({ changes: expected, unread: [] });
   expect((await readAfter('select')).changes).toEqual([]);
+});
+
+test.each([
+  ['update secret set n = 1', true],
+  ['update parts set n = 1', true],
+  ['update parents set id = 2 where id = 2', true],
+  ['insert into jobs values (1)', false],
+  ['update ruled set n = 1', false],
+  ['update logs set n = 1', false],
+  ['update secret set n = 1 where transfer(5) is null', false],
+])('the catalog rules out a trigger for %s: %s', async (sql, expected) => {
+  const { reader } = await openReader();
+  const { text, commands } = (await openTarget(servers.urls.postgres)).describe(sql, Buffer.alloc(0));
+  expect(reader.hasNoTriggers?.({ text, changes: commands.flat() })).toBe(expected);
 });
 
 test('reads the escapes that json stores and jsonb rejects', async () => {

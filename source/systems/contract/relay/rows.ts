@@ -39,6 +39,8 @@ export type RowReader = {
   read(listStatements: ListStatements): Promise<RowReading>;
   /** Whether the statement can change this table, also through a trigger, a function, a cascade or a script. */
   mayChange(statement: WritingStatement, table: string): boolean;
+  /** Whether the catalog shows that the statement runs no trigger, rule or function. Absent without a catalog. */
+  hasNoTriggers?(statement: WritingStatement): boolean;
   close(): void;
 };
 

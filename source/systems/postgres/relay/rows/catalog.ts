@@ -40,28 +40,30 @@ where c.relkind in ('r', 'f') and ${isUserSchema}`;
 
 /**
  * A use of `name` may lead to whatever `text` names. For example, a table leads to its trigger's function, and that
- * function to each table in its source. A `cascade` applies only to a deletion.
+ * function to each table in its source. A `cascade` applies only to a deletion. The kind `trigger` also stands for a
+ * rule, a view and a foreign table, because a write to any of them may run other code.
  */
 export type ReachLink = {
-  readonly kind: 'function' | 'table' | 'cascade';
+  readonly kind: 'function' | 'trigger' | 'table' | 'cascade';
   readonly name: string;
   readonly text: string;
 };
 
 /**
- * Selects the `ReachLink`s, in this order: volatile functions, triggers, rules and views, child tables, the roots of
- * partitions, and foreign keys whose ON DELETE changes the referencing table.
+ * Selects the `ReachLink`s, in this order: volatile functions, triggers, rules and views, foreign tables, child
+ * tables, the roots of partitions, and foreign keys whose ON DELETE changes the referencing table.
  */
 export const linksSql = `select 'function' as kind, proname::text as name,
   case when prosrc = '' then pg_get_functiondef(p.oid) else prosrc end as text
 from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
 where ${isUserSchema} and provolatile = 'v' and lanname not in ('internal', 'c')
-union all select 'table', relname, proname from pg_trigger
+union all select 'trigger', relname, proname from pg_trigger
   join pg_class c on c.oid = tgrelid join pg_proc p on p.oid = tgfoid where not tgisinternal
-union all select 'table', relname, refobjid::regclass::text from pg_rewrite r
+union all select 'trigger', relname, refobjid::regclass::text from pg_rewrite r
   join pg_class c on c.oid = ev_class join pg_namespace n on n.oid = relnamespace
   join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid and refclassid = 'pg_class'::regclass
   where ${isUserSchema}
+union all select 'trigger', relname, '' from pg_class where relkind = 'f'
 union all select 'table', relname, inhrelid::regclass::text from pg_inherits join pg_class c on c.oid = inhparent
 union all select 'table', relname, pg_partition_root(oid)::text from pg_class where relispartition and relkind = 'r'
 union all select 'cascade', relname, conrelid::regclass::text from pg_constraint
@@ -99,6 +101,12 @@ export class TableReach {
     return isHidden || this.#collectReachableNames(statement).has('execute');
   }
 
+  /** Whether it reaches no trigger, rule or function, and so changes only what its own text says. */
+  hasNoTriggers(statement: WritingStatement): boolean {
+    const links = [...this.#collectReachableNames(statement)].flatMap((name) => this.#links.get(name) ?? []);
+    return !this.isDynamic(statement) && !links.some(({ kind }) => kind === 'trigger' || kind === 'function');
+  }
+
   #collectReachableNames({ text, changes }: WritingStatement): ReadonlySet<string> {
     const known = this.#wordsByText.get(text);
     if (known !== undefined) return known;
@@ -107,8 +115,8 @@ export class TableReach {
     // The keyword DELETE, here or in a function that is reached, decides below whether cascades are followed.
     const calls = listWords(text).filter((word) => word === 'delete' || isFunction(word));
     const words = new Set([...changes.map(({ target }) => toWord(target)), ...calls]);
-    this.#follow(words, ['function', 'table']);
-    if (words.has('delete')) this.#follow(words, ['function', 'table', 'cascade']);
+    this.#follow(words, ['function', 'trigger', 'table']);
+    if (words.has('delete')) this.#follow(words, ['function', 'trigger', 'table', 'cascade']);
 
     if (this.#wordsByText.size >= maxCachedStatements) this.#wordsByText.clear();
     this.#wordsByText.set(text, words);

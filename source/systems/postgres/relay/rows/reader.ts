@@ -82,6 +82,10 @@ export class PostgresRowReader implements RowReader {
     return this.#reach.mentions(statement, table) || this.#reach.isDynamic(statement);
   }
 
+  hasNoTriggers(statement: WritingStatement): boolean {
+    return this.#reach.hasNoTriggers(statement);
+  }
+
   close(): void {
     for (const snapshot of this.#snapshots) snapshot.close();
   }
