@@ -74,10 +74,12 @@ export function findOwnStart({ view, state, actions }: ModelPart<'actions'>): Ow
 
   const services = awaited.filter(isUnready).map(formatContainerLabel);
   const systems = problems.filter((problem) => !isAboutNothingRunning(problem)).map(({ system }) => system);
+  // Until Compose has created the containers, the findings call them missing.
+  const isCreating = awaited.some(({ state }) => state === 'missing');
   const [first] = orderByCause(problems);
   return {
     waitsFor: services.length > 0 ? services : [...new Set(systems)],
-    step: first === undefined || isAboutNothingRunning(first) ? null : first,
+    step: isCreating || first === undefined || isAboutNothingRunning(first) ? null : first,
   };
 }
 

@@ -73,7 +73,7 @@ export type ScreenModel = LazyUiParts & {
 export type OwnStart = {
   /** The services that are not ready or, once all are, the systems. Empty if there is no container yet, or all is ready. */
   readonly waitsFor: readonly string[];
-  /** The verdict's first problem, shown as the current step. Null if there is none, or if it only says nothing runs. */
+  /** The verdict's first problem, shown as the current step. Null if it only says nothing runs, or containers are being created. */
   readonly step: Finding | null;
 };
 

@@ -22,10 +22,12 @@ const startingAll = progress({ action: startAll });
 const startingOne = (service: string): ActionProgress =>
   progress({ action: { ...startAll, id: 'container.up' }, targets: [target(service)] });
 
-function listWaits(before: Snapshot, view: StackView, running = startingAll, state: Partial<UiState> = {}) {
+function findStart(before: Snapshot, view: StackView, running = startingAll, state: Partial<UiState> = {}) {
   const uiState = { ...initialUiState, containersBeforeAction: before.containers, ...state };
-  return findOwnStart({ view, state: uiState, actions: { list: () => [], progress: running } })?.waitsFor ?? null;
+  return findOwnStart({ view, state: uiState, actions: { list: () => [], progress: running } });
 }
+
+const listWaits = (...args: Parameters<typeof findStart>) => findStart(...args)?.waitsFor ?? null;
 
 function withProblem(snapshot: Snapshot, problem: Pick<Finding, 'system' | 'code'> & Partial<Finding>): StackView {
   const view = viewOf(snapshot);
@@ -41,6 +43,17 @@ test.each([
   ['all is ready, but the start has not ended', healthy, []],
 ])('a start says what it waits for while %s', (_, snapshot, expected) => {
   expect(listWaits(allStopped, viewOf(snapshot))?.toSorted()).toEqual(expected.toSorted());
+});
+
+test.each(['backend', 'etcd1'])('a start has no step while Compose has yet to create %s', (service) => {
+  const created = services.map((name) => h.withContainerFields(name, { state: 'created', exitCode: null }));
+  const creating = h.withChanges(allStopped, ...created, h.missing(service));
+  expect(findStart(change(...services.map(h.missing)), viewOf(creating))).toMatchObject({ step: null });
+});
+
+test('a start does not explain the removal of a container that was running', () => {
+  const before = change(stoppedBefore('backend'));
+  expect(findStart(before, viewOf(change(h.starting('backend'), h.missing('redis2'))))).toBeNull();
 });
 
 test('a service that ended with an error before the start is awaited, until it does so again', () => {
