@@ -38,14 +38,21 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   const activeEntries = entries.filter(
     (entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry) && !isAttachmentEntry(entry),
   );
-  const systemFacts = [...drillSupportBySystem].map(([system, { facts }]) => {
+  const systemReads = [...drillSupportBySystem].map(([system, { facts }]) => {
     const names = new Set(
       access.filter(({ member }) => member.system === system).map(({ member }) => member.container),
     );
-    return facts?.(details.filter(({ container }) => names.has(container.name)));
+    return facts?.(
+      details.filter(({ container }) => names.has(container.name)),
+      platform,
+    );
   });
 
-  const [storage, crashLosses] = await Promise.all([readStorage(context, details, access), readCrashLosses(access)]);
+  const [storage, crashLosses, systemFacts] = await Promise.all([
+    readStorage(context, details, access),
+    readCrashLosses(access),
+    Promise.all(systemReads),
+  ]);
   const facts: StackFacts = {
     ...Object.assign({}, ...systemFacts),
     forbidden: await findForbiddenFaults(platform, access),

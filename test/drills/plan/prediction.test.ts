@@ -96,6 +96,13 @@ describe('predictions follow the live configuration', () => {
     const slow = predicted('etcd-leader-kill', 'etcd', stackStateWith(), { etcdElectionMs: 5000 });
     expect(slow).toMatchObject({ minMs: 4500, boundMs: 10_500 });
   });
+
+  test('etcd: an unknown election timeout is not presented as a setting', () => {
+    const { etcdElectionMs: _known, ...unknown } = facts;
+    const prediction = planDrill(drillById('etcd-leader-kill'), stackStateWith(), unknown).predictions.etcd;
+    expect(prediction).toMatchObject({ minMs: 900, why: expect.stringContaining('unknown') });
+    expect(prediction?.dominantSetting).toBeUndefined();
+  });
 });
 
 describe('Patroni', () => {

@@ -4,6 +4,7 @@ import type { DowntimePrediction } from '../../../model/drills/report.ts';
 import type { Report } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import type { PredictionInput, QuorumImpact } from './prediction-steps.ts';
 import type { SingleServerSupport } from './single-server.ts';
 import type { Drill, DrillExpectation, DrillFacts, Fault, TargetSelector } from './types.ts';
@@ -30,7 +31,7 @@ export type DrillSupport = {
   /** Adapts a drill of any system to the live stack. Must be idempotent. */
   readonly adapt?: (drill: Drill, state: StackState, facts: DrillFacts) => Drill;
   /** Inputs for predictions. `facts` come from containers; `preInjectionFacts` change fast and are read just before injection. */
-  readonly facts?: (containers: readonly ContainerDetails[]) => Partial<DrillFacts>;
+  readonly facts?: (containers: readonly ContainerDetails[], platform: Platform) => Promise<Partial<DrillFacts>>;
   readonly preInjectionFacts?: (access: readonly MemberAccess[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
   readonly predict?: (input: PredictionInput) => DowntimePrediction;

@@ -1,5 +1,7 @@
+import { fallbackOnStackError } from '../../../base/errors.ts';
 import { compareByName } from '../../../base/topology.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import {
   type DrillSupport,
   expectNewLeader,
@@ -10,8 +12,8 @@ import {
   nothingToUndo,
   optionalNameToList,
 } from '../../contract/drills/drill-support.ts';
-import { configWithoutFiles } from '../../find/config.ts';
-import { etcdDiscovery, etcdSetting } from '../discovery.ts';
+import { readMemberConfig } from '../../find/config.ts';
+import { configFileOf, etcdDiscovery, etcdSetting } from '../discovery.ts';
 import { assessEtcdFaultImpact, defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
@@ -81,13 +83,18 @@ export const etcdDrills: DrillSupport = {
     },
   ],
   // Predictions use the longest election timeout of any member.
-  facts: (containers) => ({
-    etcdElectionMs: Math.max(...containers.map(readElectionTimeoutMs), 0) || defaultElectionTimeoutMs,
-  }),
+  async facts(containers, platform) {
+    const timeouts = await Promise.all(containers.map((details) => readElectionTimeoutMs(platform, details)));
+    const isKnown = timeouts.length > 0 && timeouts.every((ms) => ms !== null);
+    return isKnown ? { etcdElectionMs: Math.max(...timeouts) } : {};
+  },
   predict: predictEtcdDowntime,
   quorumImpact: assessEtcdFaultImpact,
 };
 
-/** A configuration file is not read here, so a member that has one counts with the default. */
-const readElectionTimeoutMs = (details: ContainerDetails): number =>
-  Number(etcdSetting(configWithoutFiles(details, etcdDiscovery), 'election-timeout')) || defaultElectionTimeoutMs;
+/** Returns null if the member's configuration cannot be read. */
+async function readElectionTimeoutMs(platform: Platform, details: ContainerDetails): Promise<number | null> {
+  const config = await readMemberConfig(platform, details, etcdDiscovery).catch(fallbackOnStackError(null));
+  if (config === null || (configFileOf(config) !== null && config.file === null)) return null;
+  return Number(etcdSetting(config, 'election-timeout')) || defaultElectionTimeoutMs;
+}

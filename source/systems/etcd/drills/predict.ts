@@ -33,9 +33,17 @@ export function assessEtcdFaultImpact({ faultedMembers, stackState, facts }: Pre
     remaining,
     needed,
     electionTimeoutMs,
-    election: etcdElectionStep(electionTimeoutMs),
-    reelection: etcdReelectionStep(electionTimeoutMs),
+    election: markIfAssumed(etcdElectionStep(electionTimeoutMs), facts),
+    reelection: markIfAssumed(etcdReelectionStep(electionTimeoutMs), facts),
   };
+}
+
+/** If the election timeout is unknown, the step says so, and does not present the default as the setting's value. */
+function markIfAssumed(step: PredictionStep, { etcdElectionMs }: PredictionInput['facts']): PredictionStep {
+  if (etcdElectionMs !== undefined) return step;
+  const assumed = formatSecondsRange(defaultElectionTimeoutMs);
+  const text = `${step.text} (etcd's election timeout is unknown, so ${assumed} is assumed)`;
+  return predictionStep(step.minMs, step.maxMs, text);
 }
 
 /** Followers vote one to two election timeouts after the last heartbeat. Heartbeats are a tenth of that timeout apart. */
@@ -65,7 +73,7 @@ export function predictEtcdDowntime(scenario: PredictionInput): DowntimePredicti
   }
   if (leaderFault != null && isGracefulShutdown(leaderFault)) {
     const transfer = predictionStep(0, electionTimeoutMs, 'the etcd leader transfers leadership before it stops');
-    return sumPredictionSteps([transfer]);
+    return sumPredictionSteps([markIfAssumed(transfer, scenario.facts)]);
   }
   if (leaderFault !== null) {
     const retry = predictionStep(0, 500, 'clients time out and try another member');
