@@ -72,3 +72,8 @@ test.each([
 test('a value that may hold a password is not printed', () => {
   expect(JSON.stringify(judgeParameters({ archive_command: 'push hidden1' }, {}))).not.toContain('hidden1');
 });
+
+test('the restart is limited to the Citus group of the member', () => {
+  const file = { citus: { group: 0 }, bootstrap: { dcs: withParameters({ work_mem: '8MB' }) } };
+  expect(judge(file, withParameters({}))[0]?.fix).toMatch(/restart shop --group 0 --pending$/);
+});

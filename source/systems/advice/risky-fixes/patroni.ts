@@ -50,11 +50,11 @@ export const patroniRiskyFixes = {
   }),
 
   /** For a cluster whose running members are all empty. `stopped` names the members that are not running. */
-  forgetCluster: defineRiskyFix<{ quotedScope: string; hasInitializeKey: boolean; stopped: readonly string[] }>({
+  forgetCluster: defineRiskyFix<{ quotedCluster: string; hasInitializeKey: boolean; stopped: readonly string[] }>({
     precondition: ({ hasInitializeKey, stopped }) => hasInitializeKey && stopped.length === 0,
     advice: () => 'Bring the volumes back, or start afresh with this command on a member.',
     cost: 'the new cluster is empty, and the old data cannot join it',
-    command: ({ quotedScope }) => `patronictl remove ${quotedScope}`,
+    command: ({ quotedCluster }) => `patronictl remove ${quotedCluster}`,
     otherwise: ({ stopped }) =>
       stopped.length > 0
         ? `Start ${formatList(stopped)}, where the data may still be.`

@@ -11,7 +11,7 @@ import { type PatroniStoredState, parsePatroniStoredState } from '../dcs/etcd/st
 import { hasNofailoverTag } from '../failover-candidates.ts';
 import { buildPatroniNodes, type PatroniNode } from '../leader.ts';
 import { formatPatronictl } from '../rules.ts';
-import { findStatus, isWaitingWithoutData, readClusterKey } from './empty-members.ts';
+import { findStatus, isWaitingWithoutData, readClusterKey, readGroupOption } from './empty-members.ts';
 
 export const emptyCandidatesSearch: CauseSearch = {
   what: 'whether the members that Patroni may promote have data',
@@ -35,8 +35,9 @@ export const emptyCandidatesSearch: CauseSearch = {
     if (!isElectionImpossible(stored, emptyNames)) return [];
 
     const members = empty.map(({ access }) => access.member.name);
+    const groupOption = await readGroupOption(firstEmpty);
     const failover = formatPatronictl(
-      ['failover', '--force', '--candidate', candidate.status.name],
+      ['failover', '--force', '--candidate', candidate.status.name, ...groupOption],
       candidate,
       snapshot.engine,
     );

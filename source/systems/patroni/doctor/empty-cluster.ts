@@ -6,7 +6,7 @@
 import { quoteForShell } from '../../../base/shell.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
 import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
-import { findStatus, isWaitingWithoutData, readClusterKey, waitingMessage } from './empty-members.ts';
+import { findStatus, isWaitingWithoutData, readClusterKey, readGroupOption, waitingMessage } from './empty-members.ts';
 
 export const emptyClusterSearch: CauseSearch = {
   what: "whether the DCS has the cluster's initialize key",
@@ -29,8 +29,9 @@ export const emptyClusterSearch: CauseSearch = {
     const storedState = hasInitializeKey
       ? `etcd keeps the initialize key of ${scope}`
       : `the DCS still knows the cluster ${scope}`;
+    const groupOption = await readGroupOption(first);
     const advice = patroniRiskyFixes.forgetCluster.advise({
-      quotedScope: quoteForShell(scope),
+      quotedCluster: [scope, ...groupOption].map((word) => quoteForShell(word)).join(' '),
       hasInitializeKey,
       stopped,
     });

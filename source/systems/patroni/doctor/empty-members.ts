@@ -27,6 +27,12 @@ export async function isWaitingWithoutData(member: ExaminedMember, context: Caus
   return last?.text.includes(waitingMessage) === true;
 }
 
+/** Returns the option that selects the member's Citus group, without which patronictl refuses to remove or fail over. */
+export async function readGroupOption({ platform, details }: ExaminedMember): Promise<readonly string[]> {
+  const group = details && readCitusGroup(await readMemberConfig(platform, details, patroniDiscovery));
+  return group === null ? [] : ['--group', group];
+}
+
 /** Reads one of the cluster's keys. Returns '' if it is missing, or if the DCS is not a monitored etcd. */
 export async function readClusterKey(name: string, member: ExaminedMember, context: CauseContext): Promise<string> {
   const { platform, details } = member;

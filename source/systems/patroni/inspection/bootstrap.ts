@@ -8,6 +8,7 @@ import { quoteForShell } from '../../../base/shell.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import type { MemberConfig } from '../../find/discovery-types.ts';
+import { readCitusGroup } from '../discovery.ts';
 import { listLocalSettings } from '../setting-places.ts';
 
 export type BootstrapFacts = {
@@ -126,9 +127,12 @@ function adviseOnSettings(settings: readonly Setting[], { member, scope, config 
   const options = settings.every(isPublic)
     ? settings.map(({ option, key, value }) => ` ${option} ${quoteForShell(`${key}=${value}`)}`)
     : [];
+  // With Citus, edit-config defaults to the member's group, but restart defaults to all groups.
+  const group = readCitusGroup(config);
+  const groupOption = group === null ? '' : ` --group ${quoteForShell(group)}`;
   return [
     `An edit of bootstrap.dcs has no effect, so change the running cluster, and restart the members once patronictl list shows that as pending. On ${member}, run:`,
     `${patronictl} edit-config${options.join('')}`,
-    `${patronictl} restart ${quoteForShell(scope)} --pending`,
+    `${patronictl} restart ${quoteForShell(scope)}${groupOption} --pending`,
   ];
 }
