@@ -1,9 +1,15 @@
 import { createReplicaNamer } from '../base/replicas.ts';
-import { withoutHostSuffix } from '../base/topology.ts';
+import { serviceWithHostSuffix, withoutHostSuffix } from '../base/topology.ts';
+import type { ListedContainer } from '../platform/container.ts';
 import type { LogSource } from './types.ts';
 
 /** A log source that has not been assigned an index yet. */
 export type LogOrigin = Pick<LogSource, 'container' | 'service' | 'replica'>;
+
+export const toLogOrigin = ({ container }: ListedContainer): LogOrigin => ({
+  container: container.name,
+  service: serviceWithHostSuffix(container) ?? container.name,
+});
 
 /** Returns the name shown in front of a source's lines. */
 export const logSourceName = ({ service, replica }: LogOrigin): string => replica ?? service;
@@ -12,9 +18,12 @@ export const logSourceName = ({ service, replica }: LogOrigin): string => replic
 export const isLogSourceSelected = ({ service, replica }: LogOrigin, names: readonly string[] | null): boolean =>
   names === null || names.includes(service) || (replica !== undefined && names.includes(replica));
 
-/** Returns the sources with `replica` set on those that share a service. */
-export function assignLogReplicaNames<S extends LogOrigin>(sources: readonly S[]): readonly S[] {
+/** Returns the sources with `replica` set on those that share a service, with each other or with one of `others`. */
+export function assignLogReplicaNames<S extends LogOrigin>(
+  sources: readonly S[],
+  others: readonly LogOrigin[] = [],
+): readonly S[] {
   const containerOf = ({ container, service }: LogOrigin) => ({ name: container, service: withoutHostSuffix(service) });
-  const namer = createReplicaNamer(sources.map(containerOf));
+  const namer = createReplicaNamer([...sources, ...others].map(containerOf));
   return sources.map((source) => ({ ...source, ...namer(containerOf(source)) }));
 }

@@ -1,9 +1,14 @@
 import { StackError } from '../../base/errors.ts';
-import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
+import { withoutHostSuffix } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
+import {
+  assignLogReplicaNames,
+  isLogSourceSelected,
+  type LogOrigin,
+  logSourceName,
+  toLogOrigin,
+} from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
-import type { ListedContainer } from '../../platform/container.ts';
 import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
@@ -32,7 +37,8 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   const inspected = containers.map(({ details }) => toLogOrigin(details));
   // Warn about a container that cannot be inspected, and read the others, unless the user asked for that one.
   const uninspectedContainers = selectUninspected(all, name);
-  const isAskedFor = assignLogReplicaNames([...uninspectedContainers.map(toLogOrigin), ...inspected])
+  const named = assignLogReplicaNames([...uninspectedContainers.map(toLogOrigin), ...inspected]);
+  const isAskedFor = named
     .slice(0, uninspectedContainers.length)
     .flatMap(namesOfOrigin)
     .some((sourceName) => services.some((service) => selectsName(service, sourceName)));
@@ -41,7 +47,7 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   for (const { container, failure } of uninspectedContainers)
     warnOnce(describeFailedInspection(container.name, failure));
 
-  const available = assignLogReplicaNames(inspected);
+  const available = named.slice(uninspectedContainers.length);
   if (available.length === 0) {
     const where = name === '' ? '' : ` in project "${name}"`;
     throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
@@ -56,11 +62,6 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
     connect: reuseFirstConnection(platform, connect),
   };
 }
-
-const toLogOrigin = ({ container }: ListedContainer): LogOrigin => ({
-  container: container.name,
-  service: serviceWithHostSuffix(container) ?? container.name,
-});
 
 const namesOfOrigin = (origin: LogOrigin): readonly string[] => [origin.service, logSourceName(origin)];
 

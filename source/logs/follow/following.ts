@@ -3,13 +3,13 @@ import { toProblem } from '../../base/errors.ts';
 import { reportIfBug, restartOnError } from '../../base/internal-errors.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
-import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
-import { listAllContainersOn } from '../../platform/listing.ts';
+import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../platform/container.ts';
+import { listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { isInspected } from '../../platform/platform.ts';
+import { isInspected, isUninspected } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
-import { assignLogReplicaNames, isLogSourceSelected, logSourceName } from '../source-names.ts';
+import { assignLogReplicaNames, isLogSourceSelected, logSourceName, toLogOrigin } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import { createReadThrottle, type InitialLogRange } from './follow.ts';
 import { LogSourceReader } from './following-track.ts';
@@ -70,6 +70,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   readonly #readLoops = new Map<LogSourceReader, { readonly controller: AbortController; ended: Promise<void> }>();
   readonly #containersById = new Map<string, ContainerDetails>();
   readonly #failedInspectIds = new Set<string>();
+  /** The containers that the last listing could not inspect. They count as replicas when the sources are named. */
+  #uninspected: readonly UninspectedContainer[] = [];
   #hasMissedEvents = false;
   readonly #throttle = createReadThrottle();
   readonly #done = Promise.withResolvers<void>();
@@ -172,7 +174,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   #syncSources(needsUpdate: (containerId: string) => boolean): void {
     const all = [...this.#containersById.values()];
     const project = this.#options.project();
-    const { containers } = chooseStack(all, project);
+    const { name: stack, containers } = chooseStack(all, project);
     // A container of `docker compose run` becomes a source only while it runs, and then stays one.
     const oneOffs = all.filter(
       ({ origin, container }) =>
@@ -189,8 +191,11 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
       else if (needsUpdate(details.container.id)) reader.update(details);
     }
 
-    if (this.#namedSources.length < this.#readers.size)
-      this.#namedSources = assignLogReplicaNames([...this.#readers.values()].map(({ source }) => source));
+    if (this.#namedSources.length < this.#readers.size) {
+      const sources = [...this.#readers.values()].map(({ source }) => source);
+      const uninspected = selectUninspected([...all, ...this.#uninspected], stack);
+      this.#namedSources = assignLogReplicaNames(sources, uninspected.map(toLogOrigin));
+    }
     this.#syncReadLoops();
     this.#notifyListeners();
   }
@@ -284,6 +289,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
       await Promise.race([opened.promise, stream]);
       const list = await Promise.race([listAllContainersOn(platform), stream]);
       this.#containersById.clear();
+      this.#uninspected = list.filter(isUninspected);
       for (const listed of list) {
         if (isInspected(listed)) this.#containersById.set(listed.container.id, listed);
         else this.#failedInspectIds.add(listed.container.id);

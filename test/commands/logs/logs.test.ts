@@ -444,3 +444,19 @@ test.each([
     code: 'precondition.container-not-inspected',
   });
 });
+
+test('a replica is read by its name, although the other replica cannot be inspected', async () => {
+  const replica = (number: number) => {
+    const base = details(`api-${number}`);
+    return { ...base, container: { ...base.container, service: 'api', name: `paws-api-${number}` } };
+  };
+  const error = new StackError('timeout', 'no answer');
+  const platform = {
+    ...(await engineWith({ 'api-1': [[1_000, 'ready']] }).connect()),
+    listAll: async () => [replica(1), { ...replica(2), failure: toProblem(error) }],
+    inspect: () => Promise.reject(error),
+  };
+  const { code, text } = run(async () => platform, {}, ['api-1']);
+  expect(await code).toBe(0);
+  expect(text.out).toBe('api-1 | ready\n');
+});
