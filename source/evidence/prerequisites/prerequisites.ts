@@ -162,7 +162,7 @@ async function findMissingPrograms(
   for (const [index, { setting, path, consequence, blocksFailover }] of programs.entries()) {
     const defect = defects?.[index];
     if (defect === 'unknown')
-      unchecked.add(sanitizeLine(`the program ${path} of ${name}: its folder may not be searched`));
+      unchecked.add(sanitizeLine(`the program ${path} of ${name}: its folder is unknown or may not be searched`));
     if (defect == null || defect === 'unknown') continue;
 
     const text = `${consequence}: its ${setting} runs ${path}, which ${defect}`;

@@ -49,6 +49,6 @@ export type ProgramDefect = 'does not exist' | 'is not executable';
 export type MemberFiles = {
   /** Returns at least the certificates in a file. @throws StackError */
   readCertificates(path: string): Promise<string>;
-  /** Returns the defect of each program, in order; null if none was found, `unknown` if its folder may not be searched. @throws StackError */
+  /** Returns the defect of each program, in order; null if none was found, `unknown` if it cannot be looked for. @throws StackError */
   checkPrograms(programs: readonly Program[]): Promise<readonly (ProgramDefect | 'unknown' | null)[]>;
 };

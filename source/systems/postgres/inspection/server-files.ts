@@ -45,8 +45,9 @@ export function openServerFiles(access: MemberAccess): MemberFiles {
     checkPrograms: (programs) =>
       Promise.all(
         programs.map(async ({ path }) => {
-          if (!path.startsWith('/')) return null;
+          if (!path.startsWith('/')) return 'unknown';
           const isMissing = await enqueue(path, 'select size is null from pg_stat_file(path, true)');
+          if (isMissing === null) return 'unknown';
           return isMissing === 'true' ? 'does not exist' : null;
         }),
       ),
