@@ -68,7 +68,7 @@ export function eventsFromSnapshots(snapshots: readonly Snapshot[]) {
 }
 
 const runner: DrillRunner = {
-  plan: (drill, stackState) => planDrill(drill, stackState, { ...emptyDrillFacts, netem: true }),
+  plan: (drill, stackState) => planDrill(drill, stackState, { ...emptyDrillFacts, netem: true, etcdElectionMs: 1_000 }),
   facts: () => emptyDrillFacts,
   refresh: async () => {},
   run: () => Promise.reject(new Error('the golden tests do not run drills')),

@@ -50,7 +50,7 @@ function reportOf({ drill, predictions }: DrillPlan, { lost = 0, slowerByMs = 0 
 
 async function runSuite(changes: Partial<Flags>, snapshot: Snapshot = healthySnapshot(), result: Outcome = {}) {
   const state = { snapshot, report: assessSnapshot(snapshot) };
-  const facts = { ...emptyDrillFacts, netem: true };
+  const facts = { ...emptyDrillFacts, netem: true, etcdElectionMs: 1_000 };
   const refusal = { verdict: 'not-run', codes: result.codes ?? ['precondition.pod-security'], systems: [] } as const;
   const runner: DrillRunner = {
     plan: (drill, now) => planDrill(drill, now, facts),
