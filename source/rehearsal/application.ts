@@ -6,7 +6,7 @@ import { pause, waitUntil } from '../base/wait.ts';
 import type { TrialObservation } from '../model/drills/rehearsal.ts';
 import type { DrillReason } from '../model/drills/report.ts';
 import type { AppClient } from './app-client.ts';
-import type { Expectation } from './expectation.ts';
+import { type Expectation, quietMs } from './expectation.ts';
 import type { AppLauncher } from './launcher.ts';
 import { confirmRecovery, type RecoveryCheck } from './recovery.ts';
 import type { TracedRequest } from './request-log.ts';
@@ -128,6 +128,16 @@ export class Application {
     if (!(await this.#waitForLastWrite(timeoutMs)))
       throw notStartedError('acknowledges writes after its restart, but does not store them; check its log');
     await writes?.log.rows.resume();
+  }
+
+  /** Sends each health check once, so that the log knows what the health checks themselves write. */
+  async learnHealthChecks(): Promise<void> {
+    const { checks, client, writes, signal } = this.#options;
+    if (checks.length === 0) return;
+    await writes?.log.learnHealthChecks(async () => {
+      for (const request of checks) await client.check(request);
+      await pause(quietMs, signal);
+    });
   }
 
   hasExited(): boolean {

@@ -14,6 +14,7 @@ import type { TracedRequest } from './request-log.ts';
 import { type FaultFinding, selectWorstFinding } from './rows/failure-judge.ts';
 import { allTables, toTableId } from './rows/types.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
+import { decideResult } from './trace/compare.ts';
 import { recordsActivity } from './trace/expected.ts';
 import { isStored, listStoredWrites } from './trace/stored.ts';
 import { type TracedStatement, toStatementKey } from './trace/types.ts';
@@ -47,21 +48,28 @@ export function isResent(
   );
 }
 
+/** Health checks can add to the sum of the writes, so beside them it proves only that a write is missing. */
+function removeSurplus(totals: WriteComparison): WriteComparison {
+  const differences = totals.differences.filter(({ kind }) => kind === 'missing');
+  return { ...totals, result: decideResult(differences, true, false), differences };
+}
+
 /**
  * Returns the worst finding about the trial's requests that were not cut. It judges their writes in total, and each
  * failed request by itself.
  */
-function compareUncutRequests({ path, apps }: Rehearsal, run: TrialRun): FaultFinding | null {
-  if (!path?.expectation.isVisible) return null;
+function compareUncutRequests({ path, apps, writes }: Rehearsal, run: TrialRun): FaultFinding | null {
+  if (writes === null || !path?.expectation.isVisible) return null;
   const requests = run.requests.filter(({ cut }) => cut === null);
+  const hasHealthChecks = apps.length > 1;
+  const inFailedRequests = path.expectation.compareFailures(requests, hasHealthChecks);
+  // The sum means nothing if the application is broken.
+  if (run.observation.health !== 'working') return selectWorstFinding(inFailedRequests) ?? null;
+
   const totals = path.expectation.compareTotals(requests);
-  // The sum means nothing if the application is broken. Nor does a surplus if `apps` has health checks beside the
-  // write, because they may make the same writes.
-  const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
-  const inTotal: FaultFinding[] = isReliable ? [{ data: totals }] : [];
-  if (isReliable && apps.length === 1) inTotal.push({ data: path.expectation.compareRepeats(requests) });
-  const inFailedRequests = path.expectation.compareFailures(requests, apps.length > 1);
-  return selectWorstFinding([...inTotal, ...inFailedRequests]) ?? inTotal[0] ?? null;
+  const inTotal = { data: hasHealthChecks ? removeSurplus(totals) : totals };
+  const repeats = path.expectation.compareRepeats(requests, (statement) => writes.log.mayBeHealthCheck(statement));
+  return selectWorstFinding([inTotal, { data: repeats }, ...inFailedRequests]) ?? inTotal;
 }
 
 /**

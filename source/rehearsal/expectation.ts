@@ -159,9 +159,16 @@ export class Expectation {
     return compareFailures(this.profile, this.#toFaultRequests(requests, hasOtherTraffic));
   }
 
-  /** Call it only if no other traffic makes the same writes. */
-  compareRepeats(requests: readonly TracedRequest[]): WriteComparison {
-    return compareRepeats(this.profile, this.#toFaultRequests(requests, false));
+  /** Leaves out the statements that may be those of other traffic. */
+  compareRepeats(
+    requests: readonly TracedRequest[],
+    mayBeOtherTraffic: (statement: TracedStatement) => boolean,
+  ): WriteComparison {
+    const own = this.#toFaultRequests(requests, false).map((request) => ({
+      ...request,
+      statements: request.statements.filter((statement) => !mayBeOtherTraffic(statement)),
+    }));
+    return compareRepeats(this.profile, own);
   }
 
   #toFaultRequests(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultRequest[] {

@@ -90,6 +90,7 @@ async function rehearse(rehearsal: Rehearsal): Promise<void> {
     await writes.proveRead();
     rehearsal.path = await learnWritePath({ ...rehearsal, writes });
     application.expectation = rehearsal.path.expectation;
+    await application.learnHealthChecks();
   }
 
   rehearsal.unused = relays.filter(({ counts }) => counts.accepted === 0);

@@ -139,6 +139,9 @@ export class RequestLog implements TraceListener {
   /** The texts of the writes that the read makes, such as a session's update. */
   readonly #writesOfRead = new Set<string>();
   #isLearningRead = false;
+  /** The tables and keys that the health checks write. */
+  readonly #targetsOfHealthChecks = new Set<string>();
+  #isLearningHealthChecks = false;
   /** The argument of `sumWrites`, while that runs. */
   #summedTexts: ReadonlySet<string> | null = null;
   /** The request in progress. */
@@ -202,6 +205,19 @@ export class RequestLog implements TraceListener {
     this.#isLearningRead = false;
   }
 
+  /** Notes what the health checks write. Call it while no request has work left. */
+  async learnHealthChecks(run: () => Promise<void>): Promise<void> {
+    this.#isLearningHealthChecks = true;
+    await this.check(run);
+    this.#isLearningHealthChecks = false;
+  }
+
+  /** Whether the statement may be a health check's, although it counts for the request that was in progress. */
+  mayBeHealthCheck(statement: TracedStatement): boolean {
+    if (this.#logged.get(statement)?.transaction.idOwner !== undefined) return false;
+    return statement.changes.some(({ target }) => this.#targetsOfHealthChecks.has(target));
+  }
+
   async learnBackground(wait: () => Promise<void>): Promise<void> {
     this.close();
     this.#isIdle = true;
@@ -229,7 +245,7 @@ export class RequestLog implements TraceListener {
     if (statement.changes.some(({ action }) => action === 'add'))
       for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
     if (this.#isIdle && id === undefined) this.background.addStatement(statement);
-    if (this.#isLearningRead && statement.role === 'write') this.#writesOfRead.add(statement.text);
+    this.#noteWritesOfChecks(statement);
     const mentioned = this.#byId.get(id);
     logged.mentionsId = mentioned !== undefined && mentioned === request;
     if (mentioned !== undefined) this.#claimTransaction(logged, mentioned);
@@ -286,6 +302,12 @@ export class RequestLog implements TraceListener {
     const isBatch = statement.carriesId && (statement.rows ?? 0) > 1;
     const others = isBatch ? this.requests.filter(({ batches }) => batches.includes(statement)) : [];
     return owner ? [owner, ...others] : others;
+  }
+
+  #noteWritesOfChecks({ role, text, changes }: TracedStatement): void {
+    if (this.#isLearningRead && role === 'write') this.#writesOfRead.add(text);
+    if (!this.#isLearningHealthChecks) return;
+    for (const { target } of changes) this.#targetsOfHealthChecks.add(target);
   }
 
   /** Returns the request for which a statement without an id counts, although none is in progress. */

@@ -124,10 +124,11 @@ export async function createVerifier(
     checks.push(await createCounterCheck(writes.app.read, writes, expectation, context));
   if (verify !== null) checks.push(await createCommandCheck(verify, context));
   if (checks.length === 0) return null;
+  const success = verify === null ? { ...passed, isCounterOnly: true } : passed;
 
   return async (id, waitMs) => {
     const runAll = () => Promise.all(checks.map((check) => check(id, waitMs)));
     const results = await (writes?.log.check(runAll) ?? runAll());
-    return results.find(({ result }) => result === 'failed') ?? results.find((check) => check !== passed) ?? passed;
+    return results.find(({ result }) => result === 'failed') ?? results.find((check) => check !== passed) ?? success;
   };
 }

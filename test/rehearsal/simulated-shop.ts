@@ -62,6 +62,8 @@ export type Shop = {
   readonly retriesAtOnce?: boolean;
   /** It inserts the order without the request's id. */
   readonly omitsId?: boolean;
+  /** It has a health check, which sends this statement on a new connection. */
+  readonly healthQuery?: string;
 };
 
 const queryTimeoutMs = 1_000;
@@ -169,6 +171,13 @@ function simulateShop(shop: Shop) {
     return { status: 201, body: '' };
   }
 
+  async function checkHealth(text: string) {
+    const connection = server.connect();
+    const answer = await server.send(connection, { text, rows: 1 });
+    server.close(connection);
+    return answer === 'ok' ? { status: 200, body: '' } : { ...toFailure('app.wrong-status'), status: 500 };
+  }
+
   async function answer(request: AppRequest, timeoutMs: number) {
     await pause(1);
     const hasCopies = [...orders.values()].some(({ rows }) => rows > 1);
@@ -176,6 +185,9 @@ function simulateShop(shop: Shop) {
     if (process.hasExited || !('url' in request)) return { ...toFailure('app.refused'), isRefused: true };
     const id = new URL(request.url).pathname.slice(1);
     if (request.method === 'POST') return withTimeout(write(id), timeoutMs, () => toFailure('app.timeout'));
+    if (id === 'health') return checkHealth(shop.healthQuery ?? '');
+    if (id === 'count')
+      return { status: 200, body: String([...orders.values()].reduce((sum, { rows }) => sum + rows, 0)) };
     return { status: 200, body: String(findOrder(id).rows) };
   }
 
@@ -206,6 +218,8 @@ type Settings = Partial<RehearsalSettings> & {
   /** The catalog that paws-top can read. Without it, paws-top cannot log in. */
   readonly links?: readonly ReachLink[];
   readonly hasRead?: boolean;
+  /** The read returns the number of all orders. */
+  readonly readsCounter?: boolean;
   readonly ownsProcess?: boolean;
   readonly reorder?: (cuts: points.CutPoint[]) => points.CutPoint[];
 };
@@ -213,9 +227,10 @@ type Settings = Partial<RehearsalSettings> & {
 export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, links, ...settings }: Settings) {
   const { relay, launcher, answer, isDamaged } = simulateShop(shop);
   const url = 'http://127.0.0.1/{id}';
-  const read = { request: { url }, withinMs: 0 };
+  const read = { request: { url: settings.readsCounter ? 'http://127.0.0.1/count' : url }, withinMs: 0 };
+  const checks = shop.healthQuery === undefined ? [] : [{ url: 'http://127.0.0.1/health' }];
   const options = {
-    apps: [{ write: { url, method: 'POST' }, ...(settings.hasRead && { read }) }],
+    apps: [...checks, { write: { url, method: 'POST' }, ...(settings.hasRead && { read }) }],
     setup: null,
     verify: null,
     accepted: [],

@@ -143,6 +143,17 @@ describe.each(['answer-lost', 'demotion'])(
         fixes: [expect.not.stringContaining('--app-read')],
       });
     });
+
+    test.each([
+      [{}, 'inconclusive'],
+      [{ verify: 'check' }, 'passed'],
+      [{ accepted: ['carts'] }, 'passed'],
+    ])('with a trigger, a correct counter and %o is %s', async (settings, verdict) => {
+      const links = [{ kind: 'trigger', name: 'carts', text: 'send_mail' }] as const;
+      const counter = { hasRead: true, readsCounter: true };
+      const { trials } = await rehearseSimulatedShop(shop, { ...settings, ...counter, links, only: [kind] });
+      expect(trials[0]).toMatchObject({ verdict, check: { result: 'passed' } });
+    });
   },
 );
 
@@ -163,6 +174,60 @@ describe('the requests that fail in an outage do not hide', () => {
     expect((await rehearseSimulatedShop(shop, { only: ['outage'] })).outcomes).toEqual(['postgres:outage unverified']);
     expect((await rehearseSimulatedShop(shop, { only: ['outage'], links: [] })).verdict).toBe('passed');
   });
+});
+
+const faults = ['outage', 'demotion', 'blackhole'];
+const recovered = faults.map((kind) => `postgres:${kind} recovered`);
+
+describe('beside a health check', () => {
+  const reading = 'SELECT 1';
+  const writing = "INSERT INTO orders VALUES ('health')";
+  const retrying = { retriesAtOnce: true, updatesStock: true };
+
+  test.each([
+    [false, reading, 'repeated'],
+    [false, writing, 'repeated'],
+    [true, reading, 'unverified'],
+  ])('a repeated insert is found (omitsId: %s, check: %s)', async (omitsId, healthQuery, outcome) => {
+    const shop = { ...retrying, insertsOnNewConnection: true, omitsId, healthQuery };
+    const result = await rehearseSimulatedShop(shop, { only: ['demotion'] });
+    expect(result).toMatchObject({ isDamaged: true, outcomes: [`postgres:demotion ${outcome}`] });
+  });
+
+  test('a repeated update that may fire a trigger is inconclusive', async () => {
+    const shop = { setsCart: true, retriesAtOnce: true, healthQuery: reading };
+    const { outcomes } = await rehearseSimulatedShop(shop, { only: ['demotion'] });
+    expect(outcomes).toEqual(['postgres:demotion unverified']);
+  });
+
+  test.each<Shop>([
+    { healthQuery: reading },
+    { healthQuery: reading, omitsId: true },
+    { healthQuery: writing },
+    { healthQuery: 'UPDATE stock SET n = n - 1 WHERE id = 2' },
+  ])('a retry of a transaction that was rolled back passes: %o', async (traits) => {
+    const shop = { ...retrying, ...traits, usesTransaction: true };
+    const result = await rehearseSimulatedShop(shop, { only: faults });
+    expect(result).toMatchObject({ outcomes: recovered, isDamaged: false });
+  });
+
+  test('a surplus that the health check may have written passes', async () => {
+    const shop = { retriesAtOnce: true, omitsId: true, healthQuery: writing };
+    const result = await rehearseSimulatedShop(shop, { only: ['demotion'] });
+    expect(result).toMatchObject({ outcomes: ['postgres:demotion recovered'], isDamaged: false });
+  });
+
+  test('that surplus does not hide a missing write', async () => {
+    const shop = { ...retrying, usesTransaction: true, disablesStock: true, healthQuery: writing };
+    const { outcomes } = await rehearseSimulatedShop(shop, { only: ['demotion'] });
+    expect(outcomes).toEqual(['postgres:demotion dropped']);
+  });
+});
+
+test.each([false, true])('a retry after a rollback passes each fault (omitsId: %s)', async (omitsId) => {
+  const shop = { retriesAtOnce: true, usesTransaction: true, updatesStock: true, omitsId };
+  const result = await rehearseSimulatedShop(shop, { only: faults });
+  expect(result).toMatchObject({ outcomes: recovered, isDamaged: false });
 });
 
 test('a longer timeout finds a later retry', async () => {

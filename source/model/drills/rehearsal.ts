@@ -76,7 +76,7 @@ export type WriteDifference = {
     | 'opaque'
     | 'possible-copy'
     | 'unattributed';
-  /** The repeated write may have fired a trigger again. A read of the id cannot show that trigger's effect. */
+  /** The repeated write may have fired a trigger again. A read may not show that trigger's effect. */
   readonly mayFireTrigger?: boolean;
   readonly system: string;
   /** The table, function or key. */
@@ -108,6 +108,8 @@ export type TrialCheck = {
   /** `skipped`: an earlier trial had already made it fail. `shared`: it failed after the late writes of several trials. */
   readonly result: 'passed' | 'failed' | 'unknown' | 'skipped' | 'shared';
   readonly why?: string;
+  /** It passed, but only a counter was read, because there is no `--app-verify`. */
+  readonly isCounterOnly?: boolean;
 };
 
 /** What a trial did to the stored data, and what was needed to find that out. */
