@@ -39,7 +39,8 @@ test('a log is read back to when a member stopped, although that was long ago', 
 });
 
 test.each([0, 2])('our own refused login is left out, and %i equal errors of clients are kept', async (count) => {
-  const text = 'sorry, too many clients already';
+  // The process remembers the refusals of earlier test files too, so this text must occur in no other.
+  const text = `too many connections for role "collector_${count}"`;
   const fields = `SFATAL\0C53300\0M${text}\0\0`;
   const response = Buffer.concat([Buffer.from([69, 0, 0, 0, 4 + fields.length]), Buffer.from(fields)]);
   const { port } = await startServer((socket) => socket.once('data', () => socket.end(response)));
