@@ -1,7 +1,6 @@
 /** Parses an error in the log of PostgreSQL, as text, CSV or JSON, or in that of PgBouncer. */
 import { parsePostgresRecord } from '../../base/log-formats/postgres-json.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
-import { assembleEntries } from './log-entries.ts';
 
 /** Not redacted. What the log's format or prefix leaves out is undefined. */
 export type ServerRecord = {
@@ -57,11 +56,10 @@ export function parseServerRecord(lines: readonly TimedLine[], index: number): S
   const following = lines.slice(index + 1, index + maxMessageLines);
   const record = parseJson(line) ?? parseCsv(line, following) ?? parseText(line, following);
   if (record === null || !isError(record.severity)) return null;
-  if (record.text.trim() !== '') return record;
 
-  // Patroni logs some exceptions without a message, so only the traceback's end says what has failed.
-  const exception = assembleEntries(lines.slice(index, index + maxMessageLines))[0]?.text ?? '';
-  return exception === '' ? null : { ...record, text: exception };
+  // Patroni logs some exceptions of its own without a message. They look like PostgreSQL's errors, but are no client's.
+  const isFromPatroni = record.text.trim() === '' && record.statement === null;
+  return isFromPatroni ? null : record;
 }
 
 function parseJson(line: string): ServerRecord | null {

@@ -199,15 +199,13 @@ test.for([
   },
 );
 
-test("Patroni's error without a message is listed as its exception, or not at all", () => {
+test("Patroni's own error without a message is not listed as a client's", () => {
   const head = '2026-01-15 21:04:11 ERROR:';
   const traceback = [
     'Traceback (most recent call last):',
     '  File "/usr/lib/python3/dist-packages/patroni/dcs/etcd3.py", line 747, in refresh_lease',
     'patroni.dcs.etcd3.Etcd3Error: Failed to keepalive/grant lease',
   ];
-  expect(listRows('', [head, ...traceback].join('\n'))).toMatchObject([
-    { member: 'db', text: 'Etcd3Error: Failed to keepalive/grant lease' },
-  ]);
+  expect(listRows('', [head, ...traceback].join('\n'))).toEqual([]);
   expect(listRows('', head)).toEqual([]);
 });
