@@ -89,7 +89,7 @@ const expectFindingsIn = (cluster: Cluster, expected: readonly ExpectedFinding[]
 
 test('a healthy cluster has no findings', () => expectFindings());
 
-test('status logs in to a standby once, for its polls and all of its checks', async () => {
+test('status logs in to a standby once for its polls and all of its checks, and once to prove a new login', async () => {
   const log = join(standby.folder, 'logins.log');
   const env = { PGPASSWORD: postgresPassword, XDG_STATE_HOME: `${primary.folder}/state` };
   const address = `postgres://postgres@127.0.0.1:${primary.port},127.0.0.1:${standby.port}/postgres`;
@@ -102,7 +102,7 @@ test('status logs in to a standby once, for its polls and all of its checks', as
     return text.split(`:${standby.port} log in to`).length - 1;
   };
   // On a busy machine, a check may rightly stop waiting for the shared connection.
-  await expect.poll(countLogins, patience).toBe(1);
+  await expect.poll(countLogins, patience).toBe(2);
 });
 
 test.each([
