@@ -11,6 +11,7 @@ import type { NetworkAttachment } from '../faults/undo-steps.ts';
 import type { ContainerControl } from '../platform.ts';
 import { isFailedRequest, isNotFoundError, throwAsNotStarted } from '../platform.ts';
 import { type ContainerInspectResponse, helperContainerLabel, isPodmanResponse } from './details.ts';
+import type { ExecGate, StartedExec } from './exec-gate.ts';
 import { getJson, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
 
 const timeoutMs = 10_000;
@@ -24,7 +25,7 @@ const helperTimeoutMs = 30_000;
 const outputLimit = 1024 * 1024;
 
 /** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
-export function createContainerControl(docker: Docker): ContainerControl {
+export function createContainerControl(docker: Docker, gate: ExecGate): ContainerControl {
   const containerPath = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
   const get = <T>(operation: string, path: string) => getJson(docker, { operation, path, timeoutMs }) as Promise<T>;
   const inspect = async (id: string) => get<ContainerInspectResponse>('inspect container', containerPath(id, '/json'));
@@ -60,7 +61,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
     start: async (id) =>
       void (await post('start container', containerPath(id, '/start'), { timeoutMs: killTimeoutMs })),
     restart: (id, graceS) => stopOrRestart('restart', id, graceS),
-    pause,
+    pause: (id) => gate.pause(id, () => pause(id)),
     unpause: async (id) => void (await post('unpause container', containerPath(id, '/unpause'))),
     networksOf: async (id) => toNetworkAttachments(await inspect(id)),
     disconnect: async (id, network) => {
@@ -121,17 +122,32 @@ export function createContainerControl(docker: Docker): ContainerControl {
       const streams = { AttachStdout: true, AttachStderr: true, Tty: false };
       const create = { ...streams, Cmd: argv, ...(user === undefined ? {} : { User: user }) };
       const operation = `run ${argv[0]} in container`;
-      const { Id = '' } = (await post(operation, containerPath(id, '/exec'), { body: create })) as { Id?: string };
-
-      const path = `/exec/${encodeURIComponent(Id)}`;
-      const start = { method: 'POST', operation, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
-      const stream = await postForStream(docker, { ...start, timeoutMs }).catch((error: unknown) => {
-        throw asNotRunning(error, operation);
-      });
+      const { execId, stream } = await gate.startExec(id, () => startCommand(docker, id, operation, create));
       const output = await readOutput(operation, stream, timeoutMs);
-      return { exitCode: await readExecExitCode(docker, Id, operation), output };
+      return { exitCode: await readExecExitCode(docker, execId, operation), output };
     },
   };
+}
+
+async function startCommand(
+  docker: Docker,
+  id: string,
+  operation: string,
+  body: object,
+): Promise<StartedExec<Readable>> {
+  const call = { method: 'POST', operation, timeoutMs } as const;
+  try {
+    const created = await sendMutatingRequest(docker, {
+      ...call,
+      path: `/containers/${encodeURIComponent(id)}/exec`,
+      body,
+    });
+    const { Id: execId = '' } = created as { Id?: string };
+    const path = `/exec/${encodeURIComponent(execId)}/start`;
+    return { execId, stream: await postForStream(docker, { ...call, path, body: { Detach: false, Tty: false } }) };
+  } catch (error) {
+    throw asNotRunning(error, operation);
+  }
 }
 
 /**

@@ -33,6 +33,7 @@ import type { ConfigurationResponse } from './configuration.ts';
 import { asNotRunning, createContainerControl, readExecExitCode } from './control.ts';
 import { type ContainerInspectResponse, type Labels, toContainerDetails, toEnv } from './details.ts';
 import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
+import { createExecGate, type StartedExec } from './exec-gate.ts';
 import { openContainerLog } from './logs.ts';
 import { createPublishedPortCheck } from './port-check.ts';
 import { getBytes, getJson, getStream, withEngineTimeout } from './request.ts';
@@ -217,7 +218,12 @@ async function* followEvents(
   if (!signal.aborted) throw new StackError('closed', streamLostMessage);
 }
 
-function exec(docker: Docker, id: string, argv: readonly string[], options: ExecOptions = {}): Promise<Duplex> {
+function exec(
+  docker: Docker,
+  id: string,
+  argv: readonly string[],
+  options: ExecOptions = {},
+): Promise<StartedExec<Duplex>> {
   const { env = {}, onStderr, onExit } = options;
   const operation = `run ${argv[0]} in container`;
   return withEngineTimeout(operation, timeoutMs, async (abortSignal) => {
@@ -227,7 +233,8 @@ function exec(docker: Docker, id: string, argv: readonly string[], options: Exec
     const connection = await process.start({ hijack: true, stdin: true, Tty: false, abortSignal });
     const ended = async () => onExit?.(await readExecExitCode(docker, process.id, operation));
 
-    return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
+    const stream = demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
+    return { execId: process.id, stream };
   }).catch((error: unknown) => {
     throw asNotRunning(error, operation);
   });
@@ -285,7 +292,8 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     return local && listed !== undefined && !isUninspected(listed) ? listed.pid : null;
   };
   const samplers: ReturnType<typeof createUsageSampler>[] = [];
-  const control = createContainerControl(docker);
+  const gate = createExecGate(docker, nameOf);
+  const control = createContainerControl(docker, gate);
   // Socket tables are read by a command in the container only if this machine's /proc does not have them.
   const remoteCommand = local ? null : control.command;
 
@@ -324,7 +332,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       control,
       inspect: (id) => containers.inspect(id),
     }),
-    exec: (id, argv, options) => exec(docker, id, argv, options),
+    exec: async (id, argv, options) => (await gate.startExec(id, () => exec(docker, id, argv, options))).stream,
     processes: async ({ id, pid }) => {
       // With a rootless engine, user IDs on the host differ from those in the container.
       const fromProc = local && !rootless && pid !== null ? await readProcessTree(pid) : null;

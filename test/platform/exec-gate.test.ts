@@ -1,0 +1,61 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectEngines } from '../../source/platform/docker/connect.ts';
+import { hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
+
+type Handler = (response: ServerResponse) => void;
+
+/** An engine with one container, whose commands keep running. `steps` lists its requests in order. */
+async function startEngine(container: string, handlers: { inspectExec: Handler; pause?: Handler }) {
+  const steps: string[] = [];
+  const record = (step: string, handle: Handler) => (_: IncomingMessage, response: ServerResponse) => {
+    steps.push(step);
+    handle(response);
+  };
+  const { address } = await startFakeHttpEngine({
+    ...standardEngineRoutes,
+    [`/containers/${container}/exec`]: record('create', (response) => response.end('{"Id":"e1"}')),
+    '/exec/e1/start': record('start', (response) => response.flushHeaders()),
+    '/exec/e1/json': record('inspect', handlers.inspectExec),
+    [`/containers/${container}/pause`]: record('pause', handlers.pause ?? ((response) => response.end())),
+    '/containers/other/exec': record('create elsewhere', (response) => response.writeHead(409).end('{}')),
+  });
+  const engine = await connectEngines({ host: address, env: {} });
+  onTestFinished(() => engine.close());
+  const run = (id: string) => engine.control.command(id, ['sleep', '9']).catch(() => null);
+  return { steps, run, pause: () => engine.control.pause(container) };
+}
+
+test('a pause waits until a command that is starting has its process', async () => {
+  const pids = [0, 0, 812];
+  const inspectExec: Handler = (response) => response.end(JSON.stringify({ Pid: pids.shift(), ExitCode: null }));
+  const { steps, run, pause } = await startEngine('starting', { inspectExec });
+  void run('starting');
+  await pause();
+  expect(steps).toEqual(['create', 'start', 'inspect', 'inspect', 'inspect', 'pause']);
+});
+
+test.each<[string, Handler]>([
+  ['failed', (response) => response.end('{"Pid":0,"ExitCode":126}')],
+  ['forgotten', (response) => response.writeHead(404).end('{}')],
+  ['unanswered', hangs],
+])('a command that is %s does not prevent a pause', async (container, inspectExec) => {
+  const { steps, run, pause } = await startEngine(container, { inspectExec });
+  void run(container);
+  await pause();
+  expect(steps).toEqual(['create', 'start', 'inspect', 'pause']);
+});
+
+test('a pause holds back new commands in its container until it has ended, even in failure, but no others', async () => {
+  const request = Promise.withResolvers<ServerResponse>();
+  const { steps, run, pause } = await startEngine('pausing', { inspectExec: hangs, pause: request.resolve });
+  const pausing = pause();
+  const response = await request.promise;
+  void run('pausing');
+  await run('other');
+  expect(steps).toEqual(['pause', 'create elsewhere']);
+
+  response.writeHead(500).end('{}');
+  await expect(pausing).rejects.toMatchObject({ kind: 'rejected' });
+  await expect.poll(() => steps).toEqual(['pause', 'create elsewhere', 'create', 'start']);
+});
