@@ -65,7 +65,9 @@ async function createShop(files: Readonly<Record<string, string>>, links: Readon
     const given = services.filter(({ input }) => input.values.DB === 'staging').map(({ declared }) => declared.name);
     return { given: given.sort(), isAsked: services.some(({ unclearVariables }) => unclearVariables.length > 0) };
   }
-  return { state, write, link, look };
+  const listUnedited = () =>
+    readLastStart(state, 'shop')?.services.flatMap(({ uneditedVariables }) => uneditedVariables);
+  return { state, write, link, look, listUnedited };
 }
 
 const fromFiles = { given: [], isAsked: false };
@@ -96,6 +98,18 @@ test('so does a swap to a file that lacks the variable', async () => {
 test('an untouched env file does not prove that a shell overrode it', async () => {
   const shop = await createShop({ '.env': 'DB=local' });
   expect(await shop.look()).toEqual(unclear);
+});
+
+test.each([
+  ['before', true, ['DB']],
+  ['only after', false, []],
+])('a value that was seen %s an edit of the Compose file stays unclear', async (_, isSeenBefore, unedited) => {
+  const shop = await createShop({});
+  if (isSeenBefore) await shop.look();
+  shop.write('compose.yaml', 'services: { web: { environment: [DB] }, reset: {}, dump: {} }');
+  await shop.look();
+  expect(await shop.look()).toMatchObject({ isAsked: true });
+  expect(shop.listUnedited()).toEqual(unedited);
 });
 
 test('a value that no file sets is shared only once a shell has been seen to set it', async () => {

@@ -305,7 +305,8 @@ export async function findChangedServices(
     const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
     const comesFromFiles = (kind: Difference['kind']): boolean =>
       kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image';
-    return isScaleEdited || service.unclearVariables.length > 0 || kinds.some(comesFromFiles);
+    const mayHaveEditedValue = service.unclearVariables.some((name) => !service.uneditedVariables.includes(name));
+    return isScaleEdited || mayHaveEditedValue || kinds.some(comesFromFiles);
   };
   const retagged = [...differences.keys()].filter((name) =>
     differences.get(name)?.some(({ kind }) => kind === 'image'),

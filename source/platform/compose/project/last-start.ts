@@ -24,6 +24,8 @@ export type RememberedService = {
   readonly shellVariables: readonly string[];
   /** The `shellVariables` whose values could equally have come from an earlier version of the files. */
   readonly unclearVariables?: readonly string[];
+  /** The `unclearVariables` that differed before any file was edited. */
+  readonly uneditedVariables?: readonly string[];
   /** For each of `shellVariables`, a digest of the value that the env files gave it. */
   readonly fileDigests?: Readonly<Record<string, string>>;
   /** The variables whose values cannot be read back from that container, and were unset when paws-top created it. */
@@ -79,6 +81,7 @@ const isLastStart = objectWith({
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
+      uneditedVariables: optional(isTextList),
       fileDigests: optional(objectWith({})),
       unsetVariables: optional(isTextList),
       files: optional(isFilePaths),

@@ -213,6 +213,7 @@ function describeService(definition: Definition, known: KnownService, evidence: 
       newest,
       remembered,
       hasOtherEnvFiles,
+      hasNewerFiles,
     }),
     project,
     exit,

@@ -81,6 +81,7 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(service.shellValues),
     unclearVariables: service.unclearVariables,
+    uneditedVariables: service.uneditedVariables,
     fileDigests: service.fileDigests,
     volumes: volumes ?? remembered?.volumes ?? [],
     exit: service.exit,

@@ -18,6 +18,8 @@ export type ServiceVariables = {
   readonly shellValues: Readonly<Record<string, string>>;
   /** The `shellValues` that could equally have come from an earlier version of the files. No other service borrows them. */
   readonly unclearVariables: readonly string[];
+  /** The `unclearVariables` that differed before any file was edited, so that they are no sign of an edit. */
+  readonly uneditedVariables: readonly string[];
   /** For each of `shellValues`, a digest of the value that the env files give it now. */
   readonly fileDigests: Readonly<Record<string, string>>;
   /** The variables that the service's definition refers to, outside `build` and `env_file`. */
@@ -40,16 +42,20 @@ type Evidence = {
   readonly env: NodeJS.ProcessEnv;
   /** The container was created with other env files than those that apply now. */
   readonly hasOtherEnvFiles: boolean;
+  /** The container was created from other files, or its files have been edited since. */
+  readonly hasNewerFiles: boolean;
 };
 
 export function describeVariables(definition: Definition, service: string, evidence: Evidence): ServiceVariables {
   const { project, services, defaults } = definition;
-  const { newest, origins } = evidence;
+  const { newest, origins, remembered, hasNewerFiles } = evidence;
   const template = services[service] ?? {};
   const { visible = [], deviating = [] } = newest === undefined ? {} : observeVariables(template, newest, defaults);
   const originOf = (variable: DeviatingVariable) =>
     findOrigin(variable, definition, evidence) ?? origins[variable.name];
   const maybeFromShell = deviating.filter((variable) => originOf(variable) !== 'file');
+  const unclear = maybeFromShell.filter((variable) => originOf(variable) === undefined).map(({ name }) => name);
+  const seenUnedited = remembered?.createdAt === newest?.createdAt ? remembered?.uneditedVariables : undefined;
 
   // `env_file` is skipped, because a different env file already shows as a difference in the container's variables.
   const settings = { ...template, env_file: undefined, build: undefined };
@@ -58,7 +64,8 @@ export function describeVariables(definition: Definition, service: string, evide
   const unset = [...usedVariables, ...buildVariables].filter((name) => project.variables[name] === undefined);
   return {
     shellValues: Object.fromEntries(maybeFromShell.map(({ name, value }) => [name, value])),
-    unclearVariables: maybeFromShell.filter((variable) => originOf(variable) === undefined).map(({ name }) => name),
+    unclearVariables: unclear,
+    uneditedVariables: unclear.filter((name) => !hasNewerFiles || seenUnedited?.includes(name)),
     fileDigests: Object.fromEntries(
       maybeFromShell.map((variable) => [variable.name, digestFileValues(variable, definition)]),
     ),
