@@ -12,7 +12,8 @@ const dockerfile = `FROM paws-top/etcd
 USER root
 RUN mkdir /etcd && cp /usr/bin/etcd* /etcd && rm -r /usr/bin /usr/sbin /usr/local/bin
 ENV PATH=/etcd
-USER etcd`;
+USER etcd
+CMD ["etcd"]`;
 beforeAll(async () => void (await execa('docker', ['build', '--tag', image, '-'], { input: dockerfile })));
 
 const services = etcdCluster((name) => ({ image, volumes: [`${name}:/var/lib/etcd`] }));
