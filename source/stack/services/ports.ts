@@ -53,6 +53,19 @@ type Input = ServiceInput & { readonly observed: ServiceObservation };
 
 const formatPorts = (ports: readonly number[]): string =>
   `${ports.length === 1 ? 'port' : 'ports'} ${formatList(ports.map(String))}`;
+
+/** Names the container's expected ports, and the host's ports too if their numbers differ. */
+function describeExpectedPorts(container: ServiceInput['container']): string {
+  const expected = listExpectedPorts(container);
+  if (expected.length === 0) return 'any port';
+
+  const mappings = container.ports?.filter(({ port }) => expected.includes(port)) ?? [];
+  if (mappings.every(({ port, hostPort }) => port === hostPort)) return `its published ${formatPorts(expected)}`;
+
+  const hostPorts = mappings.map(({ hostPort }) => String(hostPort));
+  return `its ${formatPorts(expected)} (published as ${formatList(hostPorts)})`;
+}
+
 export const isBusy = ({ cpuPercent }: ServiceInput): boolean => (cpuPercent ?? 0) >= busyCpuPercent;
 /** A published port with a debugger's number may be a server's, such as n8n's. Its log then says so. */
 const isServerPort = (port: number, log: LogSigns | null): boolean =>
@@ -141,7 +154,7 @@ function isInitialising(input: Input): boolean {
 function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJudgement {
   const { container, observed } = input;
   const expected = listExpectedPorts(container);
-  const subject = expected.length === 0 ? 'any port' : `its published ${formatPorts(expected)}`;
+  const subject = describeExpectedPorts(container);
   // UDP sockets are not checked, so a program that publishes a UDP port may work without ever opening a TCP port.
   const mayServeUdp = observed.hasUdpPort && observed.closedMs === null && observed.log?.phase !== 'error';
   const found = findWrongPort(input, listeners, subject) ?? findEndedServer(input, listeners, subject);

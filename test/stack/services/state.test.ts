@@ -294,3 +294,16 @@ test('a service whose work keeps failing is failing, although its port is open',
   expect(judge({ open: [3000] }).state).toBe('serving');
   expect(judge({ open: [3000], hasFailingWork: true }).state).toBe('failing');
 });
+
+test.for<[string, Situation]>([
+  ['containers.starting', { log: ['Compiling...'] }],
+  ['containers.not-serving', { open: [8080], log: ['listening on port 8080'] }],
+  ['containers.not-serving', { log: [ready], observed: { closedMs: 20_000 } }],
+  ['containers.port-unused', { log: ['listening for jobs'] }],
+])("%s tells the container's port from the published one (%#)", ([code, situation]) => {
+  const container = { ports: [{ hostIp: '127.0.0.1', hostPort: 3917, port: 3000 }] };
+  expect(judge({ ...situation, container }).remarks).toMatchObject([
+    { code, text: expect.stringContaining('its port 3000 (published as 3917)') },
+  ]);
+  expect(judge(situation).remarks[0]?.text).toContain('its published port 3000');
+});
