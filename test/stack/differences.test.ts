@@ -227,6 +227,12 @@ describe('redis and its Sentinels', () => {
     expect(recovery(cut)).toEqual(['good redis.link-restored redis2']);
   });
 
+  test('a link that was not seen to be up is not called lost', () => {
+    const withLink = (link: string | null) => reportWith(h.withMemberStatus('redis', 'redis2', () => ({ link })));
+    expect(textOf('redis.link-lost', withLink('up'), withLink('down'))).toContain('lost its link');
+    expect(textOf('redis.link-lost', withLink(null), withLink('down'))).toContain('has no link');
+  });
+
   test('reports s_down and o_down being set and cleared', () => {
     const opinion = (name: string, odown: boolean) =>
       h.withMemberStatus('sentinel', name, (status) => ({

@@ -37,8 +37,9 @@ export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEven
   for (const { previous, current } of pairRowsByName(old.members, now.members)) {
     const { name, link } = current;
     if (current.reading !== 'ok' || link === previous.link || link === null) continue;
+    const loss = previous.link === 'up' ? 'lost its link' : 'has no link';
     if (link === 'down')
-      events.push(createChangeEvent('redis.link-lost', 'warning', `${name} lost its link to the master`, name));
+      events.push(createChangeEvent('redis.link-lost', 'warning', `${name} ${loss} to the master`, name));
     else if (previous.link === 'down')
       events.push(createChangeEvent('redis.link-restored', 'good', `${name} reconnected to the master`, name));
   }

@@ -382,8 +382,10 @@ function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, hasSenti
       const source = followed?.name ?? status.masterAddress ?? 'an unknown node';
       return reason('redis.wrong-master', `replicates from ${source} instead of the master ${master.name}`);
     }
-    if (status.link === 'down')
-      return reason('redis.link-down', `has lost its link to ${followed?.name ?? master.name}`);
+    if (status.link === 'down') {
+      const state = status.hasNeverLinked ? 'has not yet established' : 'has lost';
+      return reason('redis.link-down', `${state} its link to ${followed?.name ?? master.name}`);
+    }
 
     const lag = redisLagBytes(node, master, nodes) ?? 0;
     return lag > maxLagBytes ? reason('redis.replica-lagging', `is ${formatBytes(lag)} behind`) : [];

@@ -298,6 +298,12 @@ describe('problems that nodes report about themselves', () => {
       matchingCode('redis.link-down', 'redis2', 'redis1'),
     ],
     [
+      'first synchronisation',
+      h.withMemberStatus('redis', 'redis2', () => ({ link: 'down', hasNeverLinked: true as const })),
+      'degraded',
+      matchingCode('redis.link-down', 'redis2', 'not yet established', 'redis1'),
+    ],
+    [
       'wrong master',
       h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') })),
       'degraded',

@@ -160,6 +160,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
     ...(isActiveReplica && { active: true }),
     masterAddress: hasMaster ? `${info.get('master_host') ?? ''}:${info.get('master_port') ?? ''}` : null,
     link: hasMaster ? (info.get('master_link_status') ?? null) : null,
+    ...(info.get('master_link_down_since_seconds') === '-1' && { hasNeverLinked: true }),
     // The pattern skips an ID of all zeros, which means that it is not set.
     replicationIds: ['master_replid', 'master_replid2']
       .map((name) => info.get(name)?.match(/^(?!0+$).+/)?.[0])

@@ -87,6 +87,7 @@ test('a disconnected replica keeps its own offset, and an unset memory limit is 
   const status = parseRedisInfo(read('link-down'));
   expect(status).toMatchObject({
     link: 'down',
+    hasNeverLinked: true,
     masterAddress: '127.0.0.1:6391',
     offset: 1,
     maxMemoryBytes: null,
