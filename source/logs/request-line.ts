@@ -1,4 +1,4 @@
-/** Puts the method, path, status and duration of a JSON request log in front, for display. */
+/** Prepares a log line for display. The method, path, status and duration of a JSON request log come first. */
 import { forEachJsonPair, jsonValueText } from '../base/log-formats/scan-json.ts';
 import { type ParsedLogLine, parseLogLine } from './parse-line.ts';
 
@@ -20,10 +20,13 @@ const patterns = {
   duration: [/^(response_?time|duration|latency|elapsed|took)(_?ms|_s|_seconds)?$/i, /^\d[\w.µ+-]*$/],
 } as const satisfies Record<string, FieldPattern>;
 
-/** Like `parseLogLine`, but a request's message begins like `GET /orders 404 2 ms`. */
+/** The time as Go's `log` package and nginx write it: `2027/01/04 23:28:49 `, with optional microseconds. */
+const goTimestamp = /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d(?:\.\d{6})? (?=\S)/;
+
+/** Like `parseLogLine`, but drops a `goTimestamp`, and a request's message begins like `GET /orders 404 2 ms`. */
 export function parseForDisplay(text: string): ParsedLogLine {
   const line = parseLogLine(text);
-  if (line.format !== 'json') return line;
+  if (line.format !== 'json') return { ...line, message: line.message.replace(goTimestamp, '') };
 
   const nested = line.fields.filter(([name, value]) => nestingKeys.has(name) && value.startsWith('{'));
   const all = [...line.fields, ...nested.flatMap(([, value]) => listFields(value))];

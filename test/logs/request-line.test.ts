@@ -33,3 +33,13 @@ test.each(['{"msg":"paid","method":"card","path":"/tmp/a","status":200}', '{"req
   '%s is left alone',
   (text) => expect(parseForDisplay(text)).toEqual(parseLogLine(text)),
 );
+
+test.each([
+  ['2027/01/04 23:28:49 HTTPRequest [I] router: completed GET /', 'HTTPRequest [I] router: completed GET /'],
+  ['2027/01/04 23:28:49.123456 main.go:12: ready', 'main.go:12: ready'],
+  ['2027/01/04 23:28:49 ', '2027/01/04 23:28:49 '],
+  ['due 2027/01/04 23:28:49 at the latest', 'due 2027/01/04 23:28:49 at the latest'],
+])("Go's leading timestamp is dropped only for display: %s", (text, expected) => {
+  expect(parseForDisplay(text).message).toBe(expected);
+  expect(parseLogLine(text).message).toBe(text);
+});
