@@ -97,8 +97,12 @@ export const isDisconnected = ({ containerInfo }: WithContainer): boolean =>
   containerInfo?.state === 'running' && isCutOff(containerInfo);
 
 /** Says that all members are down. `noun` names one of them, such as `Redis node`. */
-export const describeAllDown = (noun: string, members: readonly WithContainer[]): string =>
-  members.some(isDisconnected) ? `no ${noun} can be reached on its network` : `no ${noun} is running`;
+export function describeAllDown(noun: string, members: readonly WithContainer[]): string {
+  if (members.some(isDisconnected)) return `no ${noun} can be reached on its network`;
+
+  const areAllPaused = members.length > 0 && members.every(({ containerInfo }) => containerInfo?.state === 'paused');
+  return areAllPaused ? `every ${noun} is paused` : `no ${noun} is running`;
+}
 
 /** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
 export const isStartingOrPending = (member: { readonly presence: MemberAvailability }): boolean =>

@@ -81,3 +81,8 @@ test('smaller stacks show only the systems that they have', async () => {
   });
   expect(await formatStatusReport(assessSnapshot(nothing), { color: false, width: 80 })).toMatchSnapshot();
 });
+
+test('a cluster whose members are all paused is called paused', async () => {
+  const shown = await text({}, ...['patroni1', 'patroni2', 'patroni3'].map((name) => h.paused(name)));
+  expect(shown).toContain('every Patroni member is paused');
+});
