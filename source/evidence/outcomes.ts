@@ -28,10 +28,12 @@ import { isLongRun, measureRun, minFailures } from './classify/recurrence.ts';
 import type { Inspections } from './inspect.ts';
 import {
   findFailingCommands,
+  hasWaitedForSuccess,
   haveCommandsRecovered,
   listNeverSucceeded,
   mayCommandFail,
   minCommandFailures,
+  noteRefusedCommands,
 } from './judge/commands.ts';
 import { toLastSeen } from './judge/last-seen.ts';
 import { describeCause, ended, hasEnded, isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
@@ -99,8 +101,9 @@ export class OutcomeWatch {
   isOpen(): boolean {
     if ([...this.#statements.values()].some(deservesRetry)) return true;
 
-    const hasOpenCommand = [...this.#commands.values()].some(({ series }) =>
-      mayCommandFail(this.#listSinceRecovery(series.samples)),
+    const hasOpenCommand = [...this.#commands].some(
+      ([member, { series }]) =>
+        mayCommandFail(this.#listSinceRecovery(series.samples)) || this.#mayDisproveRefusals(member, series),
     );
     const isOpen = hasOpenCommand || [...this.#statements.keys()].some((group) => this.#isStatementOpen(group));
     // Once any work is known to fail, the other outcomes cannot change the verdict.
@@ -126,7 +129,10 @@ export class OutcomeWatch {
     ];
   }
 
-  /** Returns at most one finding for each client that fails requests, cannot reach a service, waits, or logs errors. */
+  /**
+   * Returns at most one finding for each client that fails requests, cannot reach a service, waits, or logs errors, and
+   * a note for each Redis server that has refused commands.
+   */
   listSymptoms(): readonly Finding[] {
     const running = this.#listRunningClients();
     const changedAt = this.#findChangedAt();
@@ -151,7 +157,7 @@ export class OutcomeWatch {
       // A note must not hide a problem.
       return symptoms.find(({ level }) => level !== 'ok') ?? symptoms[0];
     });
-    return findings.filter((finding) => finding !== undefined);
+    return [...findings.filter((finding) => finding !== undefined), ...this.#listRefusalNotes()];
   }
 
   /** Lists what could not be checked, each as `WHAT: WHY`. */
@@ -178,6 +184,29 @@ export class OutcomeWatch {
     const hops = this.#listRunningClients().flatMap((log) => this.#hops.get(log)?.samples.at(-1)?.unchecked ?? []);
     const messages = [...failures].filter(([, failure]) => failure != null).map((entry) => entry.join(': '));
     return [...messages, ...hops].map(sanitizeLine);
+  }
+
+  /** Leaves out the servers whose refusals already count as a failure. */
+  #listRefusalNotes(): readonly Finding[] {
+    const isJudged = (member: string | undefined): boolean =>
+      this.listRows()
+        .filter((row) => row.protocol === 'redis' && row.kind === 'privilege' && isFailure(row))
+        .some((row) => row.member === null || row.member === member);
+    return [...this.#commands]
+      .map(([member, { series }]) => this.#noteRefusals(member, series))
+      .filter((note) => note !== null)
+      .filter(({ member }) => !isJudged(member));
+  }
+
+  #noteRefusals(member: string, { history }: CommandSeries): Finding | null {
+    return noteRefusedCommands(member, history, this.#judgedAt());
+  }
+
+  /** Whether the next samples may show that the refused commands work again. */
+  #mayDisproveRefusals(member: string, series: CommandSeries): boolean {
+    return (
+      series.failure === null && !hasWaitedForSuccess(series.samples) && this.#noteRefusals(member, series) !== null
+    );
   }
 
   /** Whether a standby has rejected writes for longer than a client needs to find the primary by trying each server. */
@@ -397,8 +426,11 @@ export class OutcomeWatch {
       const createSeries = (): CommandSeries => (server === undefined ? new Series() : new SavedCounters(server, name));
       const watched = this.#commands.get(name) ?? { series: createSeries(), total: 0 };
       this.#commands.set(name, watched);
-      const isOpen = mayCommandFail(watched.series.samples);
-      const isFailing = hasFailingClient || findFailingCommands(name, watched.series.history, this.#now()).length > 0;
+      const isOpen = mayCommandFail(watched.series.samples) || this.#mayDisproveRefusals(name, watched.series);
+      const isFailing =
+        hasFailingClient ||
+        findFailingCommands(name, watched.series.history, this.#now()).length > 0 ||
+        this.#noteRefusals(name, watched.series) !== null;
       // Without new errors, only an open outcome or the end of a failure is worth a sample.
       if ((total === watched.total && !isOpen && !isFailing) || !this.#isDue(watched.series, isOpen)) return;
       watched.total = total;

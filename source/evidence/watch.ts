@@ -117,6 +117,7 @@ export class ClientWatch {
     // Time alone can end a failure or a wait, so these are judged again even if no new line arrives.
     const mayChange =
       symptoms.some(({ code, level }) => level !== 'ok' || code === 'containers.client-waiting') ||
+      symptoms.some(({ code }) => code === 'containers.outcome-unknown') ||
       errors.some((row) => row.perSecond > 0 || isFailure(row)) ||
       this.#collector.listClientLogs().some((log) => log.hasFailedSince(this.#options.now() - maxPauseMs));
     if (this.#options.isContinuous && mayChange) this.#nextRefresh.schedule(refreshMs);

@@ -122,13 +122,52 @@ function judgeErrors(errors: readonly ErrorRow[], context: ClientContext, sympto
     const container = snapshot.containers.find((candidate) => formatContainerLabel(candidate) === error.client);
     if (container === undefined || container.state === 'running') {
       const isFailing = !isLeftToRequests(error, subject, symptoms) && isClientFailing(error, container, context);
-      if (isFailing && !hasLinkFinding({ ...error, client }, context))
-        findings.set(subject, withAge(toFinding(subject, { ...error, client }, context), error, context));
+      if (!isFailing || hasLinkFinding({ ...error, client }, context)) continue;
+
+      const finding = toFinding(subject, { ...error, client }, context);
+      const logged = findLoggedError({ ...error, client }, errors);
+      const explained = logged === undefined ? finding : withLoggedError(finding, logged, symptoms, context);
+      findings.set(subject, withAge(explained, error, context));
     } else if (error.log !== null && hasExitedWith(container, error.log.at)) {
       exits.set(subject, explainExit(subject, error, context));
     }
   }
   return { findings, exits };
+}
+
+/**
+ * Returns the client's own record of an error that only Redis's counters still show. A record that names a command
+ * counts while that command fails. Any other counts while it is the client's last result.
+ */
+function findLoggedError(counted: ErrorRow, errors: readonly ErrorRow[]): ErrorRow | undefined {
+  if (counted.log !== null || counted.client === null) return undefined;
+
+  const alike = errors.filter(
+    ({ kind, protocol, member }) =>
+      kind === counted.kind && protocol === counted.protocol && (member === null || member === counted.member),
+  );
+  return alike.find(({ client, text, isLastResult, outcome }) => {
+    if (client !== counted.client || outcome?.result === 'handled') return false;
+    const command = /'([\w|.-]+)' command/.exec(text)?.[1]?.toUpperCase();
+    return command === undefined ? isLastResult : alike.some(({ statement }) => statement === command);
+  });
+}
+
+/** A counter has only the error's code. The client's log has the message that the fix needs, and the failed requests. */
+function withLoggedError(
+  finding: Finding,
+  logged: ErrorRow,
+  symptoms: readonly Finding[],
+  context: ClientContext,
+): Finding {
+  // Once another path has succeeded, the failed requests are only a note.
+  const codes = ['containers.requests-failing', 'containers.last-failure'];
+  const requests = symptoms.find(({ code, member }) => codes.includes(code) && member === logged.client);
+  const effect = logged.outcome?.result === 'failing' ? logged.outcome.text : requests?.text;
+  const [_code, ...counts] = finding.evidence ?? [];
+  const evidence = [quoteError(logged, context), effect, ...counts].filter((line) => line !== undefined);
+  const fix = findFix(logged, context);
+  return { ...finding, evidence, ...(fix !== null && { fix }) };
 }
 
 /**

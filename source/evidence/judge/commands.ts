@@ -3,11 +3,14 @@
  * each command and for each error code, so everything here follows from the differences between samples of those
  * counts.
  */
-import { formatDuration } from '../../base/format.ts';
+import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createReason } from '../../model/member-reasons.ts';
 import { classifyErrorCounter, isConnectionError } from '../../systems/advice/client-errors/classify.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import type { CommandSeries } from '../observe/work.ts';
+import { unknowableMs } from './last-seen.ts';
 import { hasStalled } from './outcome.ts';
 
 type Samples = CommandSeries['samples'];
@@ -40,6 +43,11 @@ const sampleGraceMs = 5_000;
 const incidentalErrors = ['EXECABORT', 'BUSYGROUP'];
 /** A cluster's client follows these to another node. */
 const redirections = ['MOVED', 'ASK'];
+/** These also answer commands that the samples leave out, such as a replica's PING before its login. */
+const sharedErrors = ['NOPERM', 'NOAUTH', 'WRONGPASS', 'ERR', ...incidentalErrors];
+
+const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+const countFailed = (command: string, sample: Sample | undefined): number => sample?.commands[command]?.failed ?? 0;
 
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
@@ -60,7 +68,7 @@ type ClientFailure = {
  */
 export function haveCommandsRecovered(servers: readonly Samples[], failure: ClientFailure): boolean {
   const suspects = servers.flatMap((samples) => listSuspects(samples, failure));
-  const sumFailures = (list: typeof suspects): number => list.reduce((sum, { failed }) => sum + failed, 0);
+  const sumFailures = (list: typeof suspects): number => sum(list.map(({ failed }) => failed));
   const recovered = suspects.filter(({ streak }) => streak.hasSucceeded && streak.failures === 0);
   const unproven = suspects.filter(({ streak }) => !streak.hasSucceeded);
   return sumFailures(recovered) >= failure.count && sumFailures(unproven) < failure.count;
@@ -75,7 +83,6 @@ function listSuspects(samples: Samples, { error, since, until }: ClientFailure) 
   );
   if (!hasCountedError) return [];
 
-  const countFailed = (command: string, sample: Sample | undefined): number => sample?.commands[command]?.failed ?? 0;
   // Every script fails once, before the server has it. Its success therefore says nothing about most errors.
   const mayBeOfScript = error.kind === 'privilege' || isConnectionError(error.kind) || /script/i.test(error.text);
   return listStreaks(later, 0)
@@ -92,6 +99,51 @@ export function listNeverSucceeded(samples: Samples): readonly string[] {
   return listStreaks(samples, 0)
     .filter(({ totals }) => totals.succeeded === 0 && totals.failed >= minCommandFailures && isExplained(totals.failed))
     .map(({ command, totals }) => `${command} (${totals.failed} failures, no success)`);
+}
+
+/**
+ * Notes the commands that the ACL has refused, and that have not been seen to succeed since. It is only a note, because
+ * the counts do not say whether the refusals or the successes came last, unless a sample lies between them.
+ */
+export function noteRefusedCommands(member: string, history: Samples, now: number): Finding | null {
+  const last = history.at(-1);
+  const unproven = listStreaks(history, 0)
+    .map((streak) => findUnprovenFailures(streak, history))
+    .filter(({ failed, seenAt }) => failed > 0 && now - seenAt < unknowableMs);
+  if (last === undefined || sum(unproven.map(({ failed }) => failed)) < minCommandFailures) return null;
+
+  const since = Math.min(...unproven.map(({ since }) => since));
+  const before = history.find(({ at }) => at === since);
+  if (countRefusals(before, last) < minCommandFailures) return null;
+
+  const text = `${member} has refused commands with NOPERM, and nothing shows that they have succeeded since`;
+  const counts = unproven.map(({ command, failed }) => `${command} ${failed}`).join(', ');
+  return {
+    ...createReason('containers.outcome-unknown', 'ok', member, sanitizeLine(text)),
+    evidence: [sanitizeLine(`failures by command: ${counts}; ACL LOG on ${member} names the user and the reason`)],
+  };
+}
+
+/** Whether the samples span enough time for a command in frequent use to show a success. */
+export const hasWaitedForSuccess = (samples: Samples): boolean =>
+  (samples.at(-1)?.at ?? 0) - (samples[0]?.at ?? 0) >= nextFailureWaitMs;
+
+/**
+ * Counts the failures that may have come after a command's last success. `since` is the time of the last sample without
+ * them, or 0 if there is none. `seenAt` is that of the first sample with all of them.
+ */
+function findUnprovenFailures({ command, totals, first, last }: Streak, history: Samples) {
+  const before = history.findLast(({ at }) => at < first.at);
+  const seen = history.find((sample) => countFailed(command, sample) === totals.failed) ?? last;
+  return { command, failed: totals.failed - countFailed(command, before), since: before?.at ?? 0, seenAt: seen.at };
+}
+
+/** Returns how many failures of the sampled commands can have been answered with NOPERM. */
+function countRefusals(before: Sample | undefined, last: Sample): number {
+  const measureGrowth = (code: string): number => (last.errors[code] ?? 0) - (before?.errors[code] ?? 0);
+  const failures = Object.entries(last.commands).map(([command, { failed }]) => failed - countFailed(command, before));
+  const otherErrors = Object.keys(last.errors).filter((code) => !sharedErrors.includes(code));
+  return Math.min(measureGrowth('NOPERM'), sum(failures) - sum(otherErrors.map(measureGrowth)));
 }
 
 /**
@@ -126,12 +178,11 @@ function listStreaks(samples: Samples, recentSince: number): readonly Streak[] {
   if (last === undefined) return [];
 
   return Object.entries(last.commands).map(([command, totals]) => {
-    const countFailed = ({ commands }: Sample): number => commands[command]?.failed ?? 0;
     const counted = samples.filter(({ commands }) => command in commands);
     const sinceSuccess = counted.filter(({ commands }) => commands[command]?.succeeded === totals.succeeded);
     const withNewFailures = sinceSuccess.filter((sample, index) => {
       const previous = sinceSuccess[index - 1];
-      return previous !== undefined && countFailed(sample) > countFailed(previous);
+      return previous !== undefined && countFailed(command, sample) > countFailed(command, previous);
     });
     const first = sinceSuccess[0] ?? last;
     return {
@@ -139,7 +190,7 @@ function listStreaks(samples: Samples, recentSince: number): readonly Streak[] {
       totals,
       first,
       last,
-      failures: totals.failed - countFailed(first),
+      failures: totals.failed - countFailed(command, first),
       run: measureRun(withNewFailures.map(({ at }) => at)),
       hasSucceeded: counted.some(({ at }) => at >= recentSince && at < first.at),
     };
