@@ -30,6 +30,7 @@ import {
   findFailingCommands,
   hasWaitedForSuccess,
   haveCommandsRecovered,
+  listHistoryWithoutProbes,
   listNeverSucceeded,
   mayCommandFail,
   minCommandFailures,
@@ -119,7 +120,12 @@ export class OutcomeWatch {
       .listRows((group, { client, isOngoing }) => judgeOutcome({ ...this.#toOutcomeInput(group, client), isOngoing }))
       .map((row) => (belongsToRecoveredClient(row) ? { ...row, outcome: ended } : row));
     const commands = [...this.#commands].flatMap(([member, { series }]) =>
-      findFailingCommands(member, this.#listSinceRecovery(series.history), this.#judgedAt(), series.samples[0]?.at),
+      findFailingCommands(
+        member,
+        this.#listSinceRecovery(listHistoryWithoutProbes(series)),
+        this.#judgedAt(),
+        series.samples[0]?.at,
+      ),
     );
     const isCounted = (row: ErrorRow): boolean =>
       commands.some(({ member, text }) => member === row.member && text === row.text);
@@ -198,8 +204,8 @@ export class OutcomeWatch {
       .filter(({ member }) => !isJudged(member));
   }
 
-  #noteRefusals(member: string, { history }: CommandSeries): Finding | null {
-    return noteRefusedCommands(member, history, this.#judgedAt());
+  #noteRefusals(member: string, series: CommandSeries): Finding | null {
+    return noteRefusedCommands(member, listHistoryWithoutProbes(series), this.#judgedAt());
   }
 
   /** Whether the next samples may show that the refused commands work again. */
@@ -429,7 +435,7 @@ export class OutcomeWatch {
       const isOpen = mayCommandFail(watched.series.samples) || this.#mayDisproveRefusals(name, watched.series);
       const isFailing =
         hasFailingClient ||
-        findFailingCommands(name, watched.series.history, this.#now()).length > 0 ||
+        findFailingCommands(name, listHistoryWithoutProbes(watched.series), this.#now()).length > 0 ||
         this.#noteRefusals(name, watched.series) !== null;
       // Without new errors, only an open outcome or the end of a failure is worth a sample.
       if ((total === watched.total && !isOpen && !isFailing) || !this.#isDue(watched.series, isOpen)) return;

@@ -49,6 +49,26 @@ const sharedErrors = ['NOPERM', 'NOAUTH', 'WRONGPASS', 'ERR', ...incidentalError
 const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
 const countFailed = (command: string, sample: Sample | undefined): number => sample?.commands[command]?.failed ?? 0;
 
+/**
+ * Returns a server's history without the failures that earlier runs of paws-top may have caused. Of a command that the
+ * server refuses to paws-top too, only the failures since the first recent sample remain.
+ */
+export function listHistoryWithoutProbes({ history, samples }: CommandSeries): Samples {
+  const [start] = samples;
+  const probed = Object.entries(samples.at(-1)?.commands ?? {}).filter(([, totals]) => totals.mayIncludeProbes);
+  if (start === undefined || probed.length === 0) return history;
+
+  return history.map((sample) => {
+    const commands = { ...sample.commands };
+    for (const [command] of probed) {
+      const totals = commands[command];
+      if (totals === undefined || sample.at < start.at) delete commands[command];
+      else commands[command] = { ...totals, failed: totals.failed - countFailed(command, start) };
+    }
+    return { ...sample, commands };
+  });
+}
+
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 

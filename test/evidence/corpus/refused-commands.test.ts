@@ -5,8 +5,8 @@ import { isolateSavedState, replay } from './replay.ts';
 
 isolateSavedState();
 
-/** The successes and the failures of each command. */
-type Counts = Readonly<Record<string, readonly [number, number]>>;
+/** The successes and the failures of each command, and whether paws-top's own probe of it is refused too. */
+type Counts = Readonly<Record<string, readonly [number, number, true?]>>;
 type Reading = Readonly<{ ms: number; counts: Counts; errors: Readonly<Record<string, number>> }>;
 type Line = readonly [ms: number, text: string];
 
@@ -16,7 +16,10 @@ function record(statusMs: number, readings: readonly Reading[], lines: readonly 
   const { at } = recording.snapshot;
   const web = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
   const cache = readings.map(({ ms, counts, errors }) => {
-    const entries = Object.entries(counts).map(([name, [succeeded, failed]]) => [name, { succeeded, failed }]);
+    const entries = Object.entries(counts).map(([name, [succeeded, failed, isProbed]]) => [
+      name,
+      { succeeded, failed, ...(isProbed && { mayIncludeProbes: true }) },
+    ]);
     return { at: at + ms, value: { commands: Object.fromEntries(entries), errors } };
   });
   return {
@@ -57,6 +60,22 @@ test('the note about refused commands ends after ten minutes', async () => {
 
 test('old refusals of commands that are in use get no note on a first look', async () => {
   expect((await judge(0, [refused, { ...repaired, ms: 1_000 }])).reasons).toEqual([]);
+});
+
+const withProbes = (ms: number, failed: number): Reading => ({
+  ms,
+  counts: { SET: [1, failed, true] },
+  errors: { NOPERM: failed },
+});
+
+test('the refused probes of earlier runs are neither a failure nor a note', async () => {
+  for (let run = 0; run < 10; run++)
+    expect((await judge(run * 60_000, [withProbes(0, 5 + run)])).reasons, `run ${run}`).toEqual([]);
+});
+
+test('a command that is refused to paws-top too fails if its refusals go on during the look', async () => {
+  const readings = Array.from({ length: 20 }, (_, second) => withProbes(second * 1_000, 20 + 2 * second));
+  expect(await judge(0, readings)).toMatchObject({ level: 'degraded' });
 });
 
 test.for<[string, Counts, Reading['errors']]>([

@@ -86,7 +86,7 @@ test.for([
 
 test("Redis's error replies to paws-top are subtracted", () => {
   const endpoint = { via: 'published', host: '127.0.0.1', port: 6379 } as const;
-  countOwnError(endpoint, new Error('NOPERM this user has no permissions'));
+  countOwnError(endpoint, 'set', new Error('NOPERM this user has no permissions'));
   const info = '# Errorstats\r\nerrorstat_NOPERM:count=1\r\nerrorstat_OOM:count=7\r\n';
   expect(parseErrorCounts(info, endpoint)).toEqual({ errorCounts: { OOM: 7 } });
 });

@@ -21,6 +21,7 @@ beforeAll(async () => {
     'save ""',
     'rename-command CONFIG ""',
     `user app on >${password} ~* +@all -@dangerous`,
+    `user tenant on >${password} ~tenant:* +@all`,
   ]);
 });
 afterAll(() => servers.stop());
@@ -34,6 +35,14 @@ test('a master that denies INFO is ok, with unknown figures and a note', async (
   );
   expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'redis.not-checked' }] });
   expect(redis?.members).toMatchObject([{ role: 'master', memoryBytes: null, clients: null }]);
+});
+
+test("the refusals of paws-top's own test writes are not taken for a client's", async () => {
+  await sendCommand(port, 'set tenant:a 1');
+  for (let run = 0; run < 7; run++) {
+    const { stdout } = await status(`redis://tenant:${password}@127.0.0.1:${port}`, '--json');
+    expect(JSON.parse(stdout).verdict, `run ${run}`).toEqual({ level: 'ok', reasons: [] });
+  }
 });
 
 test('a denied command is not sent at every poll', async () => {

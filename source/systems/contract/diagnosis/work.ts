@@ -71,10 +71,17 @@ export type StatementWork<Catalog = unknown> = {
   checkCause(failure: FailedStatement, reading: WorkReading<Catalog>): CauseState;
 };
 
+type CommandTotals = {
+  readonly succeeded: number;
+  readonly failed: number;
+  /** The server refuses paws-top's own use of the command, so `failed` may include the probes of its earlier runs. */
+  readonly mayIncludeProbes?: true;
+};
+
 /** The totals of a server that counts its errors, and does not log them. */
 export type CommandCounts = {
   /** The applications' commands that have ever failed. */
-  readonly commands: Readonly<Record<string, Readonly<{ succeeded: number; failed: number }>>>;
+  readonly commands: Readonly<Record<string, CommandTotals>>;
   /** By the first word of the reply. */
   readonly errors: Readonly<Record<string, number>>;
 };

@@ -2,7 +2,7 @@
 
 import type { MemberAccess } from '../../../model/access.ts';
 import type { CommandCounts } from '../../contract/diagnosis/work.ts';
-import { parseErrorCounts } from '../probes/error-counts.ts';
+import { parseErrorCounts, readOwnRefusals } from '../probes/error-counts.ts';
 import { withRedisReader } from '../probes/reader.ts';
 
 /**
@@ -31,10 +31,13 @@ export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoin
   const commands: Record<string, CommandCounts['commands'][string]> = {};
   for (const [, name = '', calls, rejected, failedCalls] of info.matchAll(linePattern)) {
     const mayBeHealthCheck = name === healthCheck.command && healthCheck.errors.some((code) => code in errors);
-    const failed = Number(failedCalls) + (mayBeHealthCheck ? 0 : Number(rejected));
+    const ownRefusals = readOwnRefusals(endpoint, name);
+    const failed = Number(failedCalls) + (mayBeHealthCheck ? 0 : Math.max(0, Number(rejected) - ownRefusals));
+    if (failed === 0 || ignoredCommands.test(name)) continue;
+
     // A rejected command is not counted as a call.
-    if (failed > 0 && !ignoredCommands.test(name))
-      commands[name.toUpperCase()] = { succeeded: Number(calls) - Number(failedCalls), failed };
+    const succeeded = Number(calls) - Number(failedCalls);
+    commands[name.toUpperCase()] = { succeeded, failed, ...(ownRefusals > 0 && { mayIncludeProbes: true }) };
   }
 
   // When EVALSHA fails with NOSCRIPT, libraries retry with EVAL. So a successful EVAL counts as a success of EVALSHA.

@@ -137,9 +137,9 @@ export function openRedisClient(
       describeReplies,
     );
     const results = (await outcome) ?? [];
-    for (const [error] of results) if (error !== null && isReply(error)) countOwnError(endpoint, error);
     for (const [index, [name]] of commands.entries()) {
       const [error, reply] = results[index] ?? [];
+      if (error != null && isReply(error)) countOwnError(endpoint, name, error);
       if (error === null && reply !== 'QUEUED') countOwnSuccess(access.member.container, name);
     }
     return results.map(([error, reply]) => error ?? reply);

@@ -9,11 +9,16 @@ const ownCounts = new Map<string, number>();
 
 const keyOf = (endpoint: Endpoint | null, code: string): string => `${endpoint?.host} ${endpoint?.port} ${code}`;
 
-export function countOwnError(endpoint: Endpoint, { message }: Error): void {
+export function countOwnError(endpoint: Endpoint, command: string, { message }: Error): void {
   if (ownCounts.size >= maxOwnCounters) ownCounts.clear();
-  const key = keyOf(endpoint, message.split(' ', 1)[0] ?? '');
-  ownCounts.set(key, (ownCounts.get(key) ?? 0) + 1);
+  const [code = ''] = message.split(' ', 1);
+  for (const key of [keyOf(endpoint, code), keyOf(endpoint, `${code} ${command}`)])
+    ownCounts.set(key, (ownCounts.get(key) ?? 0) + 1);
 }
+
+/** Returns how often the server's ACL has refused this process a command. */
+export const readOwnRefusals = (endpoint: Endpoint | null, command: string): number =>
+  ownCounts.get(keyOf(endpoint, `NOPERM ${command}`)) ?? 0;
 
 /** Parses `errorstat_NOAUTH:count=3`. Use only a count's growth: a restart resets Redis's counts, but not ours. */
 export function parseErrorCounts(info: string, endpoint: Endpoint | null): Pick<RedisProbeResult, 'errorCounts'> {
