@@ -232,6 +232,16 @@ export class Expectation {
     return listMissing(this.compareStatements(request, true)).length === 0;
   }
 
+  /** Whether fewer jobs were removed than requests acknowledged, so that the queue may deliver one of them again. */
+  mayHaveLeftJob(requests: readonly TracedRequest[]): boolean {
+    if (!this.timing.hasWorker) return false;
+    const acknowledged = requests.filter(({ isAcknowledged }) => isAcknowledged).length;
+    const stored = Map.groupBy(requests.flatMap(listStoredWrites), ({ key }) => key);
+    const countRows = (key: string): number => (stored.get(key) ?? []).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
+    const ofJobs = this.writes.filter(({ purpose, isRequired }) => purpose === 'transient' && isRequired);
+    return ofJobs.some(({ example }) => example.action === 'remove' && countRows(example.key) < acknowledged);
+  }
+
   /** Waits until a worker has done the request's writes, and the last statements have passed. */
   async waitForWork(request: TracedRequest, signal: AbortSignal, timeoutMs = this.reachMs): Promise<void> {
     const { hasWorker, hasTail } = this.timing;

@@ -49,7 +49,8 @@ function awaitsLateWrite(rehearsal: Rehearsal, run: TrialRun): boolean {
   const isInTime = wait === 'pending' && performance.now() < endedAt + findLateWaitMs(rehearsal);
   if (!isInTime || isDecided(rehearsal, run)) return false;
   const isFault = planned.point === undefined;
-  return isFault ? isIncomplete(rehearsal, run) : mayWriteLate(rehearsal, run);
+  if (!isFault) return mayWriteLate(rehearsal, run);
+  return isIncomplete(rehearsal, run) || rehearsal.path?.expectation.mayHaveLeftJob(run.requests) === true;
 }
 
 /** Waits until nothing more is to be expected from these trials, or the application exits. */

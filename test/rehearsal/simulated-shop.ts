@@ -64,14 +64,23 @@ export type Shop = {
   readonly omitsId?: boolean;
   /** It has a health check, which sends this statement on a new connection. */
   readonly healthQuery?: string;
+  /** A request begins with this statement on a new connection, and fails if that does. */
+  readonly firstQuery?: string;
+  /** It takes this long to report that failure, so that requests overlap. */
+  readonly failureMs?: number;
+  /** The work ends with this statement, whose failure counts as that of the writes. */
+  readonly lastQuery?: string;
+  /** It calls a function that charges the customer before it inserts the order, and does so again in each retry. */
+  readonly chargesCustomer?: boolean;
 };
 
 const queryTimeoutMs = 1_000;
 const toFailure = (code: string): requests.AppFailure => ({ failure: { code, text: code }, isRefused: false });
+const serverError = { ...toFailure('app.wrong-status'), status: 500 };
 
 function simulateShop(shop: Shop) {
   const server = simulateServer();
-  const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
+  const orders = new Map<string, { rows: number; stockUpdates: number; charges: number; isAcknowledged: boolean }>();
   const pool: Connection[] = [];
   const unfinished = new Set<string>();
   const failedTexts = new Map<string, string>();
@@ -80,7 +89,7 @@ function simulateShop(shop: Shop) {
   let process = { hasExited: true, failures: 0 };
 
   function findOrder(id: string) {
-    const order = orders.get(id) ?? { rows: 0, stockUpdates: 0, isAcknowledged: false };
+    const order = orders.get(id) ?? { rows: 0, stockUpdates: 0, charges: 0, isAcknowledged: false };
     orders.set(id, order);
     return order;
   }
@@ -94,6 +103,8 @@ function simulateShop(shop: Shop) {
     const second = shop.addsJob ? `INSERT INTO jobs VALUES ('${id}')` : 'UPDATE stock SET n = n - 1 WHERE id = 1';
     if (shop.updatesStock && !isSkipped && !isStockLocked && !shop.skipsStock?.(orders.size))
       writes.push({ text: second, rows: 1, store: () => order.stockUpdates++ });
+    if (shop.chargesCustomer) writes.unshift({ text: `SELECT charge('${id}')`, rows: 1, store: () => order.charges++ });
+    if (shop.lastQuery !== undefined) writes.push({ text: shop.lastQuery, rows: 1 });
     if (!shop.usesTransaction) return writes;
     const afterCommit = shop.commitsBeforeStock ? writes.splice(1) : [];
     return [{ text: 'BEGIN' }, ...writes, { text: 'COMMIT' }, ...afterCommit];
@@ -105,14 +116,17 @@ function simulateShop(shop: Shop) {
     while (connection.state !== 'closed') await pause(100);
   }
 
+  async function sendOnNewConnection(text: string): Promise<boolean> {
+    const connection = server.connect();
+    const answer = await server.send(connection, { text, rows: 1 });
+    server.close(connection);
+    return answer === 'ok';
+  }
+
   async function tryToStore(id: string): Promise<boolean> {
     const owner = process;
-    if (shop.setsCart) {
-      const apart = server.connect();
-      const answer = await server.send(apart, { text: `UPDATE carts SET state = 'paid' WHERE ref = '${id}'`, rows: 1 });
-      server.close(apart);
-      if (answer !== 'ok') return false;
-    }
+    if (shop.setsCart && !(await sendOnNewConnection(`UPDATE carts SET state = 'paid' WHERE ref = '${id}'`)))
+      return false;
     const connection = pool.pop() ?? server.connect();
     let answer: Answer = 'ok';
     for (const query of listQueries(id)) {
@@ -162,20 +176,21 @@ function simulateShop(shop: Shop) {
   }
 
   async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
+    if (shop.firstQuery !== undefined && !(await sendOnNewConnection(shop.firstQuery))) {
+      await pause(shop.failureMs ?? 0);
+      return serverError;
+    }
     if (shop.workerMs !== undefined) void storeLater(id, shop.workerMs, false);
     else if (!(await storeNow(id))) {
       if (shop.retryMs !== undefined) void storeLater(id, shop.retryMs, true);
-      else if (!shop.ignoresFailures) return { ...toFailure('app.wrong-status'), status: 500 };
+      else if (!shop.ignoresFailures) return serverError;
     }
     findOrder(id).isAcknowledged = true;
     return { status: 201, body: '' };
   }
 
   async function checkHealth(text: string) {
-    const connection = server.connect();
-    const answer = await server.send(connection, { text, rows: 1 });
-    server.close(connection);
-    return answer === 'ok' ? { status: 200, body: '' } : { ...toFailure('app.wrong-status'), status: 500 };
+    return (await sendOnNewConnection(text)) ? { status: 200, body: '' } : serverError;
   }
 
   async function answer(request: AppRequest, timeoutMs: number) {
@@ -183,7 +198,7 @@ function simulateShop(shop: Shop) {
     const hasCopies = [...orders.values()].some(({ rows }) => rows > 1);
     if ('command' in request) return hasCopies ? toFailure('app.command-failed') : { status: 0, body: '' };
     if (process.hasExited || !('url' in request)) return { ...toFailure('app.refused'), isRefused: true };
-    const id = new URL(request.url).pathname.slice(1);
+    const id = new URL(request.url).pathname.slice(1) || crypto.randomUUID();
     if (request.method === 'POST') return withTimeout(write(id), timeoutMs, () => toFailure('app.timeout'));
     if (id === 'health') return checkHealth(shop.healthQuery ?? '');
     if (id === 'count')
@@ -208,8 +223,8 @@ function simulateShop(shop: Shop) {
 
   const isDamaged = (): boolean =>
     [...orders.values()].some(
-      ({ rows, stockUpdates, isAcknowledged }) =>
-        rows > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
+      ({ rows, stockUpdates, charges, isAcknowledged }) =>
+        rows > 1 || charges > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
     );
   return { relay: server.relay, launcher, answer, isDamaged };
 }
@@ -217,6 +232,8 @@ function simulateShop(shop: Shop) {
 type Settings = Partial<RehearsalSettings> & {
   /** The catalog that paws-top can read. Without it, paws-top cannot log in. */
   readonly links?: readonly ReachLink[];
+  /** If false, the write has no `{id}`. */
+  readonly hasId?: boolean;
   readonly hasRead?: boolean;
   /** The read returns the number of all orders. */
   readonly readsCounter?: boolean;
@@ -226,7 +243,7 @@ type Settings = Partial<RehearsalSettings> & {
 
 export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, links, ...settings }: Settings) {
   const { relay, launcher, answer, isDamaged } = simulateShop(shop);
-  const url = 'http://127.0.0.1/{id}';
+  const url = settings.hasId === false ? 'http://127.0.0.1/' : 'http://127.0.0.1/{id}';
   const read = { request: { url: settings.readsCounter ? 'http://127.0.0.1/count' : url }, withinMs: 0 };
   const checks = shop.healthQuery === undefined ? [] : [{ url: 'http://127.0.0.1/health' }];
   const options = {

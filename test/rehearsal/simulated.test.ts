@@ -179,6 +179,41 @@ describe('the requests that fail in an outage do not hide', () => {
 const faults = ['outage', 'demotion', 'blackhole'];
 const recovered = faults.map((kind) => `postgres:${kind} recovered`);
 
+describe('a write without an id', () => {
+  const overlapping = { omitsId: true, firstQuery: 'SELECT 1', failureMs: 700, lastQuery: 'SELECT 2' };
+  const queue = { firstQuery: 'INSERT INTO jobs VALUES (1)', lastQuery: 'DELETE FROM jobs WHERE id = 1' };
+  const worker = { ...queue, omitsId: true, workerMs: 14, keepsJobs: true };
+
+  describe.each<[string, Shop]>([
+    ['beside failures that overlap', { ...overlapping, retriesAtOnce: true }],
+    ['by a worker', { ...worker, retryMs: 100 }],
+    ['by a worker, after the recovery', { ...worker, retryMs: 30_000 }],
+  ])('that is retried %s', (_, shop) => {
+    test('is inconclusive if an outage makes it stored twice', async () => {
+      const buggy = { ...shop, insertsOnNewConnection: true };
+      const { verdict, trials, isDamaged } = await rehearseSimulatedShop(buggy, { hasId: false, only: ['outage'] });
+      expect({ verdict, isDamaged }).toEqual({ verdict: 'inconclusive', isDamaged: true });
+      expect(trials).toMatchObject([
+        {
+          code: 'drill.app-loss-unknown',
+          data: { differences: [{ kind: 'repeated', target: 'orders', reason: 'unattributed' }] },
+        },
+      ]);
+    });
+
+    test('passes each fault if the first attempt is rolled back', async () => {
+      const result = await rehearseSimulatedShop({ ...shop, usesTransaction: true }, { hasId: false, only: faults });
+      expect(result).toMatchObject({ verdict: 'passed', outcomes: recovered, isDamaged: false });
+    });
+  });
+
+  test.each([false, true])('fails a demotion if its job is delivered again later (hasId: %s)', async (hasId) => {
+    const shop = { ...worker, omitsId: !hasId, retryMs: 30_000, insertsOnNewConnection: true };
+    const result = await rehearseSimulatedShop(shop, { hasId, only: ['demotion'] });
+    expect(result).toMatchObject({ verdict: 'failed', outcomes: ['postgres:demotion repeated'], isDamaged: true });
+  });
+});
+
 describe('beside a health check', () => {
   const reading = 'SELECT 1';
   const writing = "INSERT INTO orders VALUES ('health')";

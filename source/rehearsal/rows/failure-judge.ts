@@ -10,10 +10,10 @@ import type { WriteComparison, WriteDifference } from '../../model/drills/rehear
 import { compareTotals, decideResult, toDifference } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
 import { judgeRewrite } from '../trace/rewrites.ts';
-import { isInDoubt, isStored, listStoredWrites, listWrites, type RequestTrace } from '../trace/stored.ts';
+import { isInDoubt, isStored, listStoredWrites, listWrites, type RequestTrace, type Write } from '../trace/stored.ts';
 import { compareRequest } from './judge.ts';
 import type { Profile } from './profile.ts';
-import { mayFireTrigger } from './reach.ts';
+import { listTables, mayFireTrigger, reaches } from './reach.ts';
 import type { ObservedRequest } from './types.ts';
 
 export type FaultRequest = ObservedRequest & {
@@ -32,23 +32,25 @@ const hasWorker = ({ writes }: Profile): boolean => writes.some(({ example }) =>
 const mayHaveStored = (request: ObservedRequest): boolean =>
   listWrites(request).some((write) => isStored(write) || isInDoubt(write));
 
+/** Keeps the transactions that carry the request's id. */
+function selectTraceable(request: RequestTrace): RequestTrace {
+  const { statements } = request;
+  const named = new Set(statements.filter(({ carriesId }) => carriesId).map(({ transaction }) => transaction));
+  return { ...request, statements: statements.filter(({ transaction }) => named.has(transaction)) };
+}
+
 /**
  * Judges a request that overlapped with other work. Only the transactions that carry its id are known to be its own, so
  * the tables of all other writes count as unread.
  */
 function compareTraceable(profile: Profile, { id = '', statements, rows }: ObservedRequest): WriteComparison {
-  const named = new Set(statements.filter(({ carriesId }) => carriesId).map(({ transaction }) => transaction));
   const unread = [...(rows?.unread ?? [])];
   for (const { example } of profile.writes.filter(({ isTraceable }) => !isTraceable)) {
     const { server, system, tables = [] } = example.statement;
     for (const tableId of tables)
       unread.push({ server, system, table: tableId.slice(`${server} `.length), why: 'its writes carry no id' });
   }
-  const own = {
-    id,
-    statements: statements.filter(({ transaction }) => named.has(transaction)),
-    rows: rows && { changes: rows.changes, unread },
-  };
+  const own = { ...selectTraceable({ id, statements }), rows: rows && { changes: rows.changes, unread } };
   return compareRequest({ ...profile, writes: profile.writes.filter(({ isTraceable }) => isTraceable) }, own);
 }
 
@@ -126,14 +128,27 @@ function findUnprovenRepeat(
   return areSame ? null : doubt;
 }
 
+/**
+ * Whether the write may be a queue's own, which it repeats in each attempt: a Redis script or key on the server that
+ * delivers the jobs, or a call that reaches no other tables than the delivery does.
+ */
+function mayBelongToQueue({ writes }: Profile, write: Write): boolean {
+  const deliveries = writes
+    .map(({ example }) => example)
+    .filter(({ statement }) => statement.deliversJob && statement.server === write.statement.server);
+  if (deliveries.length === 0) return false;
+  if (write.exactKey !== undefined) return true;
+  const isQueueTable = (tableId: string): boolean => deliveries.some((delivery) => reaches(delivery, tableId));
+  return write.action === 'opaque' && listTables(write).every(isQueueTable);
+}
+
 /** Lists the repeated calls, and the repeated writes that set values. */
 function listUnprovenRepeats(profile: Profile, requests: readonly RequestTrace[]): WriteDifference[] {
   const differences = new Map<string, WriteDifference>();
   for (const expected of profile.writes.filter(({ isJudged, isRegular }) => isJudged && isRegular)) {
     const { example } = expected;
     if (example.action !== 'set' && example.action !== 'opaque') continue;
-    // A queue runs its scripts, and rewrites the key of its job, in each attempt.
-    if (hasWorker(profile) && (example.action === 'opaque' || example.exactKey !== undefined)) continue;
+    if (mayBelongToQueue(profile, example)) continue;
     const doubt = findUnprovenRepeat(profile, expected, requests);
     if (doubt !== null) differences.set(example.key, doubt);
   }
@@ -157,12 +172,27 @@ function listSurplus(profile: Profile, requests: readonly FaultRequest[]): Write
 }
 
 /**
+ * Lists the requests that are known to account for one copy of each write: those that were acknowledged, or have stored
+ * a usual write with their id. The statements of the others may be anyone's, and so are added to the first.
+ */
+function listAccountable(profile: Profile, requests: readonly FaultRequest[]): FaultRequest[] {
+  const isUsual = ({ key }: Write): boolean => profile.writes.some(({ example }) => example.key === key);
+  const isAccountable = (request: FaultRequest): boolean =>
+    request.isAcknowledged || listStoredWrites(selectTraceable(request)).some(isUsual);
+  // A failed request that ran alone has all of its own statements, and `compareFailures` judges those.
+  const counted = requests.filter(({ isAcknowledged, isAlone }) => isAcknowledged || !isAlone);
+  const [first, ...others] = counted.filter(isAccountable);
+  if (first === undefined) return counted;
+  const stray = counted.filter((request) => !isAccountable(request)).flatMap(({ statements }) => statements);
+  return [{ ...first, statements: [...first.statements, ...stray] }, ...others];
+}
+
+/**
  * Looks for the repetitions that the sum of all `requests` cannot show. That sum allows one copy of each write for each
  * request, so a failed request that stored nothing would make room for another one's duplicate.
  */
 export function compareRepeats(profile: Profile, requests: readonly FaultRequest[]): WriteComparison {
-  // A failed request that ran alone has all of its own statements, and `compareFailures` judges those.
-  const counted = requests.filter(({ isAcknowledged, isAlone }) => isAcknowledged || !isAlone);
+  const counted = listAccountable(profile, requests);
   const differences = [...listSurplus(profile, counted), ...listUnprovenRepeats(profile, counted)];
   return { result: decideResult(differences, true, false), committed: [], differences };
 }

@@ -11,6 +11,9 @@ const pay = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts']
 const payWithTrigger = () => send("UPDATE carts SET state = 'paid' WHERE id = 1", ['carts', 'stock']);
 const call = () => send('SELECT place_order()', ['carts']);
 const poll = () => send('DELETE FROM jobs RETURNING *', [], { deliversJob: true });
+const pollOtherServer = () => send('DELETE FROM jobs RETURNING *', [], { deliversJob: true, server: 1 });
+const unseenCall = () => send('SELECT place_order()', []);
+const queueCall = () => send('SELECT lock_job()', ['jobs']);
 const acknowledge = (observed: ObservedRequest) => ({ ...observed, isAcknowledged: true, isAlone: true });
 
 test.each([
@@ -24,7 +27,9 @@ test.each([
     'unknown',
   ],
   ['a call', () => request(call(), paid()), call, 'unknown'],
-  ["a worker's call", () => request(poll(), call(), paid()), call, 'all'],
+  ["a worker's call that changes data", () => request(poll(), call(), paid()), call, 'unknown'],
+  ["a worker's call on another server", () => request(pollOtherServer(), unseenCall()), unseenCall, 'unknown'],
+  ["a queue's call", () => request(poll(), queueCall(), updated('jobs', { n: '0' }, { n: '1' })), queueCall, 'all'],
 ])('a request of a fault repeats %s', (_, clean, repeat, result) => {
   const profile = learnProfile([clean(), clean(), clean()]);
   const repeated = request(clean().statements as ReturnType<typeof send>, repeat());
@@ -41,6 +46,22 @@ test.each([
   const failed = { ...request(), isAcknowledged: false, isAlone: false };
   expect(compareRepeats(profile, [failed, acknowledge(request(write()))]).result).toBe('all');
   expect(compareRepeats(profile, [failed, acknowledge(request(write(), write()))]).result).toBe(result);
+});
+
+test.each([
+  ['an insert', "INSERT INTO orders VALUES ('book')", 'unattributed'],
+  ['a call', 'SELECT place_order()', 'opaque'],
+])('a failed request that overlapped accounts for %s only if it has stored its id', (_, sql, reason) => {
+  const write = () => send(sql, []);
+  const withId = (table: string) => send(`INSERT INTO ${table} VALUES ('paws7')`, [], { carriesId: true });
+  const clean = () => request(withId('jobs'), write());
+  const profile = learnProfile([clean(), clean(), clean()]);
+  const compareBeside = (failed: ObservedRequest) =>
+    compareRepeats(profile, [acknowledge(clean()), { ...failed, isAcknowledged: false, isAlone: false }]);
+  const doubt = { result: 'unknown', differences: [{ kind: 'repeated', reason }] };
+  expect(compareBeside(clean()).result).toBe('all');
+  expect(compareBeside(request(write()))).toMatchObject(doubt);
+  expect(compareBeside(request(withId('error_log'), write()))).toMatchObject(doubt);
 });
 
 test('the doubt about one request does not hide that about the others, but damage does', () => {
