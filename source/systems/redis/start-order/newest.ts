@@ -15,8 +15,6 @@ export type StoredData = {
   readonly modifiedAt: number;
   /** When the append-only file got its last command; null if it is not known to have any. */
   readonly loggedAt: number | null;
-  /** The last change of the append-only file was either a command or the end of a slow rewrite. */
-  readonly mayHaveUnreadCommands?: boolean;
   /** The size of the append-only file, without its manifest. */
   readonly logBytes?: number | null;
   /** Null unless the snapshot is the newest file, and says where it was in its master's stream. */
@@ -70,13 +68,20 @@ export type NewestData =
   | { readonly kind: 'unknown' };
 
 /** Two files that were written at the same moment may differ by this much. */
-export const fileTimeErrorMs = 1_000;
+const fileTimeErrorMs = 1_000;
 /** The time of something that is still going on, which sorts after every real time. */
 const ongoing = Number.MAX_SAFE_INTEGER;
 
 const filesOf = ({ data }: NodeFacts): StoredData | null => (typeof data === 'string' ? null : data);
 const historyAsMaster = ({ history }: NodeFacts) => (history?.kind === 'led' ? history : null);
 const undecided = (nodes: readonly NodeFacts[]): NewestData => ({ kind: 'undecided', nodes });
+
+/**
+ * Returns the latest time at which an append-only file can have got a write; 0 without keys in such a file. That may be
+ * after `loggedAt`, because a rewrite replaces the commands with a snapshot (src/aof.c, rewriteAppendOnlyFile).
+ */
+export const findLatestWriteTime = (files: StoredData | null): number =>
+  files?.isAppendOnly && files.hasKeys ? files.modifiedAt : 0;
 
 /** Whether the node has copied a master in its present run, so that its memory is ahead of its snapshot. */
 export const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
@@ -132,7 +137,7 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   return { kind: 'found', node: lastMaster, lastMaster };
 }
 
-/** Whether `node` may have commands that could not be read, with which `source` would not have the newest data. */
+/** Whether `source` would not have the newest data if the last change of the append-only file of `node` was a write. */
 export function mayHideNewerData(
   node: NodeFacts,
   source: NodeFacts,
@@ -140,9 +145,9 @@ export function mayHideNewerData(
   saved: SavedMaster | null,
 ): boolean {
   const files = filesOf(node);
-  if (node === source || !files?.mayHaveUnreadCommands) return false;
+  if (node === source || files === null) return false;
 
-  const assumed = { ...node, data: { ...files, loggedAt: files.modifiedAt } };
+  const assumed = { ...node, data: { ...files, loggedAt: findLatestWriteTime(files) } };
   const replace = (other: NodeFacts): NodeFacts => (other === node ? assumed : other);
   const newest = findNewestData(nodes.map(replace), saved && { ...saved, node: replace(saved.node) });
   return newest.kind !== 'found' || newest.node !== source;
@@ -218,7 +223,7 @@ function findSuccessor(
 }
 
 function mayHaveWrittenAfter(node: NodeFacts, time: number): boolean {
-  if (filesOf(node)?.isAppendOnly) return wasAppendedAfter(node, time);
+  if (filesOf(node)?.isAppendOnly) return wasLogChangedAfter(node, time);
   return node.state !== 'stopped' || (node.run?.endedAt ?? 0) > time;
 }
 
@@ -236,6 +241,13 @@ export function comparePositions(a: NodeFacts, b: NodeFacts): number | null {
 const wasAppendedAfter = (node: NodeFacts, time: number): boolean =>
   (filesOf(node)?.loggedAt ?? 0) > time + fileTimeErrorMs;
 
+/** Whether the node's append-only file got a command, or was rewritten, after `time`. */
+const wasLogChangedAfter = (node: NodeFacts, time: number): boolean =>
+  findLatestWriteTime(filesOf(node)) > time + fileTimeErrorMs;
+
+const mayHaveCopiedAfter = (copy: NodeFacts, time: number): boolean =>
+  filesOf(copy)?.isAppendOnly ? wasLogChangedAfter(copy, time) : isLiveCopy(copy);
+
 /** Says whether a copy has writes that the last master lacks. `isConfirmed`: the Sentinels rule out a later failover. */
 function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes' | 'no' | 'maybe' {
   const stored = filesOf(master);
@@ -248,7 +260,7 @@ function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes
   if (!stored.isAppendOnly && master.run?.isCleanExit === false) {
     const hasCopiedSince = (copiedAt ?? 0) > stored.modifiedAt + fileTimeErrorMs;
     if (hasCopiedSince || wasAppendedAfter(copy, stored.modifiedAt)) return 'yes';
-    return isLiveCopy(copy) && !filesOf(copy)?.isAppendOnly ? 'maybe' : 'no';
+    return mayHaveCopiedAfter(copy, stored.modifiedAt) ? 'maybe' : 'no';
   }
 
   // The copy can now be ahead only if a failover happened after the master had stopped.
@@ -259,10 +271,12 @@ function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes
 /** A master stores each write before its replicas do, so a later write suggests a failover that left no other trace. */
 function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
   const copied = filesOf(copy);
-  if (copied === null || copied.isAppendOnly) return wasAppendedAfter(copy, master.modifiedAt);
-  // Every shutdown writes a snapshot, so a later time counts only if the copy is in another replication stream.
-  const isOfOtherStream = copied.position !== null && master.position !== null;
-  return isOfOtherStream && copied.modifiedAt > master.modifiedAt + fileTimeErrorMs;
+  if (wasAppendedAfter(copy, master.modifiedAt)) return true;
+  // Every shutdown writes a snapshot, and every full synchronisation rewrites an append-only file. So a later time counts
+  // only if the copy is in another replication stream.
+  if (copied?.position == null || master.position === null) return false;
+  if (!copied.isAppendOnly) return copied.modifiedAt > master.modifiedAt + fileTimeErrorMs;
+  return copied.position.id !== master.position.id && wasLogChangedAfter(copy, master.modifiedAt);
 }
 
 /**

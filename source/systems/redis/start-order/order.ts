@@ -179,7 +179,7 @@ function orderByEvidence(group: GroupFacts): StartOrder {
   if (isAnyStarted && nodes.some(isFenced)) return refuseConflict(nodes);
   if (newest.kind === 'found') {
     const reason = newest.node === newest.lastMaster ? 'it was the last Redis master' : 'it has the newest Redis data';
-    const why = `its append-only file may end with writes that ${newest.node.name} lacks; if so, add --leader NAME to paws-top up`;
+    const why = `its append-only file may have writes that ${newest.node.name} lacks; if so, add --leader NAME to paws-top up`;
     const doubted = nodes.filter((node) => mayHideNewerData(node, newest.node, nodes, saved));
     return { ...orderAfter(newest.node, reason, group, 'newest'), doubts: doubted.map(({ name }) => ({ name, why })) };
   }

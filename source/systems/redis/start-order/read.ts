@@ -18,7 +18,7 @@ import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import type { RedisProbeResult } from '../types.ts';
 import { clearConflict, hasSavedConflict } from './conflicts.ts';
 import { historyLine, type NodeHistory, readHistory } from './history.ts';
-import { fileTimeErrorMs, type NodeFacts, type StoredData } from './newest.ts';
+import { findLatestWriteTime, type NodeFacts, type StoredData } from './newest.ts';
 
 /** `master` is the host that the node is set to replicate from. */
 export type NodeSetup = { readonly member: StoredMember; readonly setup: DataSetup; readonly master: string | null };
@@ -182,8 +182,8 @@ async function readNodeData(member: StoredMember, setup: DataSetup): Promise<Pic
 
   const [divergedFile, unconfirmedFile] = entries.slice(names.length);
   if (divergedFile) return { data: stored, marker: 'diverged' };
-  // The marker matters only if the node has stored a write since the marker was made.
-  const hasOwnWrites = unconfirmedFile && (stored.loggedAt ?? 0) >= unconfirmedFile.modifiedAt;
+  // The marker matters only if the node may have stored a write since the marker was made.
+  const hasOwnWrites = unconfirmedFile && findLatestWriteTime(stored) >= unconfirmedFile.modifiedAt;
   return { data: stored, marker: hasOwnWrites ? 'unconfirmed' : null };
 }
 
@@ -208,20 +208,19 @@ function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
 }
 
 /**
- * Says whether a part of an append-only file has commands. It usually begins with one, but they may follow a timestamp
- * (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first command selects a database
+ * Whether a part of an append-only file certainly has commands. It usually begins with one, but they may follow a
+ * timestamp (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first command selects a database
  * (src/aof.c, feedAppendOnlyFile).
  */
-function detectCommands({ head, isWhole, size, modifiedAt }: FileEntry): 'yes' | 'no' | 'maybe' {
-  if (head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n')) return 'yes';
+function hasCommands({ head, isWhole, size, modifiedAt }: FileEntry): boolean {
+  if (head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n')) return true;
   // Only a snapshot that commands may follow has this AUX field (src/rdb.c, rdbSaveInfoAuxFields).
-  if (isWhole || !head.includes('aof-preamble')) return 'no';
+  if (isWhole || !head.includes('aof-preamble')) return false;
 
   // The snapshot ends beyond what was read. It has the time at which its rewrite began, and once that rewrite has ended,
   // only a command changes the file.
   const changedForMs = modifiedAt - (readSavedAt(head) ?? 0);
-  if (changedForMs <= fileTimeErrorMs) return 'no';
-  return changedForMs > slowestRewrite.fixedMs + size / slowestRewrite.bytesPerMs ? 'yes' : 'maybe';
+  return changedForMs > slowestRewrite.fixedMs + size / slowestRewrite.bytesPerMs;
 }
 
 /** Takes the entries of `listDataNames`. Returns null if the file that the server loads does not exist. */
@@ -238,7 +237,7 @@ async function readStoredData(
 
   // An append-only file has a manifest, a base that may be an RDB file, and commands (redis.io, "Redis persistence").
   const isManifest = ({ head }: FileEntry): boolean => head.toString('latin1', 0, 5) === 'file ';
-  const commands = log.filter((file) => detectCommands(file) === 'yes');
+  const commands = log.filter(hasCommands);
   const loaded = log.length > 0 ? log.filter((file) => !isManifest(file)) : files;
   const modifiedAt = Math.max(...loaded.map((file) => file.modifiedAt), 0);
   // The snapshot's position counts only if no append-only file is as new. Without one, `modifiedAt` is its own time.
@@ -248,7 +247,6 @@ async function readStoredData(
     isAppendOnly: log.length > 0,
     modifiedAt,
     loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),
-    mayHaveUnreadCommands: log.some((file) => detectCommands(file) === 'maybe'),
     logBytes: log.length > 0 ? loaded.reduce((sum, file) => sum + file.size, 0) : null,
     position: isSnapshotNewest ? readPosition(saved.head) : null,
   };

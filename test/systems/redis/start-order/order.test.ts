@@ -207,6 +207,37 @@ test('the user decides if the master was written to after a replica was promoted
   expect(order({ r3: { history: promoted(60), data: log(60) } }, [])).toBe('choose r1 r3');
 });
 
+describe('an append-only file whose commands a rewrite has replaced', () => {
+  const rewritten = (at: number): StoredData => ({ ...log(at), loggedAt: null });
+  const inStream = (data: StoredData, id: string): StoredData => ({ ...data, position: { id, offset: 1 } });
+  const master = inStream(log(50), 'a');
+  const withoutLogs = (data: StoredData, sentinels = forgotten) =>
+    order({ r1: { ...removed, data: master }, r2: { ...removed, data }, r3: { ...removed, data: master } }, sentinels);
+
+  test('of a replica is left to the user in another stream, and gets a warning in an unknown one', () => {
+    expect(withoutLogs(inStream(rewritten(100), 'b'))).toBe('choose r1 r2');
+    expect(withoutLogs(rewritten(100))).toBe('warned');
+  });
+
+  test('of a replica is harmless if its stream, its age, its log or the Sentinels rule out later writes', () => {
+    expect(withoutLogs(inStream(rewritten(100), 'a'))).toEqual(first('r1'));
+    expect(withoutLogs(rewritten(50))).toEqual(first('r1'));
+    expect(withoutLogs({ ...rewritten(100), hasKeys: false })).toEqual(first('r1'));
+    expect(withoutLogs(rewritten(100), three({}))).toEqual(first('r1'));
+    expect(order({ r1: { data: log(50) }, r2: { data: rewritten(100) } }, forgotten)).toEqual(first('r1'));
+  });
+
+  test('is left to the user if it is newer than the snapshot of a master that crashed', () => {
+    const r1 = { ...crashed, data: snapshot(10, 'a', 100) };
+    expect(order({ r1, r2: { data: rewritten(90) }, r3: { data: rewritten(10) } })).toBe('choose r1 r2');
+  });
+
+  test('of a former master is left to the user if it is newer than the promotion', () => {
+    expect(order({ r1: { data: rewritten(90) }, r3: { history: promoted(60) } }, [])).toBe('choose r1 r3');
+    expect(order({ r1: { data: rewritten(50) }, r3: { history: promoted(60) } }, [])).toEqual(first('r3'));
+  });
+});
+
 test("a master that saves nothing copies its replica's append-only file", () => {
   expect(order({ r1: { data: 'volatile' }, r3: { data: snapshot(1, 'a', 1) } }, [])).toEqual(first('r2'));
 });

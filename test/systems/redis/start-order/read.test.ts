@@ -141,8 +141,8 @@ async function orderLogs(first: Partial<StoredMember>, second: Partial<StoredMem
 
 test.each([
   ['got the same writes', withLargeLog(50, 100), [], []],
-  ['copied its idle master later', withLargeLog(500, 501), [], []],
-  ['took long to write the base file of Redis 7', withLargeLog(500, 900, 'aof-base'), [], []],
+  ['either copied its idle master later, or rewrote later writes', withLargeLog(500, 501), [], ['r2']],
+  ['took long to write the base file of Redis 7', withLargeLog(500, 900, 'aof-base'), [], ['r2']],
   ['either took long to copy its master, or got later writes', withLargeLog(500, 510), [], ['r2']],
   ['got later writes', withLargeLog(50, 900), ['r1', 'r2'], []],
 ])('a replica with a large append-only file, which %s', async (_, replica, candidates, doubted) => {
@@ -152,11 +152,27 @@ test.each([
 test.each([
   ['before', withLargeLog(10, 199), [], []],
   ['after', withLargeLog(10, 300), ['r1', 'r2'], []],
-  ['perhaps after', withLargeLog(290, 300), [], ['r1']],
+  ['perhaps after', withLargeLog(290, 300), ['r1', 'r2'], []],
+  ['and rewritten after', withLargeLog(300, 300), ['r1', 'r2'], []],
 ])('a former master with a large append-only file, written %s the failover', async (_, log, candidates, doubted) => {
   const run = { startedAt: 0, endedAt: 400_000, isCleanExit: true };
   const former = { run, readLog: async () => [{ at: 1, text: '1:M 03 Jan 2027 * Ready to accept connections' }] };
   const promoted = { run, readLog: async () => [{ at: 200_000, text: '1:M 03 Jan 2027 * MASTER MODE enabled' }] };
   const order = await orderLogs({ ...former, ...log }, { ...promoted, ...withLargeLog(10, 350) });
   expect(order).toEqual({ candidates, doubted });
+});
+
+test.each([
+  ['before', 100, null],
+  ['after', 300, 'unconfirmed'],
+])('a master of the included stack whose file was rewritten %s it led unconfirmed', async (_, at, marker) => {
+  const [log] = (await withLargeLog(at, at).readFiles?.(['/data/appendonly.aof'])) ?? [];
+  const files: Record<string, unknown> = { '/data/appendonly.aof': log, '/data/unconfirmed': { modifiedAt: 200_000 } };
+  const member = createMember('r2', {
+    startup: { argv: [], env: {}, workingDirectory: '/data', origin: { isShipped: true } },
+    readSettings: async () => 'appendonly yes',
+    readFiles: async (paths) => paths.map((path) => (files[path] ?? null) as never),
+  });
+  const [node] = await readGroup([await readNodeSetup(member)]);
+  expect(node?.marker).toBe(marker);
 });
