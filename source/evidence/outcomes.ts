@@ -30,10 +30,12 @@ import {
   findFailingCommands,
   hasWaitedForSuccess,
   haveCommandsRecovered,
+  isAboutKey,
   listHistoryWithoutProbes,
   listNeverSucceeded,
   mayCommandFail,
   minCommandFailures,
+  noteKeyErrors,
   noteRefusedCommands,
 } from './judge/commands.ts';
 import { toLastSeen } from './judge/last-seen.ts';
@@ -137,7 +139,7 @@ export class OutcomeWatch {
 
   /**
    * Returns at most one finding for each client that fails requests, cannot reach a service, waits, or logs errors, and
-   * a note for each Redis server that has refused commands.
+   * a note for each Redis server that has refused or keeps rejecting commands.
    */
   listSymptoms(): readonly Finding[] {
     const running = this.#listRunningClients();
@@ -192,16 +194,19 @@ export class OutcomeWatch {
     return [...messages, ...hops].map(sanitizeLine);
   }
 
-  /** Leaves out the servers whose refusals already count as a failure. */
+  /** Leaves out the errors that already count as a failure, or that are judged by a client's log. */
   #listRefusalNotes(): readonly Finding[] {
-    const isJudged = (member: string | undefined): boolean =>
-      this.listRows()
-        .filter((row) => row.protocol === 'redis' && row.kind === 'privilege' && isFailure(row))
-        .some((row) => row.member === null || row.member === member);
-    return [...this.#commands]
-      .map(([member, { series }]) => this.#noteRefusals(member, series))
-      .filter((note) => note !== null)
-      .filter(({ member }) => !isJudged(member));
+    const notes = [...this.#commands].map(([member, { series }]) => {
+      const refusals = this.#noteRefusals(member, series);
+      const note = refusals ?? noteKeyErrors(member, series, this.#judgedAt());
+      if (note === null) return null;
+
+      const rows = this.listRows().filter((row) => row.protocol === 'redis' && (row.member ?? member) === member);
+      if (rows.some((row) => row.kind === 'privilege' && isFailure(row))) return null;
+      const isJudged = (row: ErrorRow): boolean => isFailure(row) || (row.isOngoing && row.log !== null);
+      return refusals === null && rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? null : note;
+    });
+    return notes.filter((note) => note !== null);
   }
 
   #noteRefusals(member: string, series: CommandSeries): Finding | null {
@@ -254,7 +259,10 @@ export class OutcomeWatch {
     const repairedAt = Math.max(0, ...errors.map(({ group }) => group.repairedAt ?? 0));
     const unrepaired = errors.find(({ samples }) => samples.at(-1)?.causeState === 'in-place');
     const isAnyStalled = this.#services.list().some(({ listeners }) => listeners?.stalls?.length);
-    const stateWithoutCatalog = this.#hasClientRecovered(log) ? 'gone' : 'unknown';
+    // A command may have succeeded on another key, so Redis's counters only turn such a failure into a note.
+    const isOfKey = errors.some(({ group }) => isAboutKey(group.last.text));
+    const isGone = isOfKey ? this.#isRepairSeen(log) : this.#hasClientRecovered(log);
+    const stateWithoutCatalog = isGone ? 'gone' : 'unknown';
     const finding = judgeRequests(log, period, {
       changedAt,
       repairedAt,
@@ -279,6 +287,12 @@ export class OutcomeWatch {
     return (this.#hops.get(log)?.samples.at(-1)?.repairedFailureAt ?? 0) + sameRequestMs;
   }
 
+  /** Whether a hop was repaired, or the user has repeated the request with success, since a client last failed. */
+  #isRepairSeen(log: ClassifiedLog): boolean {
+    const failedAt = log.requests.unresolved.at(-1)?.at ?? Infinity;
+    return failedAt < this.#findHopRepairedAt(log) || hasRecovered(log.details.container, failedAt);
+  }
+
   /**
    * Whether something other than its log shows that a client's last failed request would now succeed: a repaired hop, a
    * request that the user has repeated, Redis's counters, or PostgreSQL's counters or catalog.
@@ -286,7 +300,7 @@ export class OutcomeWatch {
   #hasClientRecovered(log: ClassifiedLog): boolean {
     const failure = log.requests.unresolved.at(-1);
     if (failure === undefined) return false;
-    if (failure.at < this.#findHopRepairedAt(log) || hasRecovered(log.details.container, failure.at)) return true;
+    if (this.#isRepairSeen(log)) return true;
 
     const errors = this.#listOwnErrors(log);
     const logged = errors.filter(({ group }) => group.origin.side === 'client');

@@ -72,6 +72,9 @@ export function listHistoryWithoutProbes({ history, samples }: CommandSeries): S
 /** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
 export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples, 0).some(isWorthWatching);
 
+/** Whether an error is about one key or channel, so that the same command can succeed on others. */
+export const isAboutKey = (text: string): boolean => /\bWRONGTYPE\b|permissions to access/.test(text);
+
 /** A client's failed requests, and the error that it has logged with the last one. */
 type ClientFailure = {
   readonly error: Pick<ErrorRow, 'kind' | 'text'>;
@@ -89,8 +92,8 @@ type ClientFailure = {
 export function haveCommandsRecovered(servers: readonly Samples[], failure: ClientFailure): boolean {
   const suspects = servers.flatMap((samples) => listSuspects(samples, failure));
   const sumFailures = (list: typeof suspects): number => sum(list.map(({ failed }) => failed));
-  const recovered = suspects.filter(({ streak }) => streak.hasSucceeded && streak.failures === 0);
-  const unproven = suspects.filter(({ streak }) => !streak.hasSucceeded);
+  const recovered = suspects.filter(({ streak, isProven }) => isProven && streak.failures === 0);
+  const unproven = suspects.filter(({ isProven }) => !isProven);
   return sumFailures(recovered) >= failure.count && sumFailures(unproven) < failure.count;
 }
 
@@ -105,9 +108,16 @@ function listSuspects(samples: Samples, { error, since, until }: ClientFailure) 
 
   // Every script fails once, before the server has it. Its success therefore says nothing about most errors.
   const mayBeOfScript = error.kind === 'privilege' || isConnectionError(error.kind) || /script/i.test(error.text);
+  // A command that has also succeeded between the client's failures is in use for other keys.
+  const during = samples.filter(({ at }) => at >= since && at <= until);
+  const shared = isAboutKey(error.text) ? listStreaks(during, 0).filter(({ hasSucceeded }) => hasSucceeded) : [];
   return listStreaks(later, 0)
     .filter(({ command }) => command !== 'EVALSHA' || mayBeOfScript)
-    .map((streak) => ({ streak, failed: countFailed(streak.command, later[0]) - countFailed(streak.command, before) }));
+    .map((streak) => ({
+      streak,
+      failed: countFailed(streak.command, later[0]) - countFailed(streak.command, before),
+      isProven: streak.hasSucceeded && !shared.some(({ command }) => command === streak.command),
+    }));
 }
 
 /** Names the commands that have never succeeded. Their counts have no times, so the failures may be long over. */
@@ -141,6 +151,29 @@ export function noteRefusedCommands(member: string, history: Samples, now: numbe
   return {
     ...createReason('containers.outcome-unknown', 'ok', member, sanitizeLine(text)),
     evidence: [sanitizeLine(`failures by command: ${counts}; ACL LOG on ${member} names the user and the reason`)],
+  };
+}
+
+/** Notes that commands keep getting NOPERM or WRONGTYPE. Their successes end nothing, as those may be on other keys. */
+export function noteKeyErrors(member: string, series: CommandSeries, now: number): Finding | null {
+  const samples = listHistoryWithoutProbes(series).filter(({ at }) => at >= (series.samples[0]?.at ?? Infinity));
+  const hasNewErrors = (before: Sample | undefined, sample: Sample): boolean =>
+    (sample.errors.WRONGTYPE ?? 0) > (before?.errors.WRONGTYPE ?? 0) || countRefusals(before, sample) > 0;
+  const withErrors = samples.filter((sample, index) => index > 0 && hasNewErrors(samples[index - 1], sample));
+  const [first] = samples;
+  const last = samples.at(-1);
+  if (last === undefined || withErrors.length === 0) return null;
+  if (isOverdue(measureRun(withErrors.map(({ at }) => at)), Math.max(last.at, now - sampleGraceMs))) return null;
+
+  const failing = Object.entries(last.commands).filter(([command, { failed }]) => failed > countFailed(command, first));
+  if (sum(failing.map(([, { failed }]) => failed)) < minCommandFailures) return null;
+
+  const codes = ['NOPERM', 'WRONGTYPE'].filter((code) => (last.errors[code] ?? 0) > (first?.errors[code] ?? 0));
+  const text = `${member} keeps answering commands with ${codes.join(' and ')}, and nothing shows whether that work gets done`;
+  const counts = failing.map(([command, { failed }]) => `${command} ${failed}`).join(', ');
+  return {
+    ...createReason('containers.outcome-unknown', 'ok', member, sanitizeLine(text)),
+    evidence: [sanitizeLine(`failures by command: ${counts}`)],
   };
 }
 
