@@ -6,7 +6,7 @@ import { hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.
 type Handler = (response: ServerResponse) => void;
 
 /** An engine with one container, whose commands keep running. `steps` lists its requests in order. */
-async function startEngine(container: string, handlers: { inspectExec: Handler; pause?: Handler }) {
+async function startEngine(container: string, handlers: { inspectExec: Handler; start?: Handler; pause?: Handler }) {
   const steps: string[] = [];
   const record = (step: string, handle: Handler) => (_: IncomingMessage, response: ServerResponse) => {
     steps.push(step);
@@ -15,15 +15,16 @@ async function startEngine(container: string, handlers: { inspectExec: Handler; 
   const { address } = await startFakeHttpEngine({
     ...standardEngineRoutes,
     [`/containers/${container}/exec`]: record('create', (response) => response.end('{"Id":"e1"}')),
-    '/exec/e1/start': record('start', (response) => response.flushHeaders()),
+    '/exec/e1/start': record('start', handlers.start ?? ((response) => response.flushHeaders())),
     '/exec/e1/json': record('inspect', handlers.inspectExec),
     [`/containers/${container}/pause`]: record('pause', handlers.pause ?? ((response) => response.end())),
+    [`/containers/${container}/unpause`]: record('unpause', (response) => response.end()),
     '/containers/other/exec': record('create elsewhere', (response) => response.writeHead(409).end('{}')),
   });
   const engine = await connectEngines({ host: address, env: {} });
   onTestFinished(() => engine.close());
   const run = (id: string) => engine.control.command(id, ['sleep', '9']).catch(() => null);
-  return { steps, run, pause: () => engine.control.pause(container) };
+  return { steps, run, pause: () => engine.control.pause(container), unpause: () => engine.control.unpause(container) };
 }
 
 test('a pause waits until a command that is starting has its process', async () => {
@@ -58,4 +59,21 @@ test('a pause holds back new commands in its container until it has ended, even 
   response.writeHead(500).end('{}');
   await expect(pausing).rejects.toMatchObject({ kind: 'rejected' });
   await expect.poll(() => steps).toEqual(['pause', 'create elsewhere', 'create', 'start']);
+});
+
+test('a command whose start hangs does not prevent a pause', async () => {
+  const { steps, run, pause } = await startEngine('stuck', { inspectExec: hangs, start: hangs });
+  void run('stuck');
+  await pause();
+  expect(steps).toEqual(['create', 'start', 'pause']);
+});
+
+test('a pause that hangs holds back neither an unpause nor a container of the same name on another engine', async () => {
+  const hung = await startEngine('twin', { inspectExec: hangs, pause: hangs });
+  const other = await startEngine('twin', { inspectExec: hangs });
+  void hung.pause().catch(() => null);
+  await expect.poll(() => hung.steps).toEqual(['pause']);
+  await hung.unpause();
+  void other.run('twin');
+  await expect.poll(() => other.steps, { timeout: 3_000 }).toEqual(['create', 'start']);
 });

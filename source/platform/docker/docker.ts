@@ -292,7 +292,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     return local && listed !== undefined && !isUninspected(listed) ? listed.pid : null;
   };
   const samplers: ReturnType<typeof createUsageSampler>[] = [];
-  const gate = createExecGate(docker, nameOf);
+  const gate = createExecGate(docker, address, nameOf);
   const control = createContainerControl(docker, gate);
   // Socket tables are read by a command in the container only if this machine's /proc does not have them.
   const remoteCommand = local ? null : control.command;

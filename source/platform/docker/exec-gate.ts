@@ -29,8 +29,9 @@ let recentExecs: readonly RecentExec[] = [];
 const pausesByContainer = new Map<string, Promise<unknown>>();
 
 /** `nameOf` returns '' for an unknown ID. Callers address a container by either. */
-export function createExecGate(docker: Docker, nameOf: (id: string) => string): ExecGate {
-  const toKey = (id: string): string => nameOf(id) || id;
+export function createExecGate(docker: Docker, address: string, nameOf: (id: string) => string): ExecGate {
+  // Containers on different hosts may have the same name.
+  const toKey = (id: string): string => `${address} ${nameOf(id) || id}`;
 
   return {
     async startExec(id, start) {
