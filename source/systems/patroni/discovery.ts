@@ -117,7 +117,8 @@ export const patroniDiscovery: DiscoveryRules = {
 
 /** Each group of a Citus cluster has its own leader, and its own keys below the scope (patroni/dcs/__init__.py, client_path). */
 export function readCitusGroup({ env, file }: Pick<MemberConfig, 'env' | 'file'>): string | null {
-  return env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
+  // Patroni ignores an empty variable (patroni/config.py, _set_section_values).
+  return env.PATRONI_CITUS_GROUP || stringAtPath(file, 'citus', 'group');
 }
 
 const toLogin = (username?: string | null, password?: string | null): Credentials | null =>

@@ -13,6 +13,7 @@ import { accessTo } from '../fake-server.ts';
 test.each([
   [{}, '', '/service/shop/sync'],
   [{ PATRONI_CITUS_GROUP: '0' }, '', '/service/shop/0/sync'],
+  [{ PATRONI_CITUS_GROUP: '' }, 'citus: { group: 2 }', '/service/shop/2/sync'],
   [{ PATRONI_NAMESPACE: '/db/' }, 'citus: { group: 2 }', '/db/shop/2/sync'],
 ])('a member with the variables %j and the file %j has the key %s', async (env, file, key) => {
   const etcd = await startHttp(() => ({ body: {} }));
@@ -52,4 +53,5 @@ test.each([
 
   expect(await advise({ PATRONI_CITUS_GROUP: '0' })).toMatch(new RegExp(`patronictl ${command} .*--group 0`));
   expect(await advise({})).not.toContain('--group');
+  expect(await advise({ PATRONI_CITUS_GROUP: '' })).not.toContain('--group');
 });
