@@ -14,7 +14,6 @@ const leftoverFix =
   "The job or lock is still stored. Release it after a lost connection, or shorten the queue's lock timeout, and set --settle above that.";
 const restartFix = 'Resume unfinished work while the application runs, and not only at its start.';
 const triggerFix = 'Add --app-verify with a check of the data that the triggers of this table change.';
-const counterFix = 'Add --app-verify with a check of the data: the counter is correct, but may not show this write.';
 const exitFix =
   'Handle the error of a lost connection, also in background work. If the exit is intended, let a supervisor restart the process.';
 const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
@@ -47,7 +46,6 @@ export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[
   if (trial.needsRelease) return listRecoveryFixes(trial, libraries);
   if (trial.outcome === 'unverified' && trial.data?.differences.some(({ mayFireTrigger }) => mayFireTrigger))
     return [triggerFix];
-  if (trial.outcome === 'unverified' && trial.check?.isCounterOnly) return [counterFix];
   const isWorkMissing = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
   if (isWorkMissing && listLeftovers(trial.data).length > 0) return [leftoverFix];
   const dataFix = dataFixes[trial.outcome];

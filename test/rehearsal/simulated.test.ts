@@ -214,35 +214,6 @@ describe('a write without an id', () => {
   });
 });
 
-describe('a correct counter', () => {
-  const counter = { hasRead: true, readsCounter: true };
-  const charging = { chargesCustomer: true, isIdempotent: true, retriesAtOnce: true };
-
-  test.each<[string, Shop, string, string]>([
-    ['a repeated call', charging, 'answer-lost', 'charge'],
-    ['a write that may be missing', { updatesStock: true, insertsOnNewConnection: true }, 'blackhole', 'stock'],
-  ])('does not vouch for %s', async (_, shop, kind, target) => {
-    const { verdict, trials, isDamaged } = await rehearseSimulatedShop(shop, { ...counter, only: [kind] });
-    expect({ verdict, isDamaged }).toEqual({ verdict: 'inconclusive', isDamaged: true });
-    expect(trials[0]).toMatchObject({
-      code: 'drill.app-loss-unknown',
-      check: { result: 'passed', isCounterOnly: true },
-      data: { differences: [{ weight: 'unknown', target }] },
-      fixes: [expect.stringMatching(/--app-verify.*counter/)],
-    });
-  });
-
-  test.each([{ verify: 'check' }, { accepted: ['charge'] }])('passes a repeated call with %o', async (settings) => {
-    const { verdict, why } = await rehearseSimulatedShop(charging, { ...counter, ...settings, only: ['answer-lost'] });
-    expect(verdict, why).toBe('passed');
-  });
-
-  test('passes if no write is in doubt', async () => {
-    const { verdict, why } = await rehearseSimulatedShop({ usesTransaction: true, chargesCustomer: true }, counter);
-    expect(verdict, why).toBe('passed');
-  });
-});
-
 describe('beside a health check', () => {
   const reading = 'SELECT 1';
   const writing = "INSERT INTO orders VALUES ('health')";

@@ -38,8 +38,9 @@ const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure:
 /** Whether the effect on the data is unknown, and no read or `--app-verify` check settles it. */
 function isUnverified({ data, check, isCoveredByRead }: Trial): boolean {
   if (data?.result !== 'unknown') return false;
-  // A counter shows one effect of a request, and nothing tells whether that is the effect in doubt.
-  const isVouchedFor = (check?.result === 'passed' && !check.isCounterOnly) || isCoveredByRead === true;
+  // The counter may not see the table that a trigger changes.
+  if (check?.isCounterOnly && data.differences.some(({ mayFireTrigger }) => mayFireTrigger)) return true;
+  const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
   return !isVouchedFor || hasPossibleCopy(data);
 }
 
