@@ -5,7 +5,12 @@ import { eventually } from '../helpers/stack.ts';
 import { runAdvisedAction, testRiskyFix, waitForRepair } from './follow.ts';
 
 const project = 'advice-etcd';
-const services = etcdCluster((name) => ({ image: 'paws-top/etcd', volumes: [`${name}:/var/lib/etcd`] }));
+// The image's own start script would rejoin the cluster without any advice.
+const services = etcdCluster((name) => ({
+  image: 'paws-top/etcd',
+  command: ['etcd'],
+  volumes: [`${name}:/var/lib/etcd`],
+}));
 const volumes = { e1: {}, e2: {}, e3: {} };
 const { compose } = foreignStackForFile(project, { 'compose.yaml': JSON.stringify({ services, volumes }) });
 
