@@ -279,7 +279,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
       await pause(600_000);
       const trials = rehearsal?.trials ?? [];
       const outcomes = trials.map(({ id, outcome }) => `${id.replace(/-\w{4}:/, ':')} ${outcome}`);
-      return { verdict, why, codes, trials, outcomes, isDamaged: isDamaged() };
+      return { verdict, why, codes, trials, outcomes, rehearsal, isDamaged: isDamaged() };
     });
   } finally {
     spy.mockRestore();

@@ -1,6 +1,7 @@
 /** Whole rehearsals with their default waits, on a simulated clock. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { listRemarks } from '../../source/drills/report/rehearsal-view.ts';
 import { rehearseSimulatedShop, type Shop } from './simulated-shop.ts';
 
 /** Each run of a property is a test with its own time limit. A `path` selects one run of fast-check's seeded sequence. */
@@ -213,6 +214,16 @@ describe('a write without an id', () => {
     expect(result).toMatchObject({ verdict: 'failed', outcomes: ['postgres:demotion repeated'], isDamaged: true });
   });
 });
+
+test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }, { verify: 'check' }])(
+  'a pass that relies on %o names the call whose effect is unknown',
+  async (settings) => {
+    const shop = { chargesCustomer: true, isIdempotent: true, retriesAtOnce: true };
+    const { verdict, rehearsal } = await rehearseSimulatedShop(shop, { ...settings, only: ['answer-lost'] });
+    expect(verdict).toBe('passed');
+    expect(rehearsal && listRemarks(rehearsal)).toContainEqual(expect.stringMatching(/\bcharge\b/));
+  },
+);
 
 describe('beside a health check', () => {
   const reading = 'SELECT 1';

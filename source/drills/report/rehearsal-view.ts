@@ -310,6 +310,15 @@ function listHarmlessDifferences(trials: readonly TrialResult[]): string[] {
   return notes.size === 0 ? [] : [clip(`Differences that count as harmless: ${[...notes].join(', ')}`, 600)];
 }
 
+/** Names the writes whose effect is unknown, in the trials that passed because of the user's own check. */
+function listVouchedWrites(trials: readonly TrialResult[]): string[] {
+  const vouched = trials.filter((trial) => trial.data?.result === 'unknown' && classifyData(trial) === null);
+  const doubts = vouched.flatMap(({ data }) => data?.differences.filter(({ weight }) => weight === 'unknown') ?? []);
+  const targets = clip([...new Set(doubts.map(({ target }) => target))].join(', '), 400);
+  if (targets === '') return [];
+  return [`Only your own check vouches for ${targets}; make sure that it would show a repeated or missing write there`];
+}
+
 export function listRemarks({ trials, remarks, idPrefix, requests }: RehearsalResult): readonly string[] {
   const ids = idPrefix === null ? '' : `; their ids match ${idPrefix}*`;
   const testData = requests
@@ -317,7 +326,6 @@ export function listRemarks({ trials, remarks, idPrefix, requests }: RehearsalRe
     : [];
   const accepting =
     formatAcceptance(trials) === '' ? [] : ['If a difference does no harm, add its "to accept" line to .paws-top.yaml'];
-  return [...listHarmlessDifferences(trials), ...accepting, ...remarks, ...testData].map((text) =>
-    joinSentences([text]),
-  );
+  const texts = [...listVouchedWrites(trials), ...listHarmlessDifferences(trials), ...accepting, ...remarks];
+  return [...texts, ...testData].map((text) => joinSentences([text]));
 }
