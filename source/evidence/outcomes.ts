@@ -307,7 +307,7 @@ export class OutcomeWatch {
     const ofRedis = logged.find(({ group: { last } }) => last.protocol !== null && last.protocol !== 'postgres');
     if (ofRedis !== undefined) {
       const { unresolved } = log.requests;
-      const servers = [...this.#commands.values()].map(({ series }) => series.history);
+      const servers = [...this.#commands.values()].map(({ series }) => listHistoryWithoutProbes(series));
       return haveCommandsRecovered(servers, {
         error: ofRedis.group.last,
         count: Math.min(minFailures, unresolved.length, ofRedis.group.count),

@@ -138,6 +138,7 @@ export function listNeverSucceeded(samples: Samples): readonly string[] {
 export function noteRefusedCommands(member: string, history: Samples, now: number): Finding | null {
   const last = history.at(-1);
   const unproven = listStreaks(history, 0)
+    .filter(({ totals }) => !totals.isNeverRejected)
     .map((streak) => findUnprovenFailures(streak, history))
     .filter(({ failed, seenAt }) => failed > 0 && now - seenAt < unknowableMs);
   if (last === undefined || sum(unproven.map(({ failed }) => failed)) < minCommandFailures) return null;

@@ -5,8 +5,8 @@ import { isolateSavedState, replay } from './replay.ts';
 
 isolateSavedState();
 
-/** The successes and the failures of each command, and whether paws-top's own probe of it is refused too. */
-type Counts = Readonly<Record<string, readonly [number, number, true?]>>;
+/** The successes and the failures of each command, and what else is known about those failures. */
+type Counts = Readonly<Record<string, readonly [number, number, ('mayIncludeProbes' | 'isNeverRejected')?]>>;
 type Reading = Readonly<{ ms: number; counts: Counts; errors: Readonly<Record<string, number>> }>;
 type Line = readonly [ms: number, text: string];
 
@@ -16,9 +16,9 @@ function record(statusMs: number, readings: readonly Reading[], lines: readonly 
   const { at } = recording.snapshot;
   const web = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
   const cache = readings.map(({ ms, counts, errors }) => {
-    const entries = Object.entries(counts).map(([name, [succeeded, failed, isProbed]]) => [
+    const entries = Object.entries(counts).map(([name, [succeeded, failed, flag]]) => [
       name,
-      { succeeded, failed, ...(isProbed && { mayIncludeProbes: true }) },
+      { succeeded, failed, ...(flag && { [flag]: true }) },
     ]);
     return { at: at + ms, value: { commands: Object.fromEntries(entries), errors } };
   });
@@ -64,13 +64,32 @@ test('old refusals of commands that are in use get no note on a first look', asy
 
 const withProbes = (ms: number, failed: number): Reading => ({
   ms,
-  counts: { SET: [1, failed, true] },
+  counts: { SET: [1, failed, 'mayIncludeProbes'] },
   errors: { NOPERM: failed },
 });
 
 test('the refused probes of earlier runs are neither a failure nor a note', async () => {
   for (let run = 0; run < 10; run++)
     expect((await judge(run * 60_000, [withProbes(0, 5 + run)])).reasons, `run ${run}`).toEqual([]);
+});
+
+test('a command that the ACL has never refused is not named as refused', async () => {
+  const reading: Reading = { ms: 0, counts: { INCRBY: [90, 8, 'isNeverRejected'] }, errors: { NOPERM: 300, ERR: 8 } };
+  expect((await judge(0, [reading])).reasons).toEqual([]);
+});
+
+test("the refused probes of earlier runs do not delay a client's recovery", async () => {
+  const lines = [0, 2_000, 4_000].flatMap((ms): Line[] => [
+    [ms, "ReplyError: NOPERM User app has no permissions to run the 'get' command"],
+    [ms, 'POST /jobs 500'],
+  ]);
+  const read = (succeeded: number): Reading => ({
+    ms: 0,
+    counts: { GET: [succeeded, 3], SET: [0, 7, 'mayIncludeProbes'] },
+    errors: { NOPERM: 10 },
+  });
+  expect((await judge(40_000, [read(5)], lines)).level).toBe('degraded');
+  expect((await judge(60_000, [read(50)], lines)).level).toBe('ok');
 });
 
 test('a command that is refused to paws-top too fails if its refusals go on during the look', async () => {

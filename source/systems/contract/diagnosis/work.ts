@@ -76,6 +76,8 @@ type CommandTotals = {
   readonly failed: number;
   /** The server refuses paws-top's own use of the command, so `failed` may include the probes of its earlier runs. */
   readonly mayIncludeProbes?: true;
+  /** Every failure came while the command ran, so none is a refusal by the ACL. */
+  readonly isNeverRejected?: true;
 };
 
 /** The totals of a server that counts its errors, and does not log them. */

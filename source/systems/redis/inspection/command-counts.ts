@@ -2,7 +2,7 @@
 
 import type { MemberAccess } from '../../../model/access.ts';
 import type { CommandCounts } from '../../contract/diagnosis/work.ts';
-import { parseErrorCounts, readOwnRefusals } from '../probes/error-counts.ts';
+import { countOwnRefusals, parseErrorCounts } from '../probes/error-counts.ts';
 import { withRedisReader } from '../probes/reader.ts';
 
 /**
@@ -31,13 +31,19 @@ export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoin
   const commands: Record<string, CommandCounts['commands'][string]> = {};
   for (const [, name = '', calls, rejected, failedCalls] of info.matchAll(linePattern)) {
     const mayBeHealthCheck = name === healthCheck.command && healthCheck.errors.some((code) => code in errors);
-    const ownRefusals = readOwnRefusals(endpoint, name);
-    const failed = Number(failedCalls) + (mayBeHealthCheck ? 0 : Math.max(0, Number(rejected) - ownRefusals));
+    const ownRefusals = countOwnRefusals(endpoint, name, Number(rejected));
+    const rejections = mayBeHealthCheck ? 0 : Number(rejected) - ownRefusals;
+    const failed = Number(failedCalls) + rejections;
     if (failed === 0 || ignoredCommands.test(name)) continue;
 
     // A rejected command is not counted as a call.
     const succeeded = Number(calls) - Number(failedCalls);
-    commands[name.toUpperCase()] = { succeeded, failed, ...(ownRefusals > 0 && { mayIncludeProbes: true }) };
+    commands[name.toUpperCase()] = {
+      succeeded,
+      failed,
+      ...(ownRefusals > 0 && { mayIncludeProbes: true }),
+      ...(rejections === 0 && { isNeverRejected: true }),
+    };
   }
 
   // When EVALSHA fails with NOSCRIPT, libraries retry with EVAL. So a successful EVAL counts as a success of EVALSHA.

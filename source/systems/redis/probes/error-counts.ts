@@ -16,9 +16,15 @@ export function countOwnError(endpoint: Endpoint, command: string, { message }: 
     ownCounts.set(key, (ownCounts.get(key) ?? 0) + 1);
 }
 
-/** Returns how often the server's ACL has refused this process a command. */
-export const readOwnRefusals = (endpoint: Endpoint | null, command: string): number =>
-  ownCounts.get(keyOf(endpoint, `NOPERM ${command}`)) ?? 0;
+/** Returns how many of a command's `rejections` are refusals that the server's ACL gave to this process. */
+export function countOwnRefusals(endpoint: Endpoint | null, command: string, rejections: number): number {
+  const key = keyOf(endpoint, `NOPERM ${command}`);
+  const refusals = ownCounts.get(key) ?? 0;
+  if (refusals <= rejections) return refusals;
+  // A restart has reset the server's count. Our higher one would hide the clients' next refusals.
+  ownCounts.set(key, rejections);
+  return rejections;
+}
 
 /** Parses `errorstat_NOAUTH:count=3`. Use only a count's growth: a restart resets Redis's counts, but not ours. */
 export function parseErrorCounts(info: string, endpoint: Endpoint | null): Pick<RedisProbeResult, 'errorCounts'> {

@@ -214,7 +214,7 @@ function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
  */
 function hasCommands({ head, isWhole, size, modifiedAt }: FileEntry): boolean {
   if (head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n')) return true;
-  // Only a snapshot that commands may follow has this AUX field (src/rdb.c, rdbSaveInfoAuxFields).
+  // Only the snapshots of versions before 7, which commands may follow, have this AUX field (src/rdb.c, rdbSaveInfoAuxFields).
   if (isWhole || !head.includes('aof-preamble')) return false;
 
   // The snapshot ends beyond what was read. It has the time at which its rewrite began, and once that rewrite has ended,
