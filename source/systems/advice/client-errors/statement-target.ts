@@ -117,6 +117,10 @@ export function isLeftToDefault(sql: string, column: string, columns: readonly s
 
 /** Whether the statement certainly uses a single table: its FROM clause has no list, subquery or join. */
 export function hasOneTable(statement: string): boolean {
-  const fromClause = /\bfrom\b.*?(?:\b(?:where|group|order|limit|returning)\b|$)/is.exec(statement)?.[0] ?? '';
-  return listTargets(statement).length === 1 && !/[,(]|\b(?:join|using)\b/i.test(fromClause);
+  // A quoted name keeps its quotes, so a table named "order" does not end the clause.
+  const words = listTokens(statement).map(({ text }) => text.toLowerCase());
+  const rest = words.includes('from') ? words.slice(words.indexOf('from')) : [];
+  const end = rest.findIndex((word) => ['where', 'group', 'order', 'limit', 'returning'].includes(word));
+  const fromClause = end < 0 ? rest : rest.slice(0, end);
+  return listTargets(statement).length === 1 && !fromClause.some((word) => [',', '(', 'join', 'using'].includes(word));
 }
