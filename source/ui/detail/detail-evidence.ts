@@ -41,7 +41,8 @@ function describeUse(row: LimitRow): string {
   const { used, limit, perSecond, fullInMs } = row;
   const perMinute = Math.round((perSecond ?? 0) * 60);
   const sign = perMinute > 0 ? '+' : '';
-  const trend = perMinute === 0 ? 'steady' : `${sign}${formatAmount(row, perMinute)}/min`;
+  const slowTrend = fullInMs === null ? 'steady' : 'rising slowly';
+  const trend = perMinute === 0 ? slowTrend : `${sign}${formatAmount(row, perMinute)}/min`;
   const ofLimit = limit === null ? '' : ` of ${formatAmount(row, limit)}`;
 
   const parts = [formatAmount(row, used) + ofLimit, perSecond === null ? missingValue : trend];

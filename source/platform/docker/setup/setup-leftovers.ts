@@ -19,7 +19,7 @@ export async function removeStaleDaemonFiles(root: string): Promise<string[]> {
   }
 
   const systemSocket = join(root, 'run/containerd/containerd.sock');
-  if (existsSync(systemSocket) && !(await hasListener(systemSocket))) stale.push(systemSocket, `${systemSocket}.ttrpc`);
+  if (existsSync(systemSocket) && (await isAbandoned(systemSocket))) stale.push(systemSocket, `${systemSocket}.ttrpc`);
   const removed = stale.filter((path) => existsSync(path));
   for (const path of removed) rmSync(path, { force: true, recursive: true });
   return removed;
@@ -59,9 +59,11 @@ function isProcessOf(program: string, pid: string, root: string): boolean {
   return name === program && !'ZXx'.includes(state);
 }
 
-function hasListener(path: string): Promise<boolean> {
+/** Only a refusal proves that nothing listens. A listener with a full backlog gives EAGAIN (connect(2)). */
+function isAbandoned(path: string): Promise<boolean> {
   const socket = createConnection(path);
   return new Promise<boolean>((resolve) => {
-    socket.once('connect', () => resolve(true)).once('error', () => resolve(false));
+    socket.once('connect', () => resolve(false));
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'));
   }).finally(() => socket.destroy());
 }
