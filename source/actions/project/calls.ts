@@ -63,23 +63,22 @@ const refreshesImage = (policy: string): boolean => !['missing', 'if_not_present
 /** Returns the services whose images are built, and those whose images Compose may pull or build by its own rules. */
 export function findImageWork(draft: Draft): Readonly<Record<'built' | 'fetched', Services>> {
   const { facts, request, selection } = draft;
-  // The pulls and builds of this change are done already.
-  if (request.hasImages) return { built: [], fetched: [] };
+  if (request.hasImages) return { built: [], fetched: [] }; // the pulls and builds are done already
 
-  const needsImage = (service: ServiceFacts): boolean =>
-    getsContainer(draft, service) ||
-    (request.replaces !== 'none' && exists(service) && selection.scope.includes(service));
-  const users = facts.services.filter(needsImage);
-  const missing = users.filter(({ image }) => !image.exists).map(({ image }) => image.name);
+  const mayBeReplaced = (service: ServiceFacts): boolean =>
+    request.replaces !== 'none' && exists(service) && selection.scope.includes(service);
+  const needingImage = facts.services.filter((service) => getsContainer(draft, service) || mayBeReplaced(service));
+  const missing = needingImage.filter(({ image }) => !image.exists).map(({ image }) => image.name);
   // A missing image may be one that another service builds.
   const builders = facts.services.filter(({ image }) => image.isBuilt && missing.includes(image.name));
-  const candidates = [...new Set([...users, ...builders])];
+  const candidates = [...new Set([...needingImage, ...builders])];
 
   const built = candidates.filter(
     ({ image }) => image.isBuilt && (request.builds || (!image.exists && image.pullPolicy === 'never')),
   );
-  const others = candidates.filter(({ image }) => !built.some((builder) => builder.image.name === image.name));
-  const fetched = others.filter(
+  const notBuilt = candidates.filter(({ image }) => !built.some((builder) => builder.image.name === image.name));
+  // Only Compose knows whether an image's variants exist, such as that for another platform.
+  const fetched = notBuilt.filter(
     (service) =>
       !service.image.exists ||
       refreshesImage(pullPolicyOf(request, service)) ||
@@ -152,6 +151,7 @@ export function writeExplicitCalls(draft: Draft): readonly ComposeCall[] {
 
   const due = facts.services.filter((service) => getsContainer(draft, service));
   return splitByInput(due).flatMap((services) => {
+    // A service without a container joins the call of the replaced services, if there is such a call.
     const isAnyReplaced = services.some((service) => selection.replaced.has(service));
     const isForced = (service: ServiceFacts): boolean =>
       isAnyReplaced && (selection.replaced.has(service) || !exists(service));
@@ -187,11 +187,12 @@ export function completeCalls(draft: Draft, creations: readonly ComposeCall[], w
   function startsExactly(call: ComposeCall): boolean {
     const loaded = listLoaded(draft, call);
     const keepsRunning = (service: ServiceFacts): boolean => !service.isJob && service.containers.every(isAlive);
-    const hasAll = started.length > 0 && started.every((service) => loaded.includes(service));
-    return hasAll && !isIsolated(call) && loaded.every((service) => started.includes(service) || keepsRunning(service));
+    const startsAll = started.every((service) => loaded.includes(service));
+    const startsNoOther = loaded.every((service) => started.includes(service) || keepsRunning(service));
+    return !isIsolated(call) && startsAll && startsNoOther;
   }
 
-  const isOneCommand = creations.length === 1 && creations.every(startsExactly);
+  const isOneCommand = started.length > 0 && creations.length === 1 && creations.every(startsExactly);
   const separate = [...(needsCreation ? creations : []), ...listStartCalls(draft, started)];
   return [
     ...splitByInput(resumed).map((group) => createCall(draft, 'resume', ['unpause'], group)),
@@ -215,16 +216,19 @@ export function listRestartCalls(draft: Draft, restarted: Services): readonly Co
 export function listStartCalls(draft: Draft, starting: Services): readonly ComposeCall[] {
   const turns = new Map<ServiceFacts, number>();
   function findTurn(service: ServiceFacts): number {
-    if (turns.has(service)) return turns.get(service) ?? 0;
+    const knownTurn = turns.get(service);
+    if (knownTurn !== undefined) return knownTurn;
     // This provisional value ends the recursion in a cycle, which Compose rejects later with a better message.
     turns.set(service, 0);
     const direct = draft.facts.services.filter(({ name }) => service.dependsOn.some((other) => other.service === name));
-    const after = direct.map((dependency) => {
-      const sharesCall = starting.includes(service) && service.input === dependency.input;
-      return findTurn(dependency) + (starting.includes(dependency) && !sharesCall ? 1 : 0);
+    const earliestTurns = direct.map((dependency) => {
+      const canShareCall = starting.includes(service) && service.input === dependency.input;
+      const needsEarlierCall = starting.includes(dependency) && !canShareCall;
+      return findTurn(dependency) + (needsEarlierCall ? 1 : 0);
     });
-    turns.set(service, Math.max(0, ...after));
-    return Math.max(0, ...after);
+    const turn = Math.max(0, ...earliestTurns);
+    turns.set(service, turn);
+    return turn;
   }
 
   const ordered = starting.toSorted((a, b) => findTurn(a) - findTurn(b));

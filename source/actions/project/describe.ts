@@ -26,8 +26,9 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
   const changed = facts.services.filter(({ name }) =>
     [...changes, ...possibleChanges].some(({ service }) => service === name),
   );
-  const resources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
-  const added = changes.length > 0 ? [] : previews.flatMap(({ steps }) => steps?.createdResources ?? []);
+  // A resource is a network or a volume. A new one is mentioned only if no container changes.
+  const replacedResources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
+  const newResources = changes.length > 0 ? [] : previews.flatMap(({ steps }) => steps?.createdResources ?? []);
   const losses = [...(facts.order?.losses ?? []), ...describeLosses(draft)];
   const tabulated = [
     ...describeChanges(changes),
@@ -39,8 +40,8 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...facts.notices,
     ...describeWarnings(draft),
     ...describeImages(draft),
-    ...resources.map((resource) => `Replaces the ${resource}.`),
-    ...added.map((resource) => `Creates the ${resource}.`),
+    ...replacedResources.map((resource) => `Replaces the ${resource}.`),
+    ...newResources.map((resource) => `Creates the ${resource}.`),
     ...describeReconnections(draft),
     ...(facts.order?.effects ?? []),
     ...tabulated,
@@ -55,8 +56,9 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
 
 /** The containers of a service share a row, unless they undergo different changes. */
 function listRows(draft: Draft): PlanTable['rows'] {
+  const isCertain = (change: PlannedChange): boolean => draft.changes.includes(change);
   const groups = Map.groupBy([...draft.changes, ...draft.possibleChanges], (change) =>
-    [describeChange(change, change.service), draft.changes.includes(change)].join(),
+    [describeChange(change, change.service), isCertain(change)].join(),
   );
   return [...groups.values()].map((group) => {
     const change = group[0] as PlannedChange;
@@ -64,9 +66,7 @@ function listRows(draft: Draft): PlanTable['rows'] {
     return {
       service: sanitizeLine(group.length === 1 ? change.service : `${change.service} ×${group.length}`),
       action: wordChange(change, names).action,
-      reason: draft.changes.includes(change)
-        ? sanitizeLine(explainChange(change, names, draft))
-        : 'only if an image changes',
+      reason: isCertain(change) ? sanitizeLine(explainChange(change, names, draft)) : 'only if an image changes',
     };
   });
 }
@@ -74,11 +74,9 @@ function listRows(draft: Draft): PlanTable['rows'] {
 /** Returns the reason that the table gives for a change. */
 function explainChange({ kind, service, differences }: PlannedChange, names: string, draft: Draft): string {
   if (kind === 'replace' && differences.length > 0) return describeDifferences(differences);
-  const replace = isForced(service, draft) ? 'as requested' : 'a dependency or a network changes';
-  const remove = `no longer needs ${names}`;
   return {
-    replace,
-    remove,
+    replace: isForced(service, draft) ? 'as requested' : 'a dependency or a network changes',
+    remove: `no longer needs ${names}`,
     create: `${names} not yet created`,
     start: 'not running',
     resume: 'paused',
@@ -133,10 +131,7 @@ function describeWarnings(draft: Draft): readonly string[] {
   return sentences;
 }
 
-/**
- * Words the question about an "unclear" variable: one whose value in a container may come from a shell or predate an
- * edit.
- */
+/** Words the question about an "unclear" variable, whose value in a container may be a shell's or predate an edit. */
 export function describeUnclearValue({ services }: ProjectFacts, variable: string): string {
   const users = formatNames(services.filter(({ unclearVariables }) => unclearVariables.includes(variable)));
   return sanitizeLine(
@@ -304,9 +299,7 @@ function describeLosses({ request, selection, created }: Draft): readonly string
   return sentences;
 }
 
-/**
- * Says where the plan differs from `docker compose up`: the values, scales, profiles and dependencies that it keeps.
- */
+/** Says where the plan differs from `docker compose up`: the values, scales, profiles and dependencies that it keeps. */
 function describeExceptions({ facts, request, selection, created, explained }: Draft): readonly string[] {
   const sentences: string[] = [];
   const keptVariables = explained.flatMap((service) => service.keptVariables);
@@ -358,7 +351,8 @@ function describeUntouched(draft: Draft): readonly string[] {
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
   // Leftover containers are mentioned only if the whole project starts and gains a service, which may be their successor.
-  if (request.services !== null || created.every(exists)) return sentences;
+  const gainsService = created.some((service) => !exists(service));
+  if (request.services !== null || !gainsService) return sentences;
   if (facts.droppedProfiles.length > 0)
     sentences.push(
       `Leaves the containers of the profile ${formatFullList(facts.droppedProfiles)} alone, which COMPOSE_PROFILES does not name. To remove them, use profile --remove.`,

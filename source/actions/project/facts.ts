@@ -25,8 +25,9 @@ type Context = {
 export function toServiceFacts(service: ResolvedLaunchService, context: Context): ServiceFacts {
   const { declared, resolved, containers, remembered, project, recordedFiles: recorded } = service;
   const files = listComposePaths(project);
-  // The included stack's main file is always that of this installation.
-  const previousFiles = recorded ? listComposePaths(recorded).slice(traitsOf(project).hasUserFiles ? 0 : 1) : [];
+  // The included stack's main file, which comes first, is always that of this installation, so it is never dropped.
+  const recordedPaths = recorded ? listComposePaths(recorded) : [];
+  const previousFiles = traitsOf(project).hasUserFiles ? recordedPaths : recordedPaths.slice(1);
   const mounted = [...listDeclaredMounts(resolved, service.config).values()].map(({ source }) => source);
   const rememberedVolumes = containers.length === 0 ? (remembered?.volumes ?? []) : [];
 
@@ -110,6 +111,7 @@ function findScale({
   // `appliedScale` is what the file asked for when the containers were started.
   const isEdited = appliedScale !== declared.scale;
   if (containers.length === 0) {
+    // If the remembered `scale` is 0, `lastScale` is the number of containers that the service had before.
     const scale = isEdited ? declaredScale : remembered?.scale || remembered?.lastScale || declaredScale;
     return { scale, editedScale: null, declaredScale };
   }
@@ -120,40 +122,19 @@ function findScale({
   return { scale, editedScale: isEdited ? declaredScale : null, declaredScale };
 }
 
-/**
- * Decides which differences from the files are a reason to replace the container, and what becomes of the values that it
- * got from a shell. A *hidden* variable is one that the service uses, that is unset now, and whose earlier value cannot be
- * read back from the container.
- */
+/** Decides which differences from the files are a reason to replace the container, and which shell values it keeps. */
 function explainDifferences(
   service: ResolvedLaunchService,
-  { engine, request, differences }: Context,
+  context: Context,
 ): Pick<
   ServiceFacts,
   'differences' | 'hasUnexplainedSetting' | 'keptVariables' | 'lostVariables' | 'unclearVariables'
 > {
-  const { input, containers, remembered, resolved, usedVariables, buildVariables } = service;
-  const hiddenVariables = service.hiddenVariables.filter((name) => usedVariables.includes(name));
+  const { input, usedVariables, buildVariables } = service;
+  const { engine, request, differences } = context;
   // The kind `settings` means that Compose's hash of the service differs, but the comparison cannot say in what.
-  const hasUnnamedDifference = differences.some(({ kind }) => kind === 'settings');
-  // Such a difference counts only if something explains it: a reset of the values, newer files, or the request to take
-  // this shell's values (`followsThisShell`). The last does not apply with `volumes_from`, because the hash then
-  // includes container ids that `docker compose config` cannot be given.
-  const followsThisShell =
-    request.values === 'update' && hiddenVariables.length === 0 && resolved.volumes_from === undefined;
   const hasUnexplainedSetting =
-    hasUnnamedDifference && request.values !== 'reset' && !followsThisShell && !service.hasNewerFiles;
-
-  const goneWithContainer = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
-  // A hidden value can be lost only if the definition differs. While Compose's hash is unchanged, so are those values.
-  const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
-  const isRebuilt = request.builds === true && containers.length > 0;
-  const buildArguments = isRebuilt ? service.hiddenVariables.filter((name) => buildVariables.includes(name)) : [];
-  // These were unset already when paws-top created the container, so they have no value to lose.
-  const neverSet = remembered?.createdAt === containers[0]?.createdAt ? (remembered?.unsetVariables ?? []) : [];
-  const possiblyLost = [...(isEdited ? hiddenVariables : goneWithContainer), ...buildArguments].filter(
-    (name) => !neverSet.includes(name),
-  );
+    differences.some(({ kind }) => kind === 'settings') && !canExplainSetting(service, request);
   const kept = [...usedVariables, ...buildVariables].filter(
     (name) => name in input.values && input.values[name] !== engine.env[name],
   );
@@ -162,8 +143,38 @@ function explainDifferences(
     hasUnexplainedSetting,
     keptVariables: kept.filter((name) => !service.unclearVariables.includes(name)),
     unclearVariables: service.unclearVariables.filter((name) => name in input.values),
-    lostVariables: possiblyLost.filter((name) => !(name in input.values) && engine.env[name] === undefined),
+    lostVariables: findLostVariables(service, context),
   };
+}
+
+/** A *hidden* variable is unset now, and its earlier value cannot be read back from the container. */
+const listHidden = ({ hiddenVariables }: ResolvedLaunchService, names: readonly string[]): readonly string[] =>
+  hiddenVariables.filter((name) => names.includes(name));
+
+/** Whether a reset of the values, newer files, or the request to take this shell's values explains a changed hash. */
+function canExplainSetting(service: ResolvedLaunchService, { values }: ProjectRequest): boolean {
+  if (values === 'reset' || service.hasNewerFiles) return true;
+  // With `volumes_from`, the hash includes container ids that `docker compose config` cannot be given.
+  if (service.resolved.volumes_from !== undefined) return false;
+  return values === 'update' && listHidden(service, service.usedVariables).length === 0;
+}
+
+/** Lists the variables that may have had a value from an earlier shell, and that a new container will lack. */
+function findLostVariables(
+  service: ResolvedLaunchService,
+  { engine, request, differences }: Context,
+): readonly string[] {
+  const { input, containers, remembered, usedVariables, buildVariables } = service;
+  const goneWithContainer = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
+  // A hidden value can be lost only if the definition differs. While Compose's hash is unchanged, so are those values.
+  const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
+  const containerVariables = isEdited ? listHidden(service, usedVariables) : goneWithContainer;
+  const isRebuilt = request.builds === true && containers.length > 0;
+  const buildArguments = isRebuilt ? listHidden(service, buildVariables) : [];
+  // These were unset already when paws-top created the container, so they have no value to lose.
+  const neverSet = remembered?.createdAt === containers[0]?.createdAt ? (remembered?.unsetVariables ?? []) : [];
+  const hasValue = (name: string): boolean => name in input.values || engine.env[name] !== undefined;
+  return [...containerVariables, ...buildArguments].filter((name) => !neverSet.includes(name) && !hasValue(name));
 }
 
 /**

@@ -6,7 +6,7 @@ import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval, describeTakeDown } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
-import type { ContainerChange, Danger, DataDoubt, GuardAnswer, StackChange } from '../../model/guard.ts';
+import type { ContainerChange, Danger, DataDoubt, GuardAnswer, MemberData, StackChange } from '../../model/guard.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
@@ -113,18 +113,18 @@ async function askGuard(
   // An invalid project file must not keep a stack from being changed; the containers' own settings then decide.
   const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
   const storage = await readStackStorage(platform, containers, access);
-  // Data is at risk if it would go with its container, or if the next container would not load it or not find it.
   const mayLoseData = change.containers.some((planned) =>
-    Object.values(storage[planned.container]?.data ?? {}).some(
-      (data) =>
-        !data.isEmpty &&
-        (data.fates.remove.outcome === 'lost' ||
-          findFateAtNextStart(planned, data).outcome === 'lost' ||
-          findDetachedData(planned, data) !== null),
-    ),
+    Object.values(storage[planned.container]?.data ?? {}).some((data) => isAtRisk(planned, data)),
   );
   const state = mayLoseData ? await pollProject(project, openDependencies).catch(fallbackOnStackError(null)) : null;
   return guardChanges([change], state, storage);
+}
+
+/** Whether the data would go with its container, or the next container would not load it or not find it. */
+function isAtRisk(planned: ContainerChange, data: MemberData): boolean {
+  if (data.isEmpty) return false;
+  if (data.fates.remove.outcome === 'lost') return true;
+  return findFateAtNextStart(planned, data).outcome === 'lost' || findDetachedData(planned, data) !== null;
 }
 
 /**

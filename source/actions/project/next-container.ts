@@ -97,7 +97,8 @@ export function createNextReader(
   /** Reads a file that is in a volume or in the image. */
   async function readFromVolumeOrImage(path: string, place: Place | null): Promise<string | null> {
     if (current && isInCurrent(path, place, current)) return createRestartReader(platform, current)(path);
-    if (path !== imageEntrypointPath || place !== null) return readThroughHelper(place ?? path);
+    const isImageEntrypoint = path === imageEntrypointPath && place === null;
+    if (!isImageEntrypoint) return readThroughHelper(place ?? path);
 
     // Unless it is built here, an image is taken to have its predecessor's entry point, or else the official one.
     // An empty script stands for the official one, because null would mean an unread script that may set anything.
@@ -134,17 +135,17 @@ async function compareDirectories(
   const after = await readDataSetup(next, readNext, current);
   const nextFile = { name: after?.loads, isCertain: after?.isCertain === true };
   const declared = { from: findDataDirectory(current), to: findDataDirectory(next, current), nextFile };
-  const source = after?.source ?? before?.source;
-  if (!source) return declared;
+  const decidingFile = after?.source ?? before?.source;
+  if (!decidingFile) return declared;
 
   const from = before === null ? declared.from : before.directory;
   const to = after === null ? declared.to : after.directory;
   const isCertain = before?.isCertain !== false && after?.isCertain !== false;
   // A file that no option names, such as postgresql.conf, may only be out of reach.
-  const isOutOfReach = after === null && (await readNext(source)) === null;
+  const isOutOfReach = after === null && (await readNext(decidingFile)) === null;
   if (isCertain && !isOutOfReach) return { from, to, nextFile };
   const seemsUnchanged = from === to && to !== null;
-  return seemsUnchanged ? declared : { ...declared, doubt: describeUnreadSetup(source) };
+  return seemsUnchanged ? declared : { ...declared, doubt: describeUnreadSetup(decidingFile) };
 }
 
 /**

@@ -18,7 +18,7 @@ import {
   writePlainCall,
 } from './calls.ts';
 import { exists, isUp } from './select.ts';
-import type { Blocker, ComposeCall, ProjectFacts, ServiceFacts } from './types.ts';
+import type { Blocker, ComposeCall, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
 export type DryRunAnswer = { readonly hasSucceeded: boolean; readonly output: string };
 export type DryRun = (call: ComposeCall) => Promise<DryRunAnswer>;
@@ -38,14 +38,20 @@ const missingImagePattern = /no such image/i;
 /** Even a dry run starts the programs of providers and models (docker/compose, pkg/compose/plugins.go and model.go). */
 const runsProgram = ({ isProvider, usesModels }: ServiceFacts): boolean => isProvider || usesModels;
 
+/** Compose replaces a network or a volume by deleting it first. */
+const replacesResource = (steps: ComposeSteps | null): boolean => steps !== null && steps.deletedResources.length > 0;
+const appliesAllEdits = ({ services, replaces }: ProjectRequest): boolean =>
+  services === null && replaces === 'changed';
+
 async function previewCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<Preview> {
   if (listLoaded(draft, call).some(runsProgram)) return { call, steps: null, blocker: null };
 
   const { hasSucceeded, output } = await dryRun(call);
-  const steps = parseComposeSteps(output);
-  const problem = findSideEffect(draft, steps);
   const cannotSay = dryRunDefectPattern.test(output) || (!draft.request.hasImages && missingImagePattern.test(output));
   if (!hasSucceeded && cannotSay) return { call, steps: null, blocker: null };
+
+  const steps = parseComposeSteps(output);
+  const problem = findSideEffect(draft, steps);
   if (problem !== null) return { call, steps, blocker: { code: 'precondition.side-effect', message: problem } };
   if (hasSucceeded) return { call, steps, blocker: null };
 
@@ -59,7 +65,7 @@ export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<re
   const plainCall = writePlainCall(draft);
   let plain = plainCall && (await previewCall(draft, plainCall, dryRun));
   // If Compose replaces a network, it connects only the call's services to the new one. The call must then name them all.
-  if (plain?.steps?.deletedResources.length && request.services === null && request.replaces === 'changed') {
+  if (plain !== null && replacesResource(plain.steps) && appliesAllEdits(request)) {
     const all = facts.services.filter((service) => exists(service) || selection.open.has(service));
     plain = await previewCall(draft, createUpCall(draft, [], all), dryRun);
   }
@@ -71,10 +77,11 @@ export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<re
     const isSafe = preview.blocker === null && !others.some((service) => mayChange(draft, service, preview));
     return isSafe || isIsolated(call) ? preview : previewCall(draft, isolate(call), dryRun);
   });
+  if (previews.length > 0 || !plain?.blocker) return Promise.all(previews);
+
   // A changed network or an invalid project would block any `up`, so it is reported even if no explicit call is needed.
-  const blocksAnyUp =
-    plain?.blocker && (plain.blocker.code !== 'precondition.side-effect' || plain.steps?.deletedResources.length);
-  return plain && blocksAnyUp && previews.length === 0 ? [plain] : Promise.all(previews);
+  const hasDryRunFailed = plain.blocker.code !== 'precondition.side-effect';
+  return hasDryRunFailed || replacesResource(plain.steps) ? [plain] : [];
 }
 
 /**
@@ -99,6 +106,9 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
     return changed.some((container) => belongsTo(facts, service, container));
   }
 
+  if (service.containers.length !== selection.scaleOf(service)) return true;
+  if (call.args.includes('--no-recreate')) return false;
+
   // With `replaces: 'none'`, only jobs were compared with their files, so any service may differ.
   const mayDiffer =
     request.replaces === 'none' ||
@@ -108,9 +118,8 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
   const mayFollow = selection.dependenciesOf([service]).some((other) => selection.replaced.has(other));
   // `replacesDependents` marks Compose before 2.29.4. There, the configuration hash of a service with dependencies also
   // depends on how its container was created, for example with `--no-deps`.
-  const isUncertain = !service.image.exists || (facts.replacesDependents && service.dependsOn.length > 0);
-  const mayBeReplaced = !call.args.includes('--no-recreate') && (mayDiffer || mayFollow || isUncertain);
-  return mayBeReplaced || service.containers.length !== selection.scaleOf(service);
+  const hasUncertainHash = facts.replacesDependents && service.dependsOn.length > 0;
+  return mayDiffer || mayFollow || hasUncertainHash || !service.image.exists;
 }
 
 /**
@@ -140,9 +149,7 @@ export async function checkImageCall(draft: Draft, call: ComposeCall, dryRun: Dr
 /** Says what Compose would do to a service that the selection leaves out; null if nothing. */
 function findSideEffect(draft: Draft, steps: ComposeSteps): string | null {
   const { facts, request, selection } = draft;
-  const replacesResource = steps.deletedResources.length > 0;
-  const appliesAll = request.services === null && request.replaces === 'changed';
-  if (replacesResource && !appliesAll && facts.services.some(exists)) {
+  if (replacesResource(steps) && !appliesAllEdits(request) && facts.services.some(exists)) {
     const problem = `the ${formatList(steps.deletedResources)} has changed, and Compose would stop its containers to replace it`;
     return `${problem}; apply all changes of the files first, or undo that edit`;
   }
@@ -151,14 +158,12 @@ function findSideEffect(draft: Draft, steps: ComposeSteps): string | null {
     containers.filter(
       (container) => !facts.services.some((service) => isAllowed(service) && belongsTo(facts, service, container)),
     );
+  const mayStop = (service: ServiceFacts): boolean =>
+    replacesResource(steps) || !isUp(service) || selection.open.has(service) || selection.restarted.has(service);
   const unplanned = [
     ...listUnplanned([...steps.created, ...steps.removed], (service) => getsContainer(draft, service)),
     ...listUnplanned(steps.replaced, (service) => selection.open.has(service)),
-    ...listUnplanned(
-      steps.stopped,
-      (service) =>
-        replacesResource || !isUp(service) || selection.open.has(service) || selection.restarted.has(service),
-    ),
+    ...listUnplanned(steps.stopped, mayStop),
   ];
   if (unplanned.length === 0) return null;
   return `Compose would also change ${formatList(unplanned)}; apply all changes of the files, or run docker compose yourself`;

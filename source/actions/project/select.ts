@@ -55,6 +55,8 @@ const hasEnded = (service: ServiceFacts): boolean =>
 const runsAlways = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'always';
 const hasFinished = (service: ServiceFacts): boolean =>
   hasEnded(service) && service.containers.every(({ exitCode }) => exitCode === 0);
+/** Compose must not decide to replace a container that has a setting of unknown origin, or that cannot be inspected. */
+const isProtected = (service: ServiceFacts): boolean => service.hasUnexplainedSetting || service.isUninspected === true;
 
 export function selectServices(facts: ProjectFacts, request: ProjectRequest): Selection {
   const dependenciesOf = createDependencyFinder(facts);
@@ -64,13 +66,15 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   // Compose alone would not include a service whose profile is off, even if it has a container.
   const isComposeTarget = (service: ServiceFacts): boolean =>
     request.services?.includes(service.name) ?? isEnabled(service, facts.profiles);
-  const isRepeated = (service: ServiceFacts): boolean =>
-    (request.repeatsJobs === true && targets.includes(service)) || (runsAlways(service) && isComposeTarget(service));
   const isDeclined = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'manual' && request.runsJobs !== true;
-  // A job is *done* if it need not run for its own sake. One whose profile is on must have succeeded for that, so a
-  // failed one is tried again. One whose profile is off only needs to have ended.
-  const isDone = (service: ServiceFacts): boolean =>
-    !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
+
+  /** A job is *done* if it need not run for its own sake. */
+  function isDone(service: ServiceFacts): boolean {
+    if (request.repeatsJobs && targets.includes(service)) return false;
+    if (runsAlways(service) && isComposeTarget(service)) return false;
+    // A failed job is tried again only if its profile is on.
+    return isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service);
+  }
 
   const wanted = targets.filter((service) => !isDone(service));
   const dependencies = dependenciesOf(wanted);
@@ -79,21 +83,20 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     isDone(service) && (hasFinished(service) || !dependencies.includes(service));
   const scope = [...new Set([...targets, ...dependencies.filter((service) => service.isJob || !isUp(service))])];
   // A finished job is replaced, and so runs again, only if a service waits for it and the user has not declined that.
-  const replaceable = scope.filter(
-    (service) => !isKept(service) || (dependencies.includes(service) && !isDeclined(service)),
-  );
+  const awaitedJobs = dependencies.filter(isKept);
+  const mayRunAgain = (job: ServiceFacts): boolean => awaitedJobs.includes(job) && !isDeclined(job);
+  const replaceable = scope.filter((service) => !isKept(service) || mayRunAgain(service));
   const replaced = selectReplaced(facts, request, targets, replaceable);
 
-  const awaitedJobs = dependencies.filter(isKept);
   // A job runs again if a job that it depends on runs, because that may undo its work. For example, a job that resets
   // the database deletes the rows of the job that seeds it.
   const followsJob = (job: ServiceFacts): boolean =>
     dependenciesOf([job]).some(
       (other) => other.isJob && (replaced.has(other) || !hasFinished(other) || runsAlways(other)),
     );
-  const dueJobs = awaitedJobs.filter(
-    (job) => !isDeclined(job) && (request.runsJobs || runsAlways(job) || replaced.has(job) || followsJob(job)),
-  );
+  const dueJobs = awaitedJobs
+    .filter((job) => !isDeclined(job))
+    .filter((job) => request.runsJobs || runsAlways(job) || replaced.has(job) || followsJob(job));
   const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
   const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
   const needed = dependenciesOf(starting).filter((service) => !isKept(service));
@@ -101,10 +104,7 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const keptJobs = scope.filter((service) => isKept(service) && !running.has(service));
 
   const isOpen = (service: ServiceFacts): boolean =>
-    !keptJobs.includes(service) &&
-    !service.hasUnexplainedSetting &&
-    !service.isUninspected &&
-    (exists(service) || running.has(service));
+    !keptJobs.includes(service) && !isProtected(service) && (exists(service) || running.has(service));
   const restartsWithReplaced = ({ dependsOn }: ServiceFacts): boolean =>
     [...replaced].some(
       (other) => running.has(other) && dependsOn.some(({ service, restarts }) => restarts && service === other.name),
@@ -157,8 +157,10 @@ function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
   // A status of 128 or more means that a signal has ended the container, as after `docker stop`.
   const hasCrashed = ({ containers }: ServiceFacts): boolean =>
     containers.some(({ exitCode }) => exitCode !== null && exitCode > 0 && exitCode < 128);
-  const isHeldUp = service.containers.some(({ state }) => state === 'created') && [...replaced].some(hasCrashed);
-  return service.isNew || runsAlways(service) || isHeldUp || (replaced.has(service) && hasCrashed(service));
+  if (service.isNew || runsAlways(service)) return true;
+  if (replaced.has(service) && hasCrashed(service)) return true;
+  const hasNeverStarted = service.containers.some(({ state }) => state === 'created');
+  return hasNeverStarted && [...replaced].some(hasCrashed);
 }
 
 /** Returns the `candidates` that are forced or outdated, and the services that must be replaced along with those. */
@@ -177,13 +179,11 @@ function selectReplaced(
   const replaced = new Set(candidates.filter(exists).filter((service) => isForced(service) || isOutdated(service)));
 
   const cascades = facts.replacesDependents && replaces !== 'none';
-  const dependents = candidates.filter(
-    (service) => cascades && !service.hasUnexplainedSetting && !service.isUninspected,
-  );
+  const mayFollow = cascades ? candidates.filter((service) => !isProtected(service)) : [];
   // The loop also visits the services that it adds.
   for (const { name } of replaced) {
     const attached = facts.services.filter((other) => other.attachedTo.includes(name) && !hasEnded(other));
-    const following = dependents.filter(({ dependsOn }) => dependsOn.some(({ service }) => service === name));
+    const following = mayFollow.filter(({ dependsOn }) => dependsOn.some(({ service }) => service === name));
     for (const service of [...attached, ...following].filter(exists)) replaced.add(service);
   }
   return replaced;

@@ -49,7 +49,7 @@ type DataUser = {
 /** `setup` comes from the server's files. It is null if they do not matter, or have not been read. */
 function toDataUser(name: string, startup: Startup, mounts: Mounts, setup: DataSetup | null): DataUser {
   const declared = needsOwnDirectory(startup) ? findDataDirectory(startup) : null;
-  // Some servers, such as Redis, can share a directory as long as they write different files.
+  // A server that can be asked for its files (`askSetup`), such as Redis, can share a directory if their files differ.
   const mayShare = setup !== null && findSystemRules(startup)?.askSetup !== undefined;
   const directory = setup?.isCertain || mayShare ? (setup.directory ?? declared) : declared;
   // A path with a variable, such as $HOSTNAME, may be another directory in each container, so it has no known place.
@@ -119,9 +119,9 @@ const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.
 
 /** Returns a warning if two servers can reach the same mount, and the files of at least one of them are unknown. */
 function describeDoubt(user: DataUser, other: DataUser): string | null {
-  const files = [user.files, other.files];
-  // Each server must have at least one file, or `unknown`, which also has a length.
-  if (!files.includes('unknown') || !files.every((names) => names?.length)) return null;
+  if (user.files !== 'unknown' && other.files !== 'unknown') return null;
+  const mayWriteFiles = ({ files = [] }: DataUser): boolean => files === 'unknown' || files.length > 0;
+  if (!mayWriteFiles(user) || !mayWriteFiles(other)) return null;
   const shared = listPossiblePlaces(user).find((place) => canReach(other.mounts, place));
   if (shared === undefined) return null;
 
@@ -136,9 +136,8 @@ function describeDoubt(user: DataUser, other: DataUser): string | null {
  * renamed service leaves such a container behind. Only the mounts are compared, so this works for any database.
  */
 function describeOrphanUse({ mounts }: DataUser, orphan: DataUser): string | null {
-  for (const path of [...mounts.keys()].filter(
-    (target) => isCustomaryDataPath(target) || target === orphan.place?.target,
-  )) {
+  const isDataPath = (path: string): boolean => isCustomaryDataPath(path) || path === orphan.place?.target;
+  for (const path of [...mounts.keys()].filter(isDataPath)) {
     const wanted = findPlace(path, mounts);
     const held = findPlace(path, orphan.mounts);
     if (wanted === null || held?.target !== path) continue;
@@ -232,8 +231,9 @@ export async function findDataInUse(
       conflicts.push(...listConflicts({ ...user, isSharing }, holder, orphans.includes(details)));
 
     for (const rival of earlier) {
-      // Two that share their data already were reported as holders.
-      if (rival.place === null || !haveSameData(user, rival) || (isSharing && rival.isSharing)) continue;
+      if (rival.place === null || !haveSameData(user, rival)) continue;
+      // If both servers already run on this data, the loop over `holders` has reported them.
+      if (isSharing && rival.isSharing) continue;
       const problem = `${rival.name} and ${user.name}: both keep their data in ${formatPlace(rival.place)}`;
       conflicts.push({
         problem,
