@@ -65,9 +65,9 @@ export function createConsoleFinder(
 
       const running = requireRunning(subject.name, details);
       if (dependencies.platform.terminal === undefined) await checkCli(dependencies.toolsFor(running.container.id).cli);
-      const lookup = { details: running, access, command: requireCapability(dependencies.platform, 'control').command };
+      const lookup = { details: running, access, exec: requireCapability(dependencies.platform, 'control').command };
       const [command, supervisor] = await Promise.all([
-        typeof kind === 'string' ? buildConsoleCommand(kind, subject, lookup) : toConsoleCommand(kind),
+        isProjectCommand(kind) ? toConsoleCommand(kind) : buildConsoleCommand(kind, subject, lookup),
         chooseSupervisor(kind, lookup),
       ]);
       return createConsole(dependencies, subject.name, running, { ...command, supervisor });
@@ -85,9 +85,11 @@ function needsOneOffContainer(details: ContainerDetails | undefined): boolean {
   if (details.origin.folder === undefined || details.origin.isOneOff) return false;
 
   const { state, restarts, startedAt } = details.container;
-  if (state === 'running') return restarts > 1 && Date.now() - (startedAt ?? 0) < successfulRestartMs;
-  return state !== 'paused';
+  const isInCrashLoop = restarts > 1 && Date.now() - (startedAt ?? 0) < successfulRestartMs;
+  return state === 'running' ? isInCrashLoop : state !== 'paused';
 }
+
+const isProjectCommand = (kind: ConsoleKind): kind is ProjectCommand => typeof kind !== 'string';
 
 const toConsoleCommand = ({ name, run }: ProjectCommand): ConsoleCommand => ({
   name: sanitizeLine(name),
@@ -121,13 +123,13 @@ function requireRunning(name: string, details: ContainerDetails | undefined): Co
 type ConsoleLookup = {
   readonly details: ContainerDetails;
   readonly access: readonly MemberAccess[];
-  readonly command: ContainerControl['command'];
+  readonly exec: ContainerControl['command'];
 };
 
 async function buildConsoleCommand(
   kind: ConsoleKind,
   { name, system }: ActionTarget,
-  { details, access, command }: ConsoleLookup,
+  { details, access, exec }: ConsoleLookup,
 ): Promise<ConsoleCommand> {
   const member = access.find(
     (entry) => entry.member.container === details.container.name && (system === null || entry.member.system === system),
@@ -143,7 +145,7 @@ async function buildConsoleCommand(
   const clusterConsole = kind === 'cluster' ? operations?.clusterConsole : undefined;
   const consoles = [clusterConsole, operations?.console].filter((entry) => entry !== undefined);
   const programs = consoles.flatMap(({ clients }) => clients);
-  const { shell, installed } = await detectPrograms(details.container.id, programs, command);
+  const { shell, installed } = await detectPrograms(details.container.id, programs, exec);
   if (kind === 'shell' || member === undefined) {
     if (shell === null)
       throw new StackError('precondition.no-shell', `the image of ${name} (${details.container.image}) has no shell`);
@@ -170,16 +172,16 @@ type SupervisedCommand = ConsoleCommand & { readonly supervisor: Supervisor | nu
  * Chooses the supervisor: the shell below which the console runs, so that paws-top can end the console's processes.
  * Returns null for an image without a shell, in which nothing can send a signal.
  */
-async function chooseSupervisor(kind: ConsoleKind, { details, command }: ConsoleLookup): Promise<Supervisor | null> {
+async function chooseSupervisor(kind: ConsoleKind, { details, exec }: ConsoleLookup): Promise<Supervisor | null> {
   const { id } = details.container;
-  const [{ shell }, adoption] = await Promise.all([detectPrograms(id, [], command), command(id, adoptOrphansCommand)]);
+  const [{ shell }, adoption] = await Promise.all([detectPrograms(id, [], exec), exec(id, adoptOrphansCommand)]);
   if (shell === null) return null;
   return {
     // The supervisor's script relies on word splitting, which zsh does not do.
     shell: shell[0] === 'zsh' ? ['sh'] : shell,
     adoptsOrphans: adoption.exitCode === 0,
     // A project's command is allowed to finish, because it may be a migration.
-    mayFinish: typeof kind !== 'string',
+    mayFinish: isProjectCommand(kind),
   };
 }
 
@@ -187,11 +189,11 @@ async function chooseSupervisor(kind: ConsoleKind, { details, command }: Console
 async function detectPrograms(
   id: string,
   wanted: readonly string[],
-  command: ConsoleLookup['command'],
+  exec: ConsoleLookup['exec'],
 ): Promise<{ readonly shell: readonly string[] | null; readonly installed: ReadonlySet<string> }> {
   const script = `for p in ${[...preferredShells, ...wanted].join(' ')}; do command -v "$p" >/dev/null 2>&1 && echo "$p"; done; exit 0`;
   for (const runner of [['sh'], ['busybox', 'sh'], ['bash']]) {
-    const { exitCode, output } = await command(id, [...runner, '-c', script]);
+    const { exitCode, output } = await exec(id, [...runner, '-c', script]);
     if (exitCode !== 0) continue;
     const installed = new Set(output.split(/\s+/).filter(Boolean));
     const shell = preferredShells.find((program) => installed.has(program));
@@ -200,7 +202,7 @@ async function detectPrograms(
 
   const attempts = await Promise.all(
     wanted.map(async (program) => {
-      const { exitCode } = await command(id, [program, '--version']);
+      const { exitCode } = await exec(id, [program, '--version']);
       return { program, exitCode };
     }),
   );
@@ -269,10 +271,10 @@ function createConsole(
     title,
     exitHint: command.exitHint,
     async run(signal) {
-      const startedAt = performance.now();
+      const openedAt = performance.now();
       try {
         const exitCode = await runSupervised(signal);
-        return signal.aborted ? silentExit : await describeExit(exitCode, performance.now() - startedAt);
+        return signal.aborted ? silentExit : await describeExit(exitCode, performance.now() - openedAt);
       } catch (error) {
         return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };
       }

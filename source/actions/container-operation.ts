@@ -27,7 +27,7 @@ import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
 import { createRestartWait, findAwaitedApplication } from './service-wait.ts';
 
-/** An operation that takes containers down, or restarts them, one at a time. */
+/** An operation that takes containers down one at a time. If it `isTemporary`, as a restart is, they come back. */
 export type ContainerOperation = MemberOutage & {
   /** Returns the API calls or commands for one target, as shown in the preview. */
   readonly commands: (target: ActionTarget, context: ActionContext) => readonly string[];
@@ -55,15 +55,16 @@ export async function previewContainerOperation(
   const leaderLast = sortForShutdown(targets, stackState, createLeadershipLookup(systems));
   const ordered = deferApplications(operation, leaderLast, stackState);
   const names = listMemberNames(ordered, stackState);
-  // Targets that stay down cannot take over (`without`). Those that restart do so `before` the leader, and still can.
-  const exclusions = operation.isTemporary ? { without: [], before: names } : { without: names, before: [] };
+  const outage = operation.isTemporary
+    ? { stayingDown: [], restarting: names }
+    : { stayingDown: names, restarting: [] };
   const canSwitchOver = choices.some(({ id }) => id === 'handover');
   const commands = ordered.flatMap((target) => {
     const leadership = leadershipHeldBy(target, stackState, systems);
     if (leadership === null || !canSwitchOver) return operation.commands(target, context);
 
     const note = operation.alwaysSwitchesOver ? '' : '   # only if switching over first';
-    const switchover = switchoverCommands(leadership, exclusions, stackState).map((command) => command + note);
+    const switchover = switchoverCommands(leadership, outage, stackState).map((command) => command + note);
     return [...switchover, ...operation.commands(target, context)];
   });
 
@@ -115,17 +116,17 @@ function leadershipHeldBy(
   return leadership !== undefined && leadership.leader(state.report) === member?.name ? leadership : null;
 }
 
-/** Returns the switchover commands, if any. Members in `without` cannot take over; those in `before` restart first. */
+/** The members that are `stayingDown` cannot take over. The `restarting` ones can: they restart before the leader. */
 function switchoverCommands(
   leadership: LeadershipOperations,
-  { without, before }: { readonly without: readonly string[]; readonly before: readonly string[] },
+  { stayingDown, restarting }: Readonly<Record<'stayingDown' | 'restarting', readonly string[]>>,
   state: StackState,
 ): readonly string[] {
   const leader = leadership.leader(state.report);
-  let [candidate] = leadership.candidates(state, without);
+  let [candidate] = leadership.candidates(state, stayingDown);
   // A candidate that restarts first loses its place. Patroni, for example, then picks another synchronous standby.
-  if (candidate === undefined || before.includes(candidate))
-    candidate = leadership.nextCandidate?.(state, without) ?? candidate;
+  if (candidate === undefined || restarting.includes(candidate))
+    candidate = leadership.nextCandidate?.(state, stayingDown) ?? candidate;
 
   if (leader === null || candidate === undefined) return [];
   return leadership.switchoverCommands({ leader, candidate }, state);
@@ -211,15 +212,16 @@ async function runOnTarget(
   await operation.apply(target, running);
 
   const since = Date.now();
+  const hasWaitedForHealth = member === null && operation.waitsForContainer;
   const hasMoreInSystem = remaining.some(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
-  if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
-    await waitUntilHealthy(running, target, since);
+  if (operation.isTemporary && !hasWaitedForHealth) await waitUntilHealthy(running, target, since);
+  // With `anyway`, the user has accepted downtime.
+  if (member === null || choice === 'anyway') return;
 
-  // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
-  const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);
-  if (member !== null && needsStableSystem) {
+  // Let the system recover after a restart, and before it loses another member.
+  if (operation.isTemporary || hasMoreInSystem) {
     const { isStable } = systems.find(({ system }) => system === member.system) ?? {};
     await waitUntilSystemStable(running, member.system, { before, since, isStable });
   }

@@ -48,8 +48,8 @@ export async function startInOrder(
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
   const { stages, dangers } = await orderContainers(dependencies, names);
-  // The guard has judged an earlier order. If reading this one has failed, it has a danger and no stages, so all members
-  // would start at once.
+  // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
+  // yields a danger and no stages, and going on would start all members at once.
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
 
@@ -63,7 +63,8 @@ export async function startInOrder(
     }
   }
 
-  await resume(names.filter((name) => !stages.some(({ containers }) => containers.includes(name))));
+  const namesWithoutStage = names.filter((name) => !stages.some(({ containers }) => containers.includes(name)));
+  await resume(namesWithoutStage);
   for (const { containers, task } of stages) {
     await resume(containers);
     await task?.run(context);

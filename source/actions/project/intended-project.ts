@@ -79,7 +79,8 @@ async function selectFolderProject(
   { env, volumes }: ProjectSelection,
 ): Promise<string> {
   const selection = await selectProject({ project: null, folder, containers, env });
-  if (selection === null) throw await createNoFileError(volumes === undefined ? 'up' : 'down', folder, env);
+  const command = volumes === undefined ? 'up' : 'down';
+  if (selection === null) throw await createNoFileError(command, folder, env);
 
   const { name, rivals, otherFolder, start, composeFiles, explicit } = selection;
   if (rivals.length > 0) {
@@ -97,41 +98,41 @@ async function selectFolderProject(
   // Compose would take over the containers and the volumes of a worktree whose project has the same name.
   if (otherFolder !== null) {
     const hint = `to change that one, add --project ${name}`;
-    // Only `down` sets `volumes`, and it has no use for the advice on starting a second copy.
-    if (volumes !== undefined) throw refuse(hint);
+    if (command === 'down') throw refuse(hint);
     const choice = await readComposeChoice(folder, env, readComposeFlags(env)).catch(fallbackOnStackError(null));
     throw refuse(hint, await adviseSecondCopy(choice?.files ?? null, env));
   }
 
-  // Compose finds only a project in this folder or above it, so one that was started elsewhere needs `--project`. A
-  // project in a subfolder is accepted, unless volumes are to be deleted and this folder has Compose files of its own.
-  const isStartedElsewhere =
-    start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
-  const isInSubfolder = isWithin(start?.folder ?? folder, folder);
-  const isDoubtful = !isInSubfolder || (volumes && composeFiles !== null);
-  if (isStartedElsewhere && isDoubtful && explicit.path === undefined)
-    throw refuse(`if you mean that project, add --project ${name}`);
-  return name;
+  // Compose finds only a project in this folder or above it, so one that was started elsewhere needs `--project`.
+  const startFolder = start?.folder;
+  const isStartedElsewhere = startFolder !== undefined && isDirectory(startFolder) && !isWithin(folder, startFolder);
+  if (!isStartedElsewhere || explicit.path !== undefined) return name;
+
+  // A project in a subfolder is accepted, unless volumes are to be deleted and this folder has Compose files of its own.
+  const mayDeleteWrongVolumes = volumes && composeFiles !== null;
+  if (isWithin(startFolder, folder) && !mayDeleteWrongVolumes) return name;
+  throw refuse(`if you mean that project, add --project ${name}`);
 }
 
-/**
- * Returns a hint for a user who may have meant the folder's project, or ''. There are two cases: the command means the
- * included stack although the folder has Compose files, or `up --compose-file` leaves out the folder's override file.
- */
+/** Returns a hint for a user who may have meant the folder's project, or ''. */
 export async function suggestFolder(command: 'up' | 'down', selection: ProjectSelection): Promise<string> {
-  if (!meansIncludedStack(selection) && (selection.composeFile === null || command === 'down')) return '';
-  const given = selection.composeFile === null ? null : resolve(selection.composeFile);
-  const files = await findComposeFiles(given === null ? process.cwd() : resolve(given, '..'), selection.env).catch(
-    fallbackOnStackError(null),
-  );
-  const offered = files === null && given === null ? await listOfferedFiles(process.cwd(), selection.env) : [];
-  if (offered.length > 0)
-    return `this means the included stack; for the project in this folder, run ${formatOffers(command, offered)}\n`;
-  if (files === null || isShippedFile(files.path)) return '';
-  if (given === null)
-    return `this means the included stack; for the project in this folder, run \`paws-top ${command} .\`\n`;
+  const { composeFile, env } = selection;
+  if (meansIncludedStack(selection)) return suggestOwnProject(command, env);
+  return command === 'up' && composeFile !== null ? warnOfOmittedOverride(resolve(composeFile), env) : '';
+}
 
+async function suggestOwnProject(command: 'up' | 'down', env: NodeJS.ProcessEnv): Promise<string> {
+  const hint = 'this means the included stack; for the project in this folder, run';
+  const files = await findComposeFiles(process.cwd(), env).catch(fallbackOnStackError(null));
+  if (files !== null) return isShippedFile(files.path) ? '' : `${hint} \`paws-top ${command} .\`\n`;
+  const offered = await listOfferedFiles(process.cwd(), env);
+  return offered.length === 0 ? '' : `${hint} ${formatOffers(command, offered)}\n`;
+}
+
+async function warnOfOmittedOverride(composeFile: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const files = await findComposeFiles(resolve(composeFile, '..'), env).catch(fallbackOnStackError(null));
+  if (files === null || isShippedFile(files.path)) return '';
   const [override] = files.overrides;
-  if (files.path !== given || override === undefined) return '';
+  if (files.path !== composeFile || override === undefined) return '';
   return `${sanitizeLine(`warning: like -f, --compose-file leaves out ${override}; to use it, run \`paws-top up .\` in its folder`)}\n`;
 }

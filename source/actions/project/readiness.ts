@@ -29,9 +29,12 @@ export type AwaitedContainer = {
 /** Tells whether the project accepts the finding `containers.not-serving`. Asked only if that is about to fail the wait. */
 export type AcceptanceCheck = () => Promise<boolean>;
 
+/** Its `state` is the judgement, such as `starting` or `failing`, whereas `container.state` is the engine's. */
 type JudgedService = ObservedService & ServiceJudgement;
 
 const intervalMs = 150;
+/** How often the containers are checked during another wait. */
+const watchIntervalMs = 1_000;
 /** A job or a health check's start period may be long, and the user can cancel the wait. */
 const timeoutMs = 3_600_000;
 /** A program that cannot start usually exits within this time. One that has already crashed must last longer. */
@@ -57,7 +60,7 @@ const isLeftToCluster = ({ container }: JudgedService, awaited: AwaitedContainer
   awaited?.isJudgedByCluster === true && container.state === 'running' && container.health === 'unhealthy';
 
 /** Whether more waiting cannot help a service that has been failing for this long. */
-function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
+function hasFailedForGood(service: JudgedService, failingMs = 0): boolean {
   const { container, observed, state } = service;
   const problem = findProblem(service);
   if (problem === undefined) return false;
@@ -81,7 +84,8 @@ function isReady({ container, state }: JudgedService, now: number): boolean {
   if (state === 'starting' || state === 'failing') return false;
   if (container.state !== 'running') return exitCode === 0;
   if (isJob) return false;
-  return health === 'healthy' || now - (startedAt ?? 0) >= (restarts === 0 ? settleMs.first : settleMs.afterCrash);
+  const minUptimeMs = restarts === 0 ? settleMs.first : settleMs.afterCrash;
+  return health === 'healthy' || now - (startedAt ?? 0) >= minUptimeMs;
 }
 
 /** Returns the end of a container's log since its last start, without its secrets; nothing if it cannot be read. */
@@ -89,7 +93,8 @@ export async function readLastLines(
   platform: Pick<Platform, 'logs'>,
   { container, lastStartAt, env }: ContainerDetails,
 ): Promise<readonly string[]> {
-  const range = { tail: logLineCount, since: ((lastStartAt ?? 0) / 1_000 - 1).toFixed(0) };
+  const secondBeforeStart = (lastStartAt ?? 0) / 1_000 - 1;
+  const range = { tail: logLineCount, since: secondBeforeStart.toFixed(0) };
   const lines = await readLogLines({ platform, id: container.id }, range).catch(fallbackOnStackError([]));
   const redact = createLogRedactor(env);
   return lines.map(({ text }) => redact(sanitizeLine(text)));
@@ -104,7 +109,7 @@ async function createFailure(platform: Platform, failed: JudgedService): Promise
 export async function assertNoneFailed(platform: Platform, containers: readonly ContainerDetails[]): Promise<void> {
   for (const service of containers.map((details) => toService(details))) {
     const judged = { ...service, ...judgeService(service) };
-    if (hasFailedForGood(judged, 0)) throw await createFailure(platform, judged);
+    if (hasFailedForGood(judged)) throw await createFailure(platform, judged);
   }
 }
 
@@ -193,7 +198,7 @@ class ReadinessCheck {
     service: JudgedService,
     { mayRecover, isAnyStarting }: Readonly<Record<'mayRecover' | 'isAnyStarting', boolean>>,
   ): boolean {
-    const { id, state } = service.container;
+    const { id } = service.container;
     const now = performance.now();
     const since = this.#failingSince.get(id) ?? now;
     // A service that does not serve may be waiting for one that is still starting, so that time does not count.
@@ -202,8 +207,8 @@ class ReadinessCheck {
     if (service.state === 'failing' && !mayBeWaiting) this.#failingSince.set(id, since);
     else this.#failingSince.delete(id);
 
-    const isRetried = state !== 'exited' && !hasKnownCause(service);
-    if (mayRecover && isRetried && now - this.#startedAt < recoveryMs) return false;
+    const mayTryAgain = service.container.state !== 'exited' && !hasKnownCause(service);
+    if (mayRecover && mayTryAgain && now - this.#startedAt < recoveryMs) return false;
     return hasFailedForGood(service, now - since);
   }
 }
@@ -257,7 +262,7 @@ export async function waitUnlessFailing(
   const check = new ReadinessCheck(platform, acceptsClosedPorts);
   async function watch(): Promise<never> {
     for (;;) {
-      await sleep(settleMs.first, undefined, { signal: ended.signal });
+      await sleep(watchIntervalMs, undefined, { signal: ended.signal });
       await check.judge(awaited, 'due');
     }
   }

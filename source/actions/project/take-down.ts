@@ -82,9 +82,7 @@ type TakeDownSubject = Stack & {
   /** How the project was started; null if its files cannot be used. `setup` is then null too. */
   readonly launch: ProjectLaunch | null;
   readonly setup: ComposeSetup | null;
-  /**
-   * Whether all containers and networks with the project's label count as its own, and go even if Compose spares them.
-   */
+  /** True for the included stack: all containers and networks with its label go, even if Compose spares them. */
   readonly ownsLabel: boolean;
 };
 
@@ -117,12 +115,12 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
 
   const subject = await readSubject(engine, query, all);
   const { containers, uninspected, strangers, launch, name, ownsLabel } = subject;
-  const services = containers.filter(({ origin }) => !origin.isOneOff);
-  if (query.services?.length) return planServiceRemoval(subject, services, query.services);
+  const serviceContainers = containers.filter(({ origin }) => !origin.isOneOff);
+  if (query.services?.length) return planServiceRemoval(subject, serviceContainers, query.services);
 
-  // Leadership does not matter if the data is being deleted.
-  const successors =
-    launch === null || query.volumes || uninspected.length > 0 ? [] : await findSuccessors(launch.project, services);
+  // Leadership does not matter if the data is being deleted, and cannot be moved among members that are not all known.
+  const movesLeaders = launch !== null && !query.volumes && uninspected.length === 0;
+  const successors = movesLeaders ? await findSuccessors(launch.project, serviceContainers) : [];
   const shellVariables = new Set(launch?.services.flatMap(({ shellValues }) => Object.keys(shellValues)));
   const lostVariables = [...shellVariables].filter((key) => engine.env[key] === undefined);
 
@@ -131,7 +129,7 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
       [...containers, ...uninspected],
       containers.filter((details) => launch?.orphans.includes(details)),
     ),
-    ...describeFolders(ownsLabel ? [] : services),
+    ...describeFolders(ownsLabel ? [] : serviceContainers),
   ];
   if (successors.length > 0)
     effects.push(`Leadership first moves to ${formatFullList(successors)}, so that any profile can be started later.`);
@@ -141,25 +139,25 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
   const losses = lostVariables.length > 0 ? [lostValues] : [];
   effects.push(...losses);
 
-  const data = query.volumes ? await planDeletion(subject, query) : null;
-  if (data !== null) effects.push(...data.effects);
+  const deletion = query.volumes ? await planDeletion(subject, query) : null;
+  if (deletion !== null) effects.push(...deletion.effects);
   else if (effects.length > 0) effects.push(volumesAreKept);
   return {
     ...subject,
     args: [
       'down',
       ...(strangers.length === 0 ? ['--remove-orphans'] : []),
-      ...(data?.composeDeletesVolumes ? ['--volumes'] : []),
+      ...(deletion?.composeDeletesVolumes ? ['--volumes'] : []),
     ],
-    volumes: data?.volumes ?? [],
+    volumes: deletion?.volumes ?? [],
     successors,
     isPartial: false,
-    losses: [...losses, ...(data?.effects ?? [])].map(sanitizeLine),
+    losses: [...losses, ...(deletion?.effects ?? [])].map(sanitizeLine),
     effects: effects.map(sanitizeLine),
     // The notices say how the files were chosen. That matters here, because the files decide which volumes go.
     warnings: [
       ...describeUninspected(uninspected),
-      ...(data === null ? [] : [...(launch?.project.notices ?? []), ...data.warnings]),
+      ...(deletion === null ? [] : [...(launch?.project.notices ?? []), ...deletion.warnings]),
     ],
   };
 }
@@ -255,17 +253,21 @@ async function planDeletion(
       return labelled.filter((volume) => own.includes(volume));
     }
     if (setup !== null) return remover.findVolumes(declaredNames);
+
     // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
     if (!hasOnlyProjectName(query) && labelled.length > 0)
       throw new StackError(
         'precondition.invalid-compose-file',
         'cannot tell which volumes to delete, because the files or the engine could not be read; correct the files and try again, or leave out --volumes',
       );
+    return omitExternalVolumes(subject, await selectWithoutFiles());
+  }
+  async function selectWithoutFiles(): Promise<readonly string[]> {
     if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
     return query.allowDataLoss ? labelled : selectOwnVolumes(subject, labelled);
   }
-  const candidates = await select();
-  const selected = setup === null && !ownsLabel ? await omitExternalVolumes(subject, candidates) : candidates;
+
+  const selected = await select();
   // Files that were only inferred from a name must not reach a volume that another project has created.
   const volumes = hasOnlyProjectName(query) ? selected.filter((volume) => labelled.includes(volume)) : selected;
   // Compose's `--volumes` would delete all of `selected`, so it is not passed if one of them must stay.
@@ -414,14 +416,13 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
 
   options.signal?.throwIfAborted();
   options.progress.step('down');
+  const hasComposeRun = await runCompose(plan, options);
   // The engine removes what Compose has left, but not a network or volume that Compose has spared in a user's project.
-  const hasComposeDecided = (await runCompose(plan, options)) && !ownsLabel;
+  const sparesNetworks = hasComposeRun && !ownsLabel;
+  const sparesVolumes = sparesNetworks && plan.args.includes('--volumes');
   const left = await listResources(plan);
-  const networks = hasComposeDecided ? [] : left.networks;
-  const volumes =
-    hasComposeDecided && plan.args.includes('--volumes')
-      ? []
-      : left.volumes.filter((volume) => plan.volumes.includes(volume));
+  const networks = sparesNetworks ? [] : left.networks;
+  const volumes = sparesVolumes ? [] : left.volumes.filter((volume) => plan.volumes.includes(volume));
   await remover.remove({ containers: left.containers, networks, volumes }, { ...options, sparesUsed: !ownsLabel });
 
   const spared = plan.strangers.map(({ container }) => container.id);
@@ -434,15 +435,16 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
 async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
   const { engine, remover, name, launch, successors } = plan;
   const containers = listRemoved(plan);
-  await remover.assertComposeProject(name, false);
+  const withVolumes = false;
+  await remover.assertComposeProject(name, withVolumes);
   if (containers.length === 0) return null;
   options.progress.step('down');
   if (successors.length > 0) await options.mover.move(name, new Set(successors));
   await runCompose(plan, options);
   await remover.remove({ containers: await listRemainingIds(plan), networks: [], volumes: [] }, options);
   const remaining = await listAllContainersOn(engine.platform);
-  const isKnown = plan.uninspected.length === 0 && selectUninspected(remaining, name).length === 0;
-  if (launch !== null && isKnown) await remember(engine, launch, remaining.filter(isInspected));
+  const areAllInspected = plan.uninspected.length === 0 && selectUninspected(remaining, name).length === 0;
+  if (launch !== null && areAllInspected) await remember(engine, launch, remaining.filter(isInspected));
   return `removed ${formatNames(containers)}`;
 }
 

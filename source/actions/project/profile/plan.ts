@@ -63,6 +63,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   const departing = orderDepartures(input, moves);
   // The services that hold a port or a name of a new one are removed before the start, and all others after it.
   const early = departing.filter(({ makesWay }) => makesWay);
+  const late = departing.filter(({ makesWay }) => !makesWay);
   const moveSteps = moves.flatMap(({ system, steps }) => steps(settings[system] ?? {}));
   // Leadership normally moves after the start, but it must move before any member is removed.
   const movesFirst = early.some(({ role }) => role !== null);
@@ -71,7 +72,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     ...early.map((container) => removeStep(input, container)),
     ...startStep(start, starting),
     ...(movesFirst ? [] : moveSteps),
-    ...departing.filter((container) => !early.includes(container)).map((container) => removeStep(input, container)),
+    ...late.map((container) => removeStep(input, container)),
     ...forgetSteps(input, staying, departing),
   ];
   const isAlreadyActive = steps.length === 0 && (!changesMembers || stackState?.report.verdict.level === 'ok');
@@ -83,7 +84,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   ];
   const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
   const { effects, losses, table } = describeProfileEffects({ input, starting, departing, moves });
-  const isAddition = typeof request !== 'string' && request.remove.length === 0;
+  const isAddition = typeof request !== 'string' && request.remove.length === 0 && departing.length === 0;
 
   return {
     from: inferActiveProfile(project.file, existing).profile,
@@ -102,7 +103,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
       ...(input.portChoices ?? []).flatMap(({ note }) => note ?? []),
     ],
     dialog: { losses: [...(start?.losses ?? []), ...losses, ...selection.effects], table },
-    isExpected: isAddition && departing.length + losses.length === 0 && input.isPlainStart === true,
+    isExpected: isAddition && losses.length === 0 && input.isPlainStart === true,
     unknown: describeUnknownEffects(input, departing),
     missing: blockers.map(({ message }) => message),
     missingCodes: blockers.map(({ code }) => code),
@@ -116,6 +117,7 @@ function involvesMembers({ project, containers, departures }: ProfilePlanInput, 
   const isMember = (service: ComposeService): boolean =>
     recogniseComposeService(service) !== null ||
     containers.some(({ role, service: name }) => name === service.name && role !== null);
+  // `hasOneProfile` marks the included stack, whose profiles are sizes of one cluster.
   return traitsOf(project).hasOneProfile || changed.some(isMember);
 }
 
@@ -195,11 +197,11 @@ function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): bo
   const roles = project.file.services.map((service) => recogniseComposeService(service));
   return systems.some(({ system, holdsData }) => {
     const members = containers.filter((container) => container.role === system);
-    const isStopped = members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');
-    // `isStopped` is also true without any member, but a user's project with other containers may not use this store.
-    const isExpected = members.length > 0 || traitsOf(project).hasOneProfile || containers.length === 0;
     const isCluster = members.length > 1 || roles.filter((role) => role === system).length > 1;
-    return holdsData && isCluster && isStopped && isExpected;
+    if (!holdsData || !isCluster) return false;
+    // A user's project that has only other containers may not use this store.
+    if (members.length === 0) return traitsOf(project).hasOneProfile || containers.length === 0;
+    return members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');
   });
 }
 

@@ -44,16 +44,13 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
   const changes = plan.changes.filter(
     ({ service, outcome }) => outcome === 'runs' && services.some(({ declared }) => declared.name === service),
   );
-  // No order is needed if all members run: they replicate, and the plan moves their leaders before replacing them.
-  const isAnyDown = changes.some(({ kind }) => kind !== 'replace' && kind !== 'restart');
-  const isAnyStopped = services.some((service) =>
-    service.containers.some(({ container }) => container.state !== 'running'),
-  );
-  const canRead = engine.platform.openFiles !== undefined;
+  const canReadFiles = engine.platform.openFiles !== undefined;
+  if (services.length < 2 || !canReadFiles) return anyOrder;
+
   // A member that waits for `--leader` runs already, so it may need an order although the plan starts nothing.
   const awaited = listAwaitedContainers(services, request);
-  const needsOrder = leader !== null || (changes.length > 0 ? isAnyDown || isAnyStopped : awaited.length > 0);
-  if (services.length < 2 || !needsOrder || !canRead) return anyOrder;
+  const needsOrder = changes.length === 0 ? awaited.length > 0 : isAnyMemberDown(services, changes);
+  if (leader === null && !needsOrder) return anyOrder;
 
   // A volume is read through its service's image. The plan is made again once that has been pulled or built.
   const lacksImage = services.some(({ containers, image }) => containers.length === 0 && image === null);
@@ -70,6 +67,11 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
       .map((member) => ({ ...member, isAwaited: awaited.includes(member.container) }));
   return orderStart(engine.platform, list, leader);
 }
+
+/** No order is needed if all members run: they replicate, and the plan moves their leaders before replacing them. */
+const isAnyMemberDown = (services: readonly ResolvedLaunchService[], changes: readonly PlannedChange[]): boolean =>
+  changes.some(({ kind }) => kind !== 'replace' && kind !== 'restart') ||
+  services.some(({ containers }) => containers.some(({ container }) => container.state !== 'running'));
 
 /** Lists the included stack's running but unhealthy containers, whose start scripts may be waiting for `--leader`. */
 function listAwaitedContainers(services: readonly ResolvedLaunchService[], request: ProjectRequest): readonly string[] {
@@ -141,7 +143,8 @@ function describeAbsentMember(
   const hasNoVolume = named.every(({ source }) => !volumes.includes(source));
   // If none of its named volumes exists, the member counts as empty. The first one's name stands for them all.
   const missingVolume = hasNoVolume ? (named[0]?.source ?? null) : null;
-  if (system === undefined || (change === undefined && missingVolume !== null)) return null;
+  const isNeverStarted = missingVolume !== null && change === undefined;
+  if (system === undefined || isNeverStarted) return null;
 
   const readFiles: StoredMember['readFiles'] = async (paths) => {
     // A new container has no earlier data outside its mounts.

@@ -40,19 +40,24 @@ export function listReconnections(
   const { name: container } = details.container;
   const isMissing = (network: string): boolean => networks !== null && !networks.some(({ name }) => name === network);
 
+  /** Whether the container has lost a declared network that it is not on, as opposed to never having had it. */
+  function hasLost(network: string): boolean {
+    const mode = details.container.network;
+    if (mode?.startsWith('container:')) return false; // it uses another container's networks
+    if (details.networks.length === 0 && mode !== 'none') return true;
+    // A missing network may be one that the files have renamed, which `isEdited` does not show: it changes no hash.
+    return !isEdited && !isMissing(network);
+  }
+
   function findCause({ network, ipv4 }: NetworkAttachment): Reconnection['cause'] | null {
     const current = details.networks.find(({ name }) => name === network);
-    if (current === undefined) {
-      const isCutOff = details.networks.length === 0 && details.container.network !== 'none';
-      const sharesNetwork = details.container.network?.startsWith('container:') === true;
-      // A missing network may be one that the files have renamed, which `isEdited` does not show: it changes no hash.
-      const mayBeNew = isEdited || isMissing(network);
-      return !sharesNetwork && (isCutOff || !mayBeNew) ? 'disconnected' : null;
-    }
+    if (current === undefined) return hasLost(network) ? 'disconnected' : null;
     if (!isAlive(details.container) && isRemoved(current, networks)) return 'removed';
+    if (isEdited) return null;
     // The engines' default networks have no names for their containers.
     const lacksName = !current.aliases.includes(service.declared.name) && !/^(bridge|podman)$/.test(network);
-    return !isEdited && (lacksName || (ipv4 !== null && current.address !== ipv4)) ? 'misconfigured' : null;
+    const lacksAddress = ipv4 !== null && current.address !== ipv4;
+    return lacksName || lacksAddress ? 'misconfigured' : null;
   }
 
   const reconnections: Reconnection[] = [];
