@@ -55,12 +55,7 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
 
-  // Skip loading the parser for the screen and for a plain `status`, which users wait for most.
-  const isPlainStatus = argv.length === 1 && argv[0] === 'status';
-  const parsed =
-    argv.length === 0 || isPlainStatus
-      ? { command: isPlainStatus ? ('status' as const) : null, args: [], flags: defaultFlags, givenFlags: [] }
-      : (await import('./commands/arguments.ts')).parseArguments(argv, version);
+  const parsed = parseWithoutParser(argv) ?? (await import('./commands/arguments.ts')).parseArguments(argv, version);
   // For help, the version and completion scripts, the parser returns the finished text.
   if ('text' in parsed) {
     await write(process.stdout, `${parsed.text}\n`);
@@ -75,11 +70,11 @@ async function main(argv: readonly string[]): Promise<number> {
   const { command, args } = parsed;
   isJsonRequested = parsed.flags.json;
   const flags = await applyFlags(parsed);
+  const isHeadless = command !== null || !isInteractive;
   if (process.stdin.isTTY) {
     const { askBeforeStart } = await import('./commands/trust/ask-early.ts');
-    await askBeforeStart({ flags, command, args, env, opensScreen: isInteractive && command === null });
+    await askBeforeStart({ flags, command, args, env, opensScreen: !isHeadless });
   }
-  const isHeadless = command !== null || !isInteractive;
   const leftoverFaults =
     command === 'heal' || command === 'trust' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
   if (command === null) return isInteractive ? runScreen(flags, leftoverFaults) : printReport(flags, []);
@@ -87,6 +82,13 @@ async function main(argv: readonly string[]): Promise<number> {
   const run = handlers[command];
   if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
   return run(flags, args);
+}
+
+/** Saves loading the parser for the screen and for a plain `status`, which users wait for most. Null for all else. */
+function parseWithoutParser(argv: readonly string[]): ParsedArguments | null {
+  const isPlainStatus = argv.length === 1 && argv[0] === 'status';
+  if (argv.length > 0 && !isPlainStatus) return null;
+  return { command: isPlainStatus ? 'status' : null, args: [], flags: defaultFlags, givenFlags: [] };
 }
 
 /** Applies the flags that affect the whole process. Returns the flags with the user's settings and the selected hosts. */
@@ -200,7 +202,6 @@ async function down(flags: Flags, [argument]: readonly string[]): Promise<number
   return down({ ...options, volumes: flags.volumes, yesRemote: flags.yesRemote });
 }
 
-/** Returns the options that `up` and `down` share. */
 async function stackCommandOptions(command: 'up' | 'down', argument: string | undefined, flags: Flags) {
   const { parseStackArgument } = await import('./commands/stack/arguments.ts');
   const { dryRun, yes, service: services } = flags;
@@ -226,7 +227,6 @@ function switchoverDependencies(flags: Flags) {
   };
 }
 
-/** Wraps a lazily loaded command and passes it the shared command dependencies. */
 const withCommandDependencies =
   (load: () => Promise<(dependencies: CommandDependencies) => Promise<number>>) =>
   async (flags: Flags, args: readonly string[]): Promise<number> => {

@@ -66,7 +66,7 @@ export type AppFailure = {
   readonly body?: string;
 };
 
-const toFailure = (code: string, text: string, isRefused = false): AppFailure => ({
+const toFailure = (code: string, text: string, { isRefused = false } = {}): AppFailure => ({
   failure: { code, text: shorten(text) },
   isRefused,
 });
@@ -75,7 +75,7 @@ const toFailure = (code: string, text: string, isRefused = false): AppFailure =>
 const isClientError = (status: number): boolean => status >= 400 && status < 500;
 
 const toWrongStatus = (status: number, body: string): AppFailure => ({
-  ...toFailure('app.wrong-status', `HTTP ${status}`, isClientError(status)),
+  ...toFailure('app.wrong-status', `HTTP ${status}`, { isRefused: isClientError(status) }),
   status,
   body,
 });
@@ -158,8 +158,8 @@ function requestUrl(
   return new Promise<AppResponse | AppFailure>((resolve) => {
     const open = url.startsWith('https:') ? requestHttps : requestHttp;
     // Null if no certificate has to be checked for this URL.
-    const server = findServerToCheck(url);
-    const tlsOptions = server === null ? { rejectUnauthorized: false } : appTlsOptions();
+    const serverToCheck = findServerToCheck(url);
+    const tlsOptions = serverToCheck === null ? { rejectUnauthorized: false } : appTlsOptions();
     const request = open(url, { method, headers, agent: false, ...tlsOptions });
     const giveUp = (): void => end(toFailure('app.timeout', `no answer within ${timeoutMs / 1_000} s`));
     const timer = setTimeout(giveUp, Math.max(0, deadline - performance.now()));
@@ -171,8 +171,9 @@ function requestUrl(
     }
 
     const onError = ({ code, message }: NodeJS.ErrnoException): void => {
-      if (code === 'precondition.tls-not-accepted') end(toFailure('app.untrusted-certificate', message, true));
-      else end(toFailure('app.connection-failed', code ?? message, code === 'ECONNREFUSED'));
+      if (code === 'precondition.tls-not-accepted')
+        end(toFailure('app.untrusted-certificate', message, { isRefused: true }));
+      else end(toFailure('app.connection-failed', code ?? message, { isRefused: code === 'ECONNREFUSED' }));
     };
     request.on('error', onError).on('response', (response) => {
       const { statusCode: status = 0 } = response;
@@ -185,7 +186,7 @@ function requestUrl(
       const software = `${server} ${poweredBy}`;
       const finish = () =>
         end(isExpected ? { status, body: responseBody, location, software } : toWrongStatus(status, responseBody));
-      // That body is not needed for the result, so the wait for it is short.
+      // The body of a refusal is not needed for the result, so the wait for it is short.
       if (!isExpected) setTimeout(finish, outputGraceMs).unref();
       response.setEncoding('utf8').on('data', (chunk: string) => {
         responseBody += chunk;
@@ -196,9 +197,10 @@ function requestUrl(
 
     // Node does not set the framing headers for the body of a GET or DELETE request.
     if (body !== undefined) request.setHeader('content-length', Buffer.byteLength(body));
-    // This may ask the user about the certificate, because an application that a rehearsal starts was not up before.
-    if (server === null) request.end(body);
-    else sendIfTrusted(request, server, () => request.end(body), true);
+    // The user may have to be asked about the certificate now: an application that a rehearsal starts was not up before.
+    const mayAsk = true;
+    if (serverToCheck === null) request.end(body);
+    else sendIfTrusted(request, serverToCheck, () => request.end(body), mayAsk);
   });
 }
 
@@ -218,7 +220,7 @@ function toCommandAnswer(exit: number | string | null, stdout: string, stderr: s
   const isRefused = message.startsWith(curlRefusal);
   const lines = (message.trim() || stdout.trim()).split('\n');
   const body = findLastError(lines) ?? lines.slice(-maxErrorLines).join('\n');
-  return { ...toFailure('app.command-failed', `command exited with ${exit}`, isRefused), status, body };
+  return { ...toFailure('app.command-failed', `command exited with ${exit}`, { isRefused }), status, body };
 }
 
 /** Runs the command in its own process group, so that killing it also kills the shell's children. */
@@ -256,4 +258,6 @@ const runCommand = ({ command, env: variables = process.env }: AppCommand, timeo
       const cancel = startCountdown(outputGraceMs, () => setImmediate(closePipes, child));
       child.once('close', cancel);
     });
-  }).catch(({ code }: NodeJS.ErrnoException) => toFailure('app.command-failed', `spawn failed: ${code}`, true));
+  }).catch(({ code }: NodeJS.ErrnoException) =>
+    toFailure('app.command-failed', `spawn failed: ${code}`, { isRefused: true }),
+  );

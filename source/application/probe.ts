@@ -148,7 +148,7 @@ function assessChecks(checks: readonly AppCheckSample[], faultAt: number, steady
   );
   // Responses from a slow application are always one response time apart.
   const toleratedGapMs = outageThresholdMs + (median(listDurations(checks)) ?? 0);
-  const to = longest(checks.map(({ endedAt }) => endedAt));
+  const to = maxOf(checks.map(({ endedAt }) => endedAt));
   return assessAvailability(dated.map(toAttempt), { faultAt, to, toleratedGapMs, steadyMs });
 }
 
@@ -182,10 +182,13 @@ export async function waitForAppRecovery(
   await waitUntil(() => probes.every(isDecided), { intervalMs: probeIntervalMs, timeoutMs, signal });
 }
 
-/** Stops the checks. If one has just failed, it first waits briefly, to tell a single failure from a relapse. */
+/** No monotonic time is earlier, so all checks count. */
+const sinceStart = 0;
+
+/** Stops the checks. It first waits up to two steady periods, to tell a single recent failure from a relapse. */
 export async function endAppChecks(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
   const endings = probes.map(async (probe) => {
-    const isDecided = (): boolean => probe.findings.unrecovered !== undefined || isAppSteady(probe, 0);
+    const isDecided = (): boolean => probe.findings.unrecovered !== undefined || isAppSteady(probe, sinceStart);
     await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * estimateSteadyPeriodMs(probe), signal });
     probe.stop();
   });
@@ -251,6 +254,7 @@ type DrillTimes = {
   readonly databaseOutages?: readonly Interval[];
   /** The application may store its writes in a database that the fault did not touch. */
   readonly hasOtherDatabase?: boolean;
+  /** The failover was only imitated, on a single server. */
   readonly isImitation?: boolean;
   /** The user stopped the drill early. */
   readonly isStopped?: boolean;
@@ -269,7 +273,7 @@ export function measureAppDowntime(app: MeasuredApp, times: DrillTimes): AppDril
     app: app.name,
     requests: checks.length,
     failed: checks.length - durations.length,
-    slowestMs: durations.length === 0 ? null : Math.round(longest(durations)),
+    slowestMs: durations.length === 0 ? null : Math.round(maxOf(durations)),
     ...(unrecovered ? measureMissedLimit(app, unrecovered.at, times) : measureEnding(checks, times)),
     why: lastFailure?.text ?? null,
     ...(lastFailure && { code: lastFailure.code }),
@@ -307,7 +311,10 @@ function measureEnding(checks: readonly AppCheckSample[], times: DrillTimes): Re
   if (ending === 'steady' || firstOutage === undefined) return measureRecovery(availability, times);
 
   // A relapse is an outage that began after the application had been steady again.
-  const relapse = outages.findLast(({ start }, index) => start - (outages[index - 1]?.end ?? start) >= appSteadyMs);
+  const relapse = outages.findLast(({ start }, index) => {
+    const previous = outages[index - 1];
+    return previous !== undefined && start - previous.end >= appSteadyMs;
+  });
   const { start } = relapse ?? firstOutage;
   const earlierChecks = checks.filter(({ endedAt }) => endedAt <= start);
   const recovery = relapse ? measureRecovery(assessChecks(earlierChecks, times.injectedAt), times) : unknownRecovery;
@@ -344,16 +351,17 @@ function findExcuse(failing: Interval, { isStopped, databaseOutages = [] }: Dril
 
 /**
  * An outage of a database is unnoticed if at least this number, and this share, of the checks during it succeed. The
- * share allows for a check that outlasts the outage, and for a stray timeout.
+ * share allows for a check that outlasts the outage, and for a stray timeout. A check counts only if it took less than
+ * `maxPartOfOutage`, because a slower one may have been waiting for the database.
  */
-const unnoticed = { minChecks: 3, minShare: 0.8 };
+const unnoticed = { minChecks: 3, minShare: 0.8, maxPartOfOutage: 0.25 };
 
 /** Reports checks that succeeded promptly while the database was down, which shows that they do not depend on it. */
 function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: DrillTimes): AppObservations {
   function isUnnoticed({ start, end }: Interval): boolean {
     const sent = samples().filter(({ at }) => at > start && at < end);
-    // A check that took a large part of the outage may have been waiting for the database.
-    const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < (end - start) / 4);
+    const maxCheckMs = unnoticed.maxPartOfOutage * (end - start);
+    const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < maxCheckMs);
     const succeeded = prompt.filter(({ failure }) => failure === null).length;
     return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
   }
@@ -362,7 +370,7 @@ function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: 
   const outages = databaseOutages.filter((outage) => outage.end > injectedAt && lengthOf(outage) > outageThresholdMs);
   if (outages.length === 0 || !outages.every(isUnnoticed)) return {};
 
-  const unnoticedOutageMs = Math.round(longest(outages.map(lengthOf)));
+  const unnoticedOutageMs = Math.round(maxOf(outages.map(lengthOf)));
   // The success is credible if another database may hold the writes, or if they were read back.
   if (hasOtherDatabase || writer?.result().readBack) return { unnoticedOutageMs };
   if (findings?.isRedirected) return { unnoticedOutageMs, unproven: 'redirected' };
@@ -386,7 +394,7 @@ function appDelayMs(gap: Interval, writableAt: number, databaseOutages: readonly
 
 const outagesDuring = (gap: Interval, outages: readonly Interval[]): Interval[] =>
   outages.filter(({ start, end }) => start < gap.end && end > gap.start);
-const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
+const maxOf = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
 
 /** Returns how many ms of `whole` lie outside all the `others`. Each of the `others` must overlap `whole`. */
 function uncoveredMs(whole: Interval, others: readonly Interval[]): number {

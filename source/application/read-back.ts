@@ -180,19 +180,22 @@ export async function readAllIds(reader: ProvenReader): Promise<Readings | Faile
   const { attempts } = ledger.log;
   const isAnswered = (id: string): boolean => isStored(readings.get(id)) || isMissing(readings.get(id));
   // Later passes repeat the reads that failed, and those of acknowledged writes that are still missing.
+  // The pauses between the passes add up to the time for which a write must stay missing.
+  const pauseMs = (waits.missingMs + read.withinMs) / (maxPasses - 1);
   for (let pass = 0; pass < maxPasses && !signal.aborted; pass += 1) {
     const pendingIds = attempts
       .filter(({ id, outcome }) => (outcome === 'acked' ? !isStored(readings.get(id)) : !isAnswered(id)))
       .map(({ id }) => id);
     if (pendingIds.length === 0) break;
 
-    if (pass > 0) await pause((waits.missingMs + read.withinMs) / (maxPasses - 1), signal);
+    if (pass > 0) await pause(pauseMs, signal);
     await readIds(reader, pendingIds, readings);
   }
 
   // An application that has begun to answer alike for all ids would otherwise seem to have kept, or lost, them all.
-  const control = interpretAnswer(await readUnwrittenId(reader), reader.absent, read);
-  if (!isMissing(control)) return 'why' in control ? control : { why: 'it now finds an id that was never written' };
+  const unwritten = interpretAnswer(await readUnwrittenId(reader), reader.absent, read);
+  if ('why' in unwritten) return unwritten;
+  if (!isMissing(unwritten)) return { why: 'it now finds an id that was never written' };
   // Likewise, the newest write must still be readable at the end.
   const whyNot = await waitForNewestWrite({ ...reader, waits: { ...waits, catchUpMs: [waits.missingMs] } });
   return whyNot === null ? readings : { why: whyNot };
@@ -208,6 +211,7 @@ export function tallyReadBack({ read, ledger, absent }: ProvenReader, final: Rea
   const { lost } = tallyWrites({ attempts: answered, read: stored, injectedAt: null, from: 0, to: 0 });
   const lostIds = new Set(lost.map(({ id }) => id));
 
+  // Duplicates show only in an answer that counts the copies, such as a number or a list.
   const counted = [...readings].filter(([, reading]) => 'isCounted' in reading && reading.isCounted);
   const duplicatedIds = counted.filter(([, reading]) => 'copies' in reading && reading.copies > 1).map(([id]) => id);
   const firstReadings = [...ledger.firstAnswers].map(([id, answer]) => ({
@@ -222,11 +226,11 @@ export function tallyReadBack({ read, ledger, absent }: ProvenReader, final: Rea
   const unread = attempts.length - answered.length;
   const failure = [final, ...readings.values()].find((reading) => 'why' in reading);
   // A count of zero proves nothing unless every id was read.
-  const countIfKnown = (count: number, isKnown = true) => (count > 0 || (isKnown && unread === 0) ? count : null);
+  const countIfKnown = (count: number) => (count > 0 || unread === 0 ? count : null);
 
   return {
     lost: countIfKnown(lostIds.size),
-    duplicated: countIfKnown(duplicatedIds.length, counted.length > 0),
+    duplicated: counted.length === 0 ? null : countIfKnown(duplicatedIds.length),
     recovered: unread > 0 ? null : attempts.filter(({ id, outcome }) => outcome !== 'acked' && stored.has(id)).length,
     unread,
     whyUnread: failure?.why ?? null,

@@ -128,13 +128,19 @@ export function requireIds({ write, read }: WritingApp, ids: IdRule, fail: Fail)
   const failFor = (name: string): never =>
     fail(`the ${name} must contain {id} in its URL, body, headers or command; in YAML, put quotes around it`, name);
   const readsId = read !== undefined && hasIdPlaceholder(read.request);
-  if (!hasIdPlaceholder(write) && (ids === 'required' || readsId)) failFor('write');
-  if (read !== undefined && !readsId && ids === 'required') failFor('read');
+  if (ids === 'optional' && !readsId) return;
+  if (!hasIdPlaceholder(write)) failFor('write');
+  if (read !== undefined && !readsId) failFor('read');
 }
 
 /** The start of a URL-encoded form, such as `name=…`. */
 const formPattern = /^[\w.%[\]-]+=/;
 const jsonStartPattern = /^\s*(\{\s*"|\[)/;
+
+function inferContentType(body = ''): string | null {
+  if (jsonStartPattern.test(body)) return 'application/json';
+  return formPattern.test(body) ? 'application/x-www-form-urlencoded' : null;
+}
 
 /** Parses a write or a read. Errors never quote it, because it may contain a password. */
 function parseTemplate(name: 'write' | 'read', given: Mapping, fail: Fail): AppRequest {
@@ -147,9 +153,8 @@ function parseTemplate(name: 'write' | 'read', given: Mapping, fail: Fail): AppR
 
   // Most servers ignore a body whose type is not declared.
   const hasType = Object.keys(request.headers ?? {}).some((header) => /^content-type$/i.test(header));
-  const isJson = jsonStartPattern.test(request.body ?? '');
-  if (hasType || !(isJson || formPattern.test(request.body ?? ''))) return request;
-  const type = isJson ? 'application/json' : 'application/x-www-form-urlencoded';
+  const type = inferContentType(request.body);
+  if (hasType || type === null) return request;
   return { ...request, headers: { ...request.headers, 'content-type': type } };
 }
 

@@ -72,8 +72,9 @@ type KindEvidence = {
 
 /** Docker counts a container that has run for this long as started successfully (moby restartmanager). */
 const shortestServerMs = 10_000;
-/** A shorter run suggests a job, and one of `longestJobMs` a server. In between, it may be a restore or a download. */
+/** A run that ends sooner suggests a job. A longer one may still be a job, such as a restore or a download. */
 const usualJobMs = 600_000;
+/** A run that lasts this long suggests a server. */
 const longestJobMs = 3 * 3_600_000;
 /**
  * A stop sends SIGTERM, or the image's own signal, and then SIGKILL. A process that dies of it exits with 128 + n.
@@ -88,10 +89,12 @@ const stopExitCodes: readonly (number | null)[] = [130, 131, 137, 143, 255];
  */
 export function classifyService({ sign, run, hasDependents, hasProfile }: KindEvidence): 'job' | 'server' | 'unknown' {
   if (sign === 'awaited') return 'job';
-  if (sign === 'server' || run === null || run.wasStopped || stopExitCodes.includes(run.exitCode)) return 'server';
+  if (sign === 'server' || run === null) return 'server';
 
   const { exitCode, wasStopped, ranMs } = run;
+  if (wasStopped || stopExitCodes.includes(exitCode)) return 'server';
   if (hasDependents && ranMs >= longestJobMs) return 'server';
+  // The engine has forgotten whether it was asked to stop, and it ran for long enough to have been a working server.
   const mayHaveBeenStopped = wasStopped === null && ranMs >= shortestServerMs;
   if (sign === 'image-server') return mayHaveBeenStopped ? 'server' : 'unknown';
   if (exitCode === 0 && wasStopped === false) return 'job';

@@ -130,8 +130,8 @@ function toMeowArguments({ name, spelling, value, typed }: FlagToken): readonly 
 
   // Pass a separate value separately, because meow removes the quotes in `--flag="value"`. A value that begins with a
   // dash must be joined, or meow would take it for a flag.
-  const isSeparate = typed.length === 2 && !value.startsWith('-');
-  return isSeparate ? [flag, value] : [`${flag}=${value}`];
+  const isTypedAsTwoWords = typed.length === 2;
+  return isTypedAsTwoWords && !value.startsWith('-') ? [flag, value] : [`${flag}=${value}`];
 }
 
 /** `break` gets its own arguments, `--` and the user's command. The others get only the user's command. */
@@ -182,7 +182,8 @@ function parseStackSelection(
   if (usesAddresses && (flags.envFile?.length ?? 0) > 1)
     throw new StackError('usage.duplicate-flag', '--vars-file was given more than once');
   // `rehearse` may combine an address with --config, since it then reads only its request and settings from the file.
-  if (usesAddresses && (command === 'rehearse' ? hostFlag : host) !== undefined)
+  const conflictsWithConfig = flags.config !== undefined && command !== 'rehearse';
+  if (usesAddresses && (hostFlag !== undefined || conflictsWithConfig))
     throw conflictingFlagsError('cannot use an address, --vars-file or --patroni-config with --config or --host');
 
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(
@@ -204,8 +205,9 @@ function hasAddressFile(command: string | null, { envFile = [], composeFile, con
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
   if (command === null && composeFile !== undefined) return false;
   if (command === 'up' || command === 'down' || command === 'profile') return false;
-  // Addresses come from only one file. A watching command gives several to Compose; the caller rejects them otherwise.
-  return envFile.length === 1 || !watchingCommands.includes(command);
+  if (envFile.length === 1) return true;
+  // Several files are for Compose if the command only watches. Otherwise `parseStackSelection` rejects them.
+  return !watchingCommands.includes(command);
 }
 
 /** Requires the user's command to follow `--`. The errors quote no argument, because it may be a password. */
@@ -228,9 +230,10 @@ function checkUserCommand(
 /** Checks `FAULT TARGET KEY=VALUE… [-- CMD]`. The errors quote no argument, because it may be a password. */
 function checkBreakArguments(args: readonly string[], userCommand: readonly string[] | null): void {
   const example = 'as in: paws-top break pause postgres.primary -- npm test';
-  if (args.length < 2 || args.slice(0, 2).some((arg) => arg.includes('=')))
+  const [fault, target, ...options] = args;
+  if ([fault, target].some((arg) => arg === undefined || arg.includes('=')))
     throw new StackError('usage.missing-argument', `break requires a FAULT and a TARGET, ${example}`);
-  if (!args.slice(2).every((arg) => /^[a-z][\w-]*=/.test(arg)))
+  if (!options.every((arg) => /^[a-z][\w-]*=/.test(arg)))
     throw new StackError(
       'usage.unexpected-argument',
       `an argument is not KEY=VALUE; put -- before a command, ${example}`,
@@ -357,6 +360,7 @@ function checkFlags(command: string | null, tokens: readonly FlagToken[]): void 
     throw new StackError('usage.unknown-flag', `unknown flag ${spelling}; ${hint}`);
   }
 
+  // `--pull` without a value means `--pull always`.
   const incomplete = tokens.find(
     ({ name, value }) => name !== null && !isSwitch(name) && name !== 'pull' && value === undefined,
   );

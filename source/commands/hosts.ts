@@ -38,8 +38,9 @@ export async function resolveEngineHosts(
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
-  const isLive = flags.from === undefined && !offlineCommands.includes(command);
-  if (isLive && flags.deadMan === undefined && (await mayUseKubernetes(flags))) {
+  const isLive = flags.from === undefined && !offlineCommands.includes(command); // `--from` reads a recording
+  const isWatchdog = flags.deadMan !== undefined;
+  if (isLive && !isWatchdog && (await mayUseKubernetes(flags))) {
     const { selectKubernetes } = await import('./kubernetes.ts');
     const selected = await selectKubernetes(flags, command, env);
     if (selected !== null) return selected;
@@ -50,8 +51,8 @@ export async function resolveEngineHosts(
   await checkConfigOrLoadDotEnv(flags, command, env);
   // With --config, the parser has already put the file's address in `host`.
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
-  // The watchdog (--dead-man) needs no engine either, because each journal entry names its own.
-  if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
+  // The watchdog needs no engine either, because each journal entry names its own.
+  if (flags.config !== undefined || isWatchdog) return flags;
 
   const allowsSeveralHosts = flags.swarm || !singleHostCommands.includes(command);
   const host = flags.host ?? (isLive && allowsSeveralHosts ? await loadProjectHosts(command, env) : undefined);
@@ -65,7 +66,7 @@ export async function resolveEngineHosts(
   return { ...flags, host };
 }
 
-/** Stores the selected engine addresses in `env`. Returns the candidates that are reached over ssh. */
+/** Returns the candidates that are reached over ssh. */
 async function storeSelectedEngines(
   host: string | undefined,
   env: NodeJS.ProcessEnv,
@@ -88,10 +89,11 @@ async function logInOverSsh(
   loadScreen: () => void,
 ): Promise<void> {
   const { getSshConnection } = await import('../platform/ssh/connection.ts');
+  const canPrompt = true;
   // Log in one host at a time, so that ssh prompts do not interleave.
   for (const { address } of remote) {
     if (command === null && process.stdout.isTTY) announceLoginAndPreload(address, loadScreen);
-    await getSshConnection(address, env).open(true).catch(ignoreStackError);
+    await getSshConnection(address, env).open(canPrompt).catch(ignoreStackError);
   }
 }
 
@@ -117,8 +119,8 @@ export async function selectHosts(
 ): Promise<Flags> {
   const { isEnvFileForCompose } = await import('./stack/user-files.ts');
   // An empty list means that only `--vars-file` was given, which may turn out to be meant for Compose.
-  if (startAddresses === undefined || (startAddresses.length === 0 && (await isEnvFileForCompose(flags, command, env))))
-    return resolveEngineHosts(flags, command, env, loadScreen);
+  const isForCompose = startAddresses?.length === 0 && (await isEnvFileForCompose(flags, command, env));
+  if (startAddresses === undefined || isForCompose) return resolveEngineHosts(flags, command, env, loadScreen);
   return selectStartAddresses(startAddresses, flags, command, env);
 }
 

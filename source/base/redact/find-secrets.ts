@@ -103,10 +103,11 @@ function* findNamedValues(text: string): Iterable<Span> {
     // A name after a slash is a file's, or a URL's user. Test runners print `PASS: title`.
     if (isLabel && (text[index - 1] === '/' || /^pass$/i.test(name))) continue;
 
-    const isPhrase = isLabel && phraseLabel.test(name);
-    if (isLabel && !isPhrase && portOrSentence.test(text.slice(index + name.length, start + 20))) continue;
+    const takesRestOfText = isLabel && phraseLabel.test(name);
+    const afterName = text.slice(index + name.length, start + 20);
+    if (isLabel && !takesRestOfText && portOrSentence.test(afterName)) continue;
 
-    end = isPhrase ? text.length : findValueEnd(text, start);
+    end = takesRestOfText ? text.length : findValueEnd(text, start);
     yield { start, end };
   }
 }
@@ -146,8 +147,8 @@ export function* findOptionValues(text: string): Iterable<Span> {
     const start = skipArgumentGap(text, index + option.length);
     if (text.startsWith('--', start) && option.startsWith('--')) continue; // the option was a switch
     // In an argument that is quoted as a whole, such as '-pTWO WORDS', the value ends with the quote.
-    const before = text.charAt(index - 1);
-    const isInQuotes = option !== word && /['"]/.test(before);
+    const isValueAttached = option !== word;
+    const isInQuotes = isValueAttached && /['"]/.test(text.charAt(index - 1));
     end = isInQuotes ? findValueEnd(text, index - 1) - 1 : findValueEnd(text, start);
     yield { start, end };
   }

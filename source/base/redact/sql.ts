@@ -24,7 +24,7 @@ const harmlessCallNames = new Set(
 export function redactSql(sql: string, isTruncated = false): string {
   const hidesAll = isSensitive(sql);
   if (!hidesAll && !/['$]/.test(sql)) return sql;
-  return redactTokens(tokenizeSql(sql), hidesAll, isTruncated);
+  return redactTokens(tokenizeSql(sql), { hidesAll, isTruncated });
 }
 
 /** Redacts an EXPLAIN plan, which repeats the statement's values, often without the names that mark them as secret. */
@@ -32,7 +32,7 @@ export function redactPlan(plan: string, statement: string): string {
   const tokens = tokenizeSql(plan);
   // Capitalised words are EXPLAIN's own, as in "Hash Join" and "Sort Key".
   const names = tokens.filter(({ kind, text }) => kind !== 'word' || !/^[A-Z]/.test(text)).map(({ text }) => text);
-  return redactTokens(tokens, isSensitive(names.join('')) || redactSql(statement) !== statement, false);
+  return redactTokens(tokens, { hidesAll: isSensitive(names.join('')) || redactSql(statement) !== statement });
 }
 
 /** Redacts the parts of a statement that a PostgreSQL error quotes: `invalid input syntax for type integer: "…"`. */
@@ -48,10 +48,13 @@ const isName = (token: SqlToken | undefined): token is SqlToken =>
   token?.kind === 'word' || token?.kind === 'identifier';
 const lower = (token: SqlToken | undefined): string => token?.text.toLowerCase() ?? '';
 
+type Redaction = { readonly hidesAll: boolean; readonly isTruncated?: boolean };
+
 /** `hidesAll` is for a statement that may involve a secret: it hides every string, comment and token that could be one. */
-function redactTokens(tokens: readonly SqlToken[], hidesAll: boolean, isTruncated: boolean): string {
+function redactTokens(tokens: readonly SqlToken[], { hidesAll, isTruncated = false }: Redaction): string {
   const code = tokens.filter(({ kind }) => kind !== 'space' && kind !== 'comment');
-  const hidesStrings = hidesAll || isTruncated || tokens.at(-1)?.isOpen === true || hasInsertWithoutColumns(code);
+  const endsUnterminated = tokens.at(-1)?.isOpen === true;
+  const hidesStrings = hidesAll || isTruncated || endsUnterminated || hasInsertWithoutColumns(code);
   const strings = hidesStrings ? code.filter(({ kind }) => kind === 'string') : findOpaqueStrings(code);
   const hidden = new Set(strings);
   if (hidesAll) {
@@ -102,8 +105,9 @@ function* findOpaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
 }
 
 function hasNestedString(literal: string): boolean {
-  const delimiter = literal.startsWith('$') ? '$' : "'";
-  const body = literal.slice(literal.indexOf(delimiter, delimiter === '$' ? 1 : 0) + 1, -1);
+  // The opening quote is `$tag$`, or an apostrophe that may follow a prefix such as `E`.
+  const openingEnd = literal.startsWith('$') ? literal.indexOf('$', 1) : literal.indexOf("'");
+  const body = literal.slice(openingEnd + 1, -1);
   // The closing tag of a dollar quote leaves one `$` in `body`; a single apostrophe, as in O''Brien, is not a string.
   return /'[^']+'|\$\w*\$./s.test(body);
 }
@@ -141,15 +145,17 @@ function* findMisquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
 
 /** Yields the tokens of a password that is unquoted or badly escaped: `password my-s3cret`, `password 'it's me'`. */
 function* findBrokenPasswords(tokens: readonly SqlToken[]): Iterable<SqlToken> {
-  // Find a `password` whose value runs on into another token. The end of such a value is unknown, so in CREATE or ALTER
-  // ROLE, everything after the keyword is hidden. If there is none, `start` is -1 and nothing is yielded.
+  // Find a `password` whose value runs on into another token.
   const start = tokens.findIndex((token, index) => {
     if (lower(token) !== 'password' || tokens[index + 1]?.kind !== 'space') return false;
     const [value, next] = tokens.slice(index + 2, index + 4);
     const isSingleToken = next === undefined || ['space', 'comment'].includes(next.kind) || ',;)'.includes(next.text);
     return !isSingleToken && value?.text !== '=';
   });
-  const isAboutRole = isRoleStatement(tokens.slice(0, Math.max(start, 0)).filter(({ kind }) => kind !== 'space'));
+  if (start === -1) return;
+
+  // The end of such a value is unknown, so in CREATE or ALTER ROLE, everything after the keyword is hidden.
+  const isAboutRole = isRoleStatement(tokens.slice(0, start).filter(({ kind }) => kind !== 'space'));
   if (isAboutRole) yield* tokens.slice(start + 2).filter(({ kind }) => kind !== 'space');
 }
 

@@ -22,9 +22,9 @@ import {
 import type { DrillRunner } from '../../drills/runner.ts';
 import type { SuiteResult } from '../../drills/suite/plan.ts';
 import { formatDrillDuration } from '../../model/drills/format.ts';
-import type { DrillReason, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
+import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import type { Drill, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
+import type { DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
@@ -96,7 +96,6 @@ type Sequence = Pick<SelectedSteps, 'name' | 'steps' | 'stopOnFailure'> & {
   readonly firstState: StackState;
 };
 
-/** Runs the steps of one sequence, and collects their results. */
 class StepRunner {
   readonly runs: DrillReport[] = [];
   readonly clientLanes: ClientLanes[] = [];
@@ -224,17 +223,13 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
   const [id] = args;
   const hasApps = async () => parseAppFlags(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
 
-  const repeat = (drills: readonly (string | Drill)[], limits: LimitsBySystem = {}): readonly DrillSequenceStep[] =>
-    Array.from({ length: flags.repeat }, () =>
-      drills.map((drill): DrillSequenceStep => ({ kind: 'drill', drill, limits })),
-    ).flat();
+  const repeat = (steps: readonly DrillSequenceStep[]) => Array.from({ length: flags.repeat }, () => steps).flat();
 
   if (file !== undefined) {
     if (id !== undefined)
       throw new StackError('usage.conflicting-flags', `cannot use both the drill name "${id}" and --file`);
     const sequence = file({ stackState: state, hasApps: await hasApps() });
-    const steps = Array.from({ length: flags.repeat }, () => sequence.steps).flat();
-    return { ...sequence, steps, stopOnFailure: true };
+    return { ...sequence, steps: repeat(sequence.steps), stopOnFailure: true };
   }
   if (id === undefined) {
     const ids = [...drillCatalogue.map((drill) => drill.id), 'random', 'suite'].join(', ');
@@ -242,30 +237,30 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
   }
   if (id === 'suite') {
     const planned = await prepareSuite(options, state);
-    const steps = Array.from({ length: flags.repeat }, () => planned.steps).flat();
-    return { ...planned, name: id, steps, stopOnFailure: false };
+    return { ...planned, name: id, steps: repeat(planned.steps), stopOnFailure: false };
   }
   if (id === 'random') {
     const drills = pickRandomDrills({ seed: flags.seed, steps: flags.steps, drills: applicableDrills(state) });
-    return { name: `random --seed ${flags.seed}`, steps: repeat(drills), stopOnFailure: false };
+    const steps = drills.map((drill): DrillSequenceStep => ({ kind: 'drill', drill, limits: {} }));
+    return { name: `random --seed ${flags.seed}`, steps: repeat(steps), stopOnFailure: false };
   }
 
   const drill = findDrill(id, state);
   const limits = parseDrillLimits(flags, options.runner.plan(drill, state).drill, await hasApps());
-  return { name: id, steps: repeat([drill], limits), stopOnFailure: false };
+  return { name: id, steps: repeat([{ kind: 'drill', drill, limits }]), stopOnFailure: false };
 }
 
 /** Returns a progress callback that prints each stage and each timeline entry once. */
 export function createProgressPrinter(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {
-  let printedStep = '';
+  let printedHeading = '';
   // Track entries by text, not by index: the timeline is sorted by time, and late entries are inserted in the middle.
   // The same text can occur several times, so count how often it has been printed.
   const printedCounts = new Map<string, number>();
   return (progress) => {
     // Each part of the preparation is printed, because building an image can take a minute.
-    const step = progress.stage === 'preparing' ? progress.waitsFor : progress.stage;
-    if (step !== printedStep && progress.waitsFor !== '') {
-      printedStep = step;
+    const heading = progress.stage === 'preparing' ? progress.waitsFor : progress.stage;
+    if (heading !== printedHeading && progress.waitsFor !== '') {
+      printedHeading = heading;
       stderr.write(`${progress.stage}: waiting for ${progress.waitsFor}\n`);
     }
     const occurrences = new Map<string, number>();

@@ -95,24 +95,22 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
     await requireConsent('Apply this plan?', context.signal);
   if (!mayAsk(context)) return change;
 
-  // On a terminal, even a harmless start needs consent if it creates the project from files that have a notice, or if
-  // another project has services of the same names on its network.
-  const isDown = facts.services.every(({ containers }) => containers.length === 0);
-  const hasDoubtfulFiles = asksOnTerminal && isDown && facts.notices.length > 0;
-  const isSurprising = hasDoubtfulFiles || (asksOnTerminal && plan.sharesNetwork === true);
-  // Any other harmless start that removes no container (`departures`) goes ahead unasked. The user has then not agreed
-  // to `possibleChanges`, which would follow from a new image, so they are left out of the confirmed plan.
-  if (isHarmlessStart(change) && plan.departures.length === 0 && !isSurprising)
-    return { ...change, plan: { ...plan, possibleChanges: [] } };
-
+  const removesContainers = plan.departures.length > 0;
+  const needsConsent = removesContainers || (asksOnTerminal && needsAttention(change));
+  // A harmless start goes ahead unasked. The user has then not agreed to `possibleChanges`, which would follow from a
+  // new image, so they are left out of the confirmed plan.
+  if (!needsConsent && isHarmlessStart(change)) return { ...change, plan: { ...plan, possibleChanges: [] } };
   // On a terminal, a rebuild that the user asked for needs no confirmation. Without a terminal, it needs --yes.
-  const isExpected =
-    asksOnTerminal &&
-    !isSurprising &&
-    plan.departures.length + guardRemarks.length === 0 &&
-    (await isOnlyRebuild(change));
-  if (!isExpected) await requireConsent('Apply this plan?', context.signal);
+  if (!needsConsent && asksOnTerminal && guardRemarks.length === 0 && (await isOnlyRebuild(change))) return change;
+
+  await requireConsent('Apply this plan?', context.signal);
   return change;
+}
+
+/** Whether another project has services of the same names on its network, or it is created from files with a notice. */
+function needsAttention({ plan, facts }: PreparedChange): boolean {
+  if (plan.sharesNetwork) return true;
+  return !facts.services.some(exists) && facts.notices.length > 0;
 }
 
 /** Whether a change only gives running applications the images that the user has asked to build. */
