@@ -42,7 +42,7 @@ const observerPattern =
 export class ErrorCollector {
   /** The errors of failed requests whose cause is still in place, as set by `OutcomeWatch`. They never expire. */
   unrepaired: readonly ErrorGroup[] = [];
-  /** When a server last recovered, or another one began to lead. */
+  /** When a server last recovered, or another one began to lead. Earlier errors say nothing about the present. */
   recoveredAt = 0;
   readonly #now: () => number;
   /** Null if logs are read only on request. */
@@ -75,7 +75,6 @@ export class ErrorCollector {
       this.#updateSources(snapshot, platform, details);
   }
 
-  /** A server has recovered, or another one leads. What clients met until now says nothing about the present. */
   noteRecovery(at: number): void {
     this.recoveredAt = at;
   }
@@ -249,7 +248,7 @@ export class ErrorCollector {
     const { skewMs } = log.source;
     const servers = this.#snapshot === null ? [] : listServers(this.#snapshot, null);
     for (const occurrence of occurrences) {
-      // paws-top's own rejected logins are left out. A fault of the server matters whoever meets it.
+      // paws-top's own rejected logins are left out, unless the reason is a fault of the server.
       const mayBeOwn = occurrence.severity === 'FATAL' && occurrence.kind !== 'server-fault';
       if (mayBeOwn && takeOwnRefusal(occurrence.text, occurrence.at - skewMs)) continue;
 
@@ -320,10 +319,13 @@ export class ErrorCollector {
 
   #isRecurring(group: ErrorGroup): boolean {
     const log = this.#logs.get(group.origin.container);
-    if ((log !== undefined && log.details.container.state !== 'running') || this.#awaitsMigration(group)) return false;
+    if (log !== undefined && log.details.container.state !== 'running') return false;
+    if (this.#awaitsMigration(group)) return false;
+
     // A client that the user has restarted begins anew, unlike one that the engine keeps restarting.
     const startedAt = log?.details.container.restarts === 0 ? log.startedAt : 0;
-    return isRecurring(group, Math.max(startedAt, group.repairedAt ?? 0, this.#findServersUpAt(group)), this.#now());
+    const since = Math.max(startedAt, group.repairedAt ?? 0, this.#findServersUpAt(group));
+    return isRecurring(group, since, this.#now());
   }
 
   /** Whether a client's log ends with this error or, if it is an access log, its last failed request had the error. */
@@ -342,18 +344,22 @@ export class ErrorCollector {
    */
   #isUnresolved(group: ErrorGroup): boolean {
     const { origin, seconds } = group;
-    if (origin.side === 'counter' || this.#logs.get(origin.container)?.details.container.state !== 'running')
-      return false;
-    if ((origin.side === 'client' && !this.#isLastResult(group)) || this.#awaitsMigration(group)) return false;
+    if (origin.side === 'counter' || !this.#isRunning(origin.container)) return false;
+    if (origin.side === 'client' && !this.#isLastResult(group)) return false;
+    if (this.#awaitsMigration(group)) return false;
 
-    const clients = this.listClientLogs().filter(({ name }) => name === (origin.client ?? name));
+    const clients = this.listClientLogs().filter(({ name }) => origin.client === null || name === origin.client);
     const endTimes = clients.flatMap(({ changedAt, requests }) => [changedAt, requests.servedAt]);
     const endedAt = Math.max(this.#findServersUpAt(group), ...endTimes);
     const failures = seconds.filter(({ at }) => at > endedAt).reduce((sum, { count }) => sum + count, 0);
     return failures >= minFailures;
   }
 
-  /** Whether a migration may be about to create what an error misses. */
+  #isRunning(container: string): boolean {
+    return this.#logs.get(container)?.details.container.state === 'running';
+  }
+
+  /** Whether a migration may be about to create the table or other object that an error reports as missing. */
   #awaitsMigration({ last }: ErrorGroup): boolean {
     return last.kind === 'missing-object' && this.listAllLogs().some((log) => log.isNewMigration(this.#now()));
   }
@@ -375,8 +381,8 @@ export class ErrorCollector {
    */
   #keepsClientDown(group: ErrorGroup): boolean {
     if (!this.#hasMadeClientExit(group)) return false;
-    const isRunning = this.#logs.get(group.origin.container)?.details.container.state === 'running';
-    return (isSetupError(group.last.kind) && !isRunning) || group.lastAt > this.#findServersUpAt(group);
+    if (isSetupError(group.last.kind) && !this.#isRunning(group.origin.container)) return true;
+    return group.lastAt > this.#findServersUpAt(group);
   }
 }
 

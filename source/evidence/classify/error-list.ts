@@ -48,7 +48,7 @@ const sameTraceMs = 50;
 /**
  * Returns what the occurrences of one error have in common. A routine error is one that healthy applications meet too,
  * such as a duplicate key. Its outcome is judged for each statement, so the result includes the statement's first
- * words, up to a value or a comment. An unrecognised message may vary in any way, and is left out.
+ * words, up to a value or a comment. For an unrecognised error, whose message may vary in any way, only those count.
  */
 function identify({ kind, signature, statement }: Occurrence): string {
   if (statement === null || !isRoutineError(kind)) return signature;
@@ -88,7 +88,8 @@ export function createErrorList() {
       const key = identifyGroup({ origin, last });
       const at = Math.round(last.at - origin.skewMs);
       const group = groups.get(key) ?? { origin, last, count: 0, firstAt: at, lastAt: at, seconds: [], hasUnreadPast };
-      if (origin.side === 'client' && at - group.lastAt < sameTraceMs && last.text !== group.last.text) return;
+      const isRewording = origin.side === 'client' && at - group.lastAt < sameTraceMs && last.text !== group.last.text;
+      if (isRewording) return;
 
       group.hasVaried ||= last.statement !== group.last.statement;
       Object.assign(group, { origin, last, lastAt: at, count: group.count + count });
@@ -125,10 +126,14 @@ export function isFailure({
   kind,
   outcome,
 }: Partial<RowState> & Pick<ErrorRow, 'kind' | 'outcome'>): boolean {
-  if ((!isOngoing && !isUnresolved) || outcome?.result === 'typed' || outcome?.mayBeTyped) return false;
+  if (!isOngoing && !isUnresolved) return false;
+  // A statement that a person has typed into a console is no work of the application.
+  if (outcome?.result === 'typed' || outcome?.mayBeTyped) return false;
   if (outcome?.result === 'failing') return true;
+  if (isRoutineError(kind)) return false;
+  if (isOngoing) return true;
   // A connection error that has stopped is left to the check of its link, which shows whether the cause remains.
-  return !isRoutineError(kind) && (isOngoing === true || (outcome?.result !== 'handled' && !isConnectionError(kind)));
+  return outcome?.result !== 'handled' && !isConnectionError(kind);
 }
 
 export type RowState = Pick<ErrorRow, 'isOngoing' | 'isLastResult' | 'isUnresolved'>;
@@ -175,7 +180,10 @@ function isPartOfStart({ client, text, log, firstAt, lastAt, isOngoing, isUnreso
   return /^the database system is (?:starting up|not yet accepting)/.test(text);
 }
 
-/** Returns the latest first. Of the errors that have ended, a client's last one stays longest: it may have given up after it. */
+/**
+ * Keeps `maxRows` rows, and returns the latest first. Failures have priority, then ongoing errors, and then each
+ * client's last error, after which the client may have given up.
+ */
 function limitRows(rows: readonly ErrorRow[]): readonly ErrorRow[] {
   const latestFirst = rows.toSorted((a, b) => b.lastAt - a.lastAt);
   const byClient = Map.groupBy(latestFirst, ({ client }) => client);
@@ -202,8 +210,8 @@ export function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {
   // The kinds may differ if only one of the two has logged the SQLSTATE.
   const isUnclassified =
     server.origin.side === 'server' && [server, client].some(({ last }) => last.kind === 'unknown');
-  if ((server.last.kind !== client.last.kind && !isUnclassified) || server.last.protocol !== client.last.protocol)
-    return false;
+  if (server.last.kind !== client.last.kind && !isUnclassified) return false;
+  if (server.last.protocol !== client.last.protocol) return false;
   if (server.origin.client !== null && server.origin.client !== client.origin.client) return false;
   if (client.lastAt - server.lastAt > maxPauseMs) return false;
   return server.origin.side === 'counter' || server.last.signature === client.last.signature;
@@ -291,6 +299,7 @@ function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'tex
   const sqlEnd = text.lastIndexOf(' - ');
   const withoutSql =
     sqlStart >= 0 && sqlEnd > sqlStart ? text.slice(0, sqlStart) + text.slice(sqlEnd + ' - '.length) : text;
+  // Masks a value at the end, as in `invalid input syntax for type uuid: "x"`, and the arguments of a Redis command.
   const message = withoutSql.replace(
     /(?<=\w: )"[^"]*"$|(?<=(?:for type|for enum) [\w ]{1,70}: |with args beginning with: ).*/,
     '"…"',

@@ -56,7 +56,7 @@ type Phase = LogSigns['phase'];
 function classifyLine(text: string, hasReloader: boolean): Phase {
   if (crashPattern.test(text) || (hasReloader && childCrashPattern.test(text))) return 'crashed';
   if (parseResponseStatus(text) !== null) return 'ready';
-  // A stack trace quotes source code, which may have any word.
+  // A stack trace quotes source code, which may have any word. A server's "Local: URL" line is indented too.
   if (isContinuation(text) && !/Local: |ready in/.test(text)) return 'unknown';
   if (waitPattern.test(text)) return 'waiting';
   if (failurePattern.test(text) || findLastError([text]) !== null) return 'error';
@@ -83,7 +83,7 @@ type Run = {
   /** By the engine's clock. */
   readonly startedAt: number;
   readonly now: number;
-  /** Since when it is known to serve no port, if it was never seen to serve one. */
+  /** Since when the container is known to serve no port. Undefined if it was ever seen to serve one. */
   readonly unservedSince?: number | undefined;
   readonly argv: readonly string[];
   readonly redact: (text: string) => string;
@@ -108,8 +108,8 @@ export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
   const announcements = readyLines.filter((text) => parseResponseStatus(text) === null);
   const ports = announcements.flatMap((text) => [...text.matchAll(portPattern)].map(([, port]) => Number(port)));
   const isRetrying = phase === 'waiting' && phases.slice(-maxLinesAfterError).includes('error');
-  const error =
-    phase === 'error' || phase === 'crashed' || isRetrying ? findError(lines.slice(attemptStart), attempt) : null;
+  const hasFailed = phase === 'error' || phase === 'crashed' || isRetrying;
+  const error = hasFailed ? findError(lines.slice(attemptStart), attempt) : null;
   const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
   const lastAnswer = lines[texts.findLastIndex(isAnswer)];
 

@@ -76,7 +76,7 @@ export function findServerErrors(lines: readonly TimedLine[]): readonly Occurren
 }
 
 function classifyUnknownRecord({ severity, sqlState }: ServerRecord): ErrorRow['kind'] {
-  // PgBouncer closes the connection after each of its errors.
+  // Only PgBouncer's records have no severity, and it closes the connection after each of its errors.
   if (severity === undefined) return 'disconnected';
   return severity === 'PANIC' ? 'server-fault' : (classifySqlState(sqlState) ?? 'unknown');
 }
@@ -115,7 +115,7 @@ const hasInnerErrors = (lines: readonly TimedLine[]): boolean =>
   lines.some(({ text }) => /^\s+\[?errors\]?: \[$/.test(text));
 
 /** Returns the address that a network error names. Node.js names none if all addresses of a name refuse. */
-function findServer(message: string, env: Readonly<Record<string, string>>): ReturnType<typeof findAddress> {
+function findServer(message: string, env: Variables): ReturnType<typeof findAddress> {
   // In a container, localhost is the usual name with several addresses.
   const localhost = { host: 'localhost', port: undefined };
   const isLocalhost = allAddressesRefused.test(message) && isDatabaseAddress(localhost, env);
@@ -159,7 +159,10 @@ function locateNetworkError(message: string, line: string, env: Variables, getTr
 const isFromDriver = (line: string, protocol: ErrorRow['protocol']): boolean =>
   guessProtocol(line) !== null || (protocol === 'postgres' && /FATAL: |ERROR: {2}|^error: |\bpq: /.test(line));
 
-/** Returns the first known database error in a line. One that any program might log counts only from a driver. */
+/**
+ * Returns the first known database error in a line. An ambiguous error, which any program might log, counts only if it
+ * comes from a driver. An error without a protocol is a network error, such as "connection refused".
+ */
 function findFirstError(line: string, env: Variables, getTrace: () => string): Omit<Occurrence, 'at'> | null {
   for (const message of splitIntoMessages(line)) {
     const known = classifyError(message);
@@ -196,7 +199,7 @@ function splitIntoMessages(line: string): readonly string[] {
 }
 
 /** Whether a variable that is about a database has this port or, if the error has none, this host. */
-function isDatabaseAddress(server: ReturnType<typeof findAddress>, env: Readonly<Record<string, string>>): boolean {
+function isDatabaseAddress(server: ReturnType<typeof findAddress>, env: Variables): boolean {
   if (server === null) return false;
   return Object.entries(env).some(
     ([name, value]) =>

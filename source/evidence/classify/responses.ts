@@ -22,6 +22,7 @@ export type ResponseSecond = {
 export type ResponseKind = Exclude<keyof ResponseSecond, 'at'>;
 /** `status` is 499 if the client gave up, and null if an error followed the request instead of an answer. */
 export type FailedRequest = Readonly<{ at: number; status: number | null; line: TimedLine }>;
+type Answer = FailedRequest & { readonly status: number };
 
 const keptSeconds = 90;
 const method = '(?:GET|POST|PUT|PATCH|DELETE|HEAD)';
@@ -84,9 +85,7 @@ export class Responses {
   #redirects: Readonly<{ at: number; path: string | null }>[] = [];
   /** Some frameworks log a request when it begins. This is the last such line, until an answer follows. */
   #openRequest: TimedLine | null = null;
-  /**
-   * The failures before `#openRequest`. They are set aside, and count again only if that request meets an error too.
-   */
+  /** The failures before `#openRequest`. They count again only if that request meets an error too. */
   #earlierFailures: readonly FailedRequest[] = [];
 
   /** `checkedPath` is the path that the container's health check requests. */
@@ -135,7 +134,8 @@ export class Responses {
     }
   }
 
-  #addAnswer({ at, status, line }: FailedRequest & { readonly status: number }, checkedPath?: string): void {
+  #addAnswer(answer: Answer, checkedPath?: string): void {
+    const { status, line } = answer;
     // The open request has an answer after all, which replaces the failure that its error line suggested.
     if (this.failures.at(-1)?.line === this.#openRequest) this.failures.pop();
     this.#openRequest = null;
@@ -144,16 +144,23 @@ export class Responses {
     const isCheck = ({ text }: TimedLine): boolean =>
       healthCheck.test(text) || (checkedPath !== undefined && findPath(text) === checkedPath);
     const lastFailure = this.failures.at(-1)?.line;
-    if (status >= gaveUpStatus) this.failures.push({ at, status, line });
+    if (status === gaveUpStatus || status >= 500) this.failures.push(answer);
     else if (!isCheck(line) || (lastFailure !== undefined && isCheck(lastFailure))) this.failures.length = 0;
-    this.#addToRoute({ at, status, line });
+    this.#addToRoute(answer);
     if (status === gaveUpStatus || (status < 500 && isCheck(line))) return;
 
+    this.#trackRedirects(answer);
+    this.#count(answer);
+  }
+
+  #trackRedirects({ at, status, line }: Answer): void {
     const isRedirect = status >= 300 && status < 400 && status !== 304;
     const path = isRedirect ? findPath(line.text) : null;
     const earlier = path === this.#redirects.at(-1)?.path ? this.#redirects.slice(1 - loopLength) : [];
     this.#redirects = path === null ? [] : [...earlier, { at, path }];
+  }
 
+  #count({ at, status, line }: Answer): void {
     let second = this.seconds.at(-1);
     if (second === undefined || Math.floor(second.at / 1_000) < Math.floor(at / 1_000)) {
       second = { at, total: 0, served: 0, servedWrites: 0, rejected: 0, rejectedWrites: 0, failed: 0, unavailable: 0 };
@@ -165,10 +172,8 @@ export class Responses {
     if (this.seconds.length > keptSeconds) this.seconds.shift();
   }
 
-  /**
-   * Records a request's result for its route. One whose client gave up is left out, because that may be a long poll.
-   */
-  #addToRoute(request: FailedRequest & { readonly status: number }): void {
+  /** A request whose client gave up is left out, because it may be a long poll. */
+  #addToRoute(request: Answer): void {
     const hasFailed = request.status >= 500;
     if (request.status === gaveUpStatus || (!hasFailed && this.routes.isEmpty)) return;
     const path = findAnyPath(request.line.text);

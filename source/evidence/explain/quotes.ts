@@ -79,14 +79,16 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
 /** Whether a message may be presented as the cause of the finding. */
 function mayExplain(message: RankedMessage, { finding, lostAt }: Scope): boolean {
   if (!mayBeExplainedByLog(finding)) return false;
-  // A message that another server does not answer (`absence`) is a cause only where no other finding would say so: for
-  // a replica that does not follow its leader (`detached`), and for a root cause that is about a whole cluster.
-  if (message.wording === 'absence')
-    return message.mayBeCause && (kindOf(finding) === 'detached' || (finding.cause ?? finding.member) === undefined);
+  // A message that another server does not answer (`absence`) is a cause only where no other finding would say so.
+  if (message.wording === 'absence') {
+    const isReplicaWithoutLeader = kindOf(finding) === 'detached';
+    const isRootCauseOfCluster = finding.cause === undefined && finding.member === undefined;
+    return message.mayBeCause && (isReplicaWithoutLeader || isRootCauseOfCluster);
+  }
 
   // A promotion may be tried only once, so its error counts for as long as no member leads.
-  const isElector = message.log.source.system === finding.system || message.log.rules.decidesFailovers === true;
-  const isReaction = lostAt > 0 && isElector && message.times.every((at) => at >= lostAt);
+  const takesPartInElection = message.log.source.system === finding.system || message.log.rules.decidesFailovers;
+  const isReaction = lostAt > 0 && takesPartInElection === true && message.times.every((at) => at >= lostAt);
   return message.mayBeCause || (isReaction && reportsFailure(message, message.log));
 }
 
@@ -148,10 +150,7 @@ export function chooseQuotes(
   if (best === undefined) return { explanation: null, facts };
 
   // One message often says what failed, and its neighbour why.
-  const attempt = scored.filter(
-    (message) =>
-      causes.includes(message) && message.log.source === best.log.source && Math.abs(message.at - best.at) <= burstMs,
-  );
+  const attempt = scored.filter((message) => causes.includes(message) && isSameAttempt(message, best));
   const attemptText = attempt.map(({ text }) => toQuotedText(text, best.log.source, input)).join(' … ');
   const explanation = {
     ...idOf(finding),
@@ -175,14 +174,16 @@ function pickBest(messages: readonly RankedMessage[]): readonly RankedMessage[] 
   return chosen;
 }
 
+const isSameAttempt = (a: RankedMessage, b: RankedMessage): boolean =>
+  a.log.source === b.log.source && Math.abs(a.at - b.at) <= burstMs;
+
 /** Whether a message is worth quoting beside the best: it scores nearly as well, or is about the same attempt. */
 function addsTo(message: RankedMessage, best: RankedMessage): boolean {
   const isProgress = message.wording === 'plain' && message.level === 'info';
   if (best.mayBeCause && (message.wording === 'absence' || isProgress)) return false;
   if (message.score >= Math.max(minScore, minShareOfBest * best.score)) return true;
 
-  const isSameAttempt = message.log.source === best.log.source && Math.abs(message.at - best.at) <= burstMs;
-  if (!isSameAttempt) return false;
+  if (!isSameAttempt(message, best)) return false;
   return best.mayBeCause ? message.mayBeCause : message.score >= minScore || message.level === 'warning';
 }
 
@@ -220,7 +221,7 @@ export function toQuotedText(text: string, source: Source, input: ExplainInput):
 
 export function createRedactor({ details }: Source, { containers, access }: ExplainInput): (text: string) => string {
   const env = details?.env ?? {};
-  // These may come from a configuration file.
+  // A member's login may come from a configuration file, so its password need not be in `env`.
   const logins = access.flatMap(({ credentials, postgres }) => [credentials, postgres?.credentials]);
   const passwords = logins.filter((login) => login?.password !== login?.username).map((login) => login?.password ?? '');
   const projectSecrets = details === null ? [] : listProjectSecrets(details, containers);

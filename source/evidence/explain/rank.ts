@@ -29,6 +29,9 @@ export type Baseline = {
   readonly countsLogins: boolean;
 };
 
+/** When the member started, when the lines read since then begin, and `Baseline.healthyAt`. */
+type Timeline = Readonly<{ startedAt: number; oldestAt: number; healthyAt: number }>;
+
 /** A message is worth quoting from this score on. The signs alone can reach it, whatever the level and the wording. */
 export const minScore = 3;
 const levelScores: Readonly<Partial<Record<LogLevel, number>>> = { fatal: 3, error: 2, warning: 1 };
@@ -55,7 +58,11 @@ export const exitWindowMs = 10_000;
 export const burstMs = 1_000;
 /** A failing step is retried sooner than this; the slowest is Patroni's loop, which takes `loop_wait` + `retry_timeout`. */
 const maxRetryPauseMs = 30_000;
-/** In its first seconds, a server prints its banner and the warnings of every start. */
+/** A repeating message is overdue after twice its usual pause plus this margin. */
+const overdueMarginMs = 3_000;
+/** A peer has stopped logging a message if its last occurrence is this much older than the member's. */
+const maxPeerLagMs = 10_000;
+/** A server prints its banner and usual warnings this soon. The longer `startupMs` also covers joining its peers. */
 const bannerMs = 3_000;
 const lastWordsCount = 3;
 const maxQuietEntries = 20;
@@ -67,38 +74,32 @@ export function rankOngoing(log: MessageLog, baseline: Baseline): readonly Ranke
   // In a crash loop, the lines of earlier runs count too.
   const startedAt = container === undefined || isCrashLooping(container, now) ? 0 : (container.startedAt ?? 0);
   const recoveredAt = log.entries.findLast(({ head }) => rules.recovered?.test(head))?.at ?? 0;
-  const sinceStart = log.messages.filter(
-    (message) => message.at >= startedAt && isRelevant(message, log, baseline.countsLogins),
-  );
+  const sinceStart = log.messages.filter((message) => message.at >= startedAt && isRelevant(message, log, baseline));
   const messages = sinceStart.filter(({ at }) => at > recoveredAt);
   const lastWords = messages.filter((message) => !isRepeating(message, now)).slice(-lastWordsCount);
   const failingSince = findFailingSince(messages, now);
   const oldestAt = Math.max(startedAt, log.entries[0]?.at ?? 0);
+  const timeline = { startedAt, oldestAt, healthyAt: baseline.healthyAt };
 
   return messages.map((message) => {
-    const firstAt = message.times[0] ?? message.at;
     const keepsRepeating = isRepeating(message, now);
-    const isAmongLastWords = lastWords.includes(message);
-    const isAlsoOnPeers = baseline.healthyLogs.some((peer) => logsLikewise(peer, message));
-    // The member also logged it while the stack was healthy, and not just during its start.
-    const isUsual = message.times.some((at) => at < baseline.healthyAt && at > startedAt + startupMs);
-    const hasStoppedRepeating = !keepsRepeating && countRepetitions(message) > 2;
+    const hasStoppedRepeating = !keepsRepeating && hasRepeated(message);
     const isCurrent = keepsRepeating || (message.at >= failingSince && !hasStoppedRepeating);
-    const beganWithProblem = baseline.healthyAt > 0 && firstAt >= baseline.healthyAt;
+    const isAmongLastWords = lastWords.includes(message);
     const isPast = !isCurrent && !isAmongLastWords && now - message.at > maxRetryPauseMs;
+    const isLastComplaint = isAmongLastWords && (message.level === 'warning' || soundsLikeFailure(message));
     const isOngoingError = keepsRepeating && message.wording !== 'absence' && reportsFailure(message, log);
+    const isLoggedByPeer = baseline.healthyLogs.some((peer) => logsLikewise(peer, message));
     const signs: Record<Sign, boolean> = {
       keepsRepeating,
-      isNew: beganWithProblem || (!isUsual && (firstAt > oldestAt + startupMs || isFirstAfterSilence(firstAt, log))),
+      isNew: isNew(message, log, timeline),
       isAmongLastWords,
-      isMissingOnPeers: baseline.healthyLogs.length > 0 && !isAlsoOnPeers,
-      isOver: hasStoppedRepeating || (isPast && !beganWithProblem),
-      isFromStartUp:
-        message.at < startedAt + bannerMs &&
-        !(isAmongLastWords && (message.level === 'warning' || soundsLikeFailure(message))),
-      isAlsoOnPeers: isAlsoOnPeers && !isOngoingError,
-      isErrorAlsoOnPeers: isAlsoOnPeers && isOngoingError,
-      isUsual: isUsual || message.at < baseline.healthyAt,
+      isMissingOnPeers: baseline.healthyLogs.length > 0 && !isLoggedByPeer,
+      isOver: hasStoppedRepeating || (isPast && !beganWithProblem(message, timeline)),
+      isFromStartUp: message.at < startedAt + bannerMs && !isLastComplaint,
+      isAlsoOnPeers: isLoggedByPeer && !isOngoingError,
+      isErrorAlsoOnPeers: isLoggedByPeer && isOngoingError,
+      isUsual: wasLoggedWhileHealthy(message, timeline) || message.at < baseline.healthyAt,
     };
     const mayBeCause = reportsFailure(message, log) && isCurrent && !signs.isUsual;
     return { ...message, log, score: scoreText(message) + scoreSigns(signs), isCurrent, keepsRepeating, mayBeCause };
@@ -108,7 +109,7 @@ export function rankOngoing(log: MessageLog, baseline: Baseline): readonly Ranke
 /** Ranks what led up to an exit. */
 export function rankBeforeExit(log: MessageLog, exitedAt: number): readonly RankedMessage[] {
   const messages = log.messages.filter(
-    (message) => message.at >= exitedAt - exitWindowMs && isRelevant(message, log, false),
+    (message) => message.at >= exitedAt - exitWindowMs && isRelevant(message, log, { countsLogins: false }),
   );
   const lastWords = messages.slice(-lastWordsCount).filter(({ at }) => exitedAt - at <= burstMs);
   return messages.map((message) => {
@@ -140,7 +141,7 @@ const soundsLikeFailure = (message: Message): boolean =>
   isError(message) || ['reason', 'failure', 'absence'].includes(message.wording);
 
 /** Whether a message is ranked at all. `unrelated`, `noise` and `events` are patterns of the system's `LogRules`. */
-function isRelevant(message: Message, log: MessageLog, countsLogins: boolean): boolean {
+function isRelevant(message: Message, log: MessageLog, { countsLogins }: Pick<Baseline, 'countsLogins'>): boolean {
   if (message.wording === 'routine') return false;
   if (log.rules.unrelated?.test(message.head)) return countsLogins && message.level === 'fatal';
   return !isNoise(message, log) || (log.rules.events?.test(message.head) === true && !message.hasStatement);
@@ -155,26 +156,41 @@ function scoreText(message: Message): number {
 const scoreSigns = (signs: Record<Sign, boolean>): number =>
   (Object.keys(signs) as Sign[]).reduce((sum, sign) => sum + (signs[sign] ? signScores[sign] : 0), 0);
 
-/** Counts the distinct seconds in which a message was logged since its last long pause, so a burst counts once. */
-const countRepetitions = ({ times }: Message): number => measureRun(times, maxRetryPauseMs).seconds;
+/** Whether a message was logged in more than two distinct seconds since its last long pause. A burst counts once. */
+const hasRepeated = ({ times }: Message): boolean => measureRun(times, maxRetryPauseMs).seconds > 2;
 
 /** Whether a message has come again after a pause, and its next occurrence is not overdue. */
 function isRepeating({ times }: Message, now: number): boolean {
   const { seconds, firstAt, lastAt, usualPauseMs } = measureRun(times, maxRetryPauseMs);
-  const pauseMs = Math.max(usualPauseMs, (lastAt - firstAt) / (seconds - 1));
-  return lastAt - firstAt > 2 * burstMs && now - lastAt <= Math.min(maxRetryPauseMs, 2 * pauseMs + 3 * burstMs);
+  const spanMs = lastAt - firstAt;
+  if (spanMs <= 2 * burstMs) return false; // too close together to be separate attempts
+
+  const pauseMs = Math.max(usualPauseMs, spanMs / (seconds - 1));
+  return now - lastAt <= Math.min(maxRetryPauseMs, 2 * pauseMs + overdueMarginMs);
 }
 
-/** A quiet server's log begins with the problem, because it has logged nothing else since its start. */
-function isFirstAfterSilence(at: number, { source, entries }: MessageLog): boolean {
-  const isQuiet = entries.length < maxQuietEntries;
-  return isQuiet && at > (source.details?.container.startedAt ?? 0) + startupMs;
+const beganWithProblem = ({ times, at }: Message, { healthyAt }: Timeline): boolean =>
+  healthyAt > 0 && (times[0] ?? at) >= healthyAt;
+
+/** Occurrences during the member's start do not count, because errors are normal then. */
+const wasLoggedWhileHealthy = ({ times }: Message, { startedAt, healthyAt }: Timeline): boolean =>
+  times.some((at) => at > startedAt + startupMs && at < healthyAt);
+
+/** Whether a message first appeared with the problem, or else after the member had run for a while without it. */
+function isNew(message: Message, { source, entries }: MessageLog, timeline: Timeline): boolean {
+  if (beganWithProblem(message, timeline)) return true;
+  if (wasLoggedWhileHealthy(message, timeline)) return false;
+
+  const firstAt = message.times[0] ?? message.at;
+  if (firstAt > timeline.oldestAt + startupMs) return true;
+  // A quiet server's log begins with the problem, because it has logged nothing else since its start.
+  return entries.length < maxQuietEntries && firstAt > (source.details?.container.startedAt ?? 0) + startupMs;
 }
 
-/** Whether a peer logs the same message. If it keeps repeating, a peer that has stopped logging it does not count. */
+/** Whether a peer logs the same message. For a repeated message, a peer that has stopped logging it does not count. */
 function logsLikewise(peer: MessageLog, message: Message): boolean {
   const same = peer.messages.find(({ template }) => template === message.template);
-  return same !== undefined && (countRepetitions(message) <= 2 || message.at - same.at < startupMs);
+  return same !== undefined && (!hasRepeated(message) || message.at - same.at < maxPeerLagMs);
 }
 
 /** Returns the start of the unbroken run of failures that lasts until now; Infinity if there is none. */

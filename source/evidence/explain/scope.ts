@@ -70,9 +70,7 @@ export const isElectionPending = ({ code }: Finding): boolean =>
 export const mayBeExplainedByLog = (finding: Finding): boolean =>
   isElectionPending(finding) || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
 
-/**
- * A member that is cut off from its network has an `absent` reading. It counts as stopped: its errors follow from that.
- */
+/** A member that is cut off from its network (`absent`) counts as stopped, because its errors only follow from that. */
 export const isRunning = ({ details, member }: Source): boolean =>
   details === null || (details.container.state === 'running' && member?.reading.status !== 'absent');
 
@@ -142,7 +140,7 @@ function findClusterScope(finding: Finding, input: ExplainInput): Scope | null {
     return isAboutOneMember || finding.cause !== undefined ? null : scope;
   }
 
-  // The loss of a member does not explain why no other takes over. A failed coordinator does.
+  // A failed coordinator, such as etcd, already explains why no member takes over. The loss of a member does not.
   if (coordinatorsOf(system).some((name) => finding.cause?.code.startsWith(`${name}.`))) return null;
 
   const lostAt = Math.max(0, ...stopped.map(({ details }) => details?.container.finishedAt ?? 0));
