@@ -163,7 +163,8 @@ class StackInspection {
     const members = listRunningMembers(system, shared);
     const responding = members.filter((member) => isResponding(member, shared));
 
-    // A check of the failover candidates that found no obstacle is reused until it expires or this state changes.
+    // Checking whether the replicas could take over (`checksCandidates`) is skipped if the last check found no
+    // obstacle, until that result expires or this state changes.
     const state = JSON.stringify([
       shared.report.verdict.reasons.map(({ code }) => code),
       listClusterLeaders(shared.report, system),
@@ -234,8 +235,8 @@ class StackInspection {
       if (local !== null) return toGauge(local);
 
       // An exec is expensive for the engine, so it is used only where a full disk would matter most.
-      if (!listClusterLeaders(context.report, system).includes(name) && !context.hasKnownProblem(system, name))
-        return null;
+      const isLeader = listClusterLeaders(context.report, system).includes(name);
+      if (!isLeader && !context.hasKnownProblem(system, name)) return null;
       const readSpace = () => runDf(platform, details, directory);
       return toGauge(await this.#cachedDisks([system, name], this.#options.now(), readSpace, hasRoom));
     };

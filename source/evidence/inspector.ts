@@ -76,15 +76,15 @@ export function createInspector(
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const newEvidence = overdue.length === 0 ? inspected : { ...inspected, overdue };
 
-    // If the stack has changed during the inspection, a failed probe may only have seen that change, which polling
-    // reports. A continuous monitor then discards the result, unless all its findings were seen before (`isConfirmed`).
-    // Without that exception, a flapping member would hide the problems of all others.
-    const isConfirmed = wereAllSeen(newEvidence.reasons, [...(evidence?.reasons ?? []), ...previousReasons]);
+    const hasNewFindings = !wereAllSeen(newEvidence.reasons, [...(evidence?.reasons ?? []), ...previousReasons]);
     previousReasons = newEvidence.reasons;
 
     const hasStackChanged = key !== polledKey;
     if (hasStackChanged && attemptsLeft > 1 && !isStopped) return run(abandoned, attemptsLeft - 1);
-    if (!hasStackChanged || !isContinuous || isConfirmed) evidence = newEvidence;
+    // A failed probe may only have seen the change, which polling reports, so a continuous monitor discards the result.
+    // A result without new findings is kept, or else a flapping member would hide the problems of all others.
+    if (hasStackChanged && isContinuous && hasNewFindings) return;
+    evidence = newEvidence;
   }
 
   /** Replaces the regular timer with a short one. `schedule` never postpones a timer that is already set. */
@@ -147,7 +147,7 @@ export function createInspector(
   };
 }
 
-/** The signal tells an inspection that ends after all that its result is no longer wanted. */
+/** Fails if the inspection hangs. Should it finish later, the aborted signal tells it to discard its result. */
 function abandonIfHung(inspect: (abandoned: AbortSignal) => Promise<void>): Promise<void> {
   const abandoned = new AbortController();
   return failIfHung(inspect(abandoned.signal), 'the inspection').finally(() => abandoned.abort());
@@ -190,7 +190,7 @@ function reportFailedInspection(error: unknown, at: number): Evidence {
 
 /**
  * Returns a function that reports what a new or restarted leader has lost. It compares the leader's inventory, which
- * lists what the leader holds, with the previous one. That one is kept while there is no leader.
+ * lists what the leader holds, with the previous inventory. While there is no leader, the previous inventory is kept.
  */
 function createInventoryTracker(): (state: StackState, inspections: Inspections) => readonly EventInput[] {
   let inventories = new Map<string, Inventory>();

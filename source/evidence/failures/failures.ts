@@ -74,7 +74,7 @@ async function explainFailure(
   }
 
   // A member's existing fix says whether starting it is safe, so the diagnosis then adds only its text.
-  const keepsFix = isMember && (finding.fix ?? logExplanation?.risk) !== undefined;
+  const keepsFix = isMember && (finding.fix !== undefined || logExplanation?.risk !== undefined);
   const addition = keepsFix ? { text: diagnosis.text } : diagnosis;
   return { ...explanation, ...describeDiagnosis(addition, source, input) };
 }
@@ -138,7 +138,8 @@ async function listErrors(
   }
   const logged = logExplanation === null ? await readLoggedErrors(finding, service, input) : [];
   const quoted = parseLogQuote(logExplanation?.quote ?? finding.evidence?.[0] ?? '');
-  const logTexts = logged.length > 0 || quoted === undefined ? logged : [quoted];
+  // If no error was read from the log, use the line that the explanation or the finding already quotes.
+  const logTexts = logged.length === 0 && quoted !== undefined ? [quoted] : logged;
   return [...errors, ...logTexts.map((text) => toError('log', text))];
 }
 

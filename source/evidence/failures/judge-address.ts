@@ -64,15 +64,16 @@ function judgeTakenPort({ port, allContainers, service }: AddressCase): Diagnosi
 /** Explains why a health check cannot reach its own container. */
 function judgeOwnPort({ host, port, text, ports, service }: AddressCase): Diagnosis | null {
   const listeners = ports.get(service.details);
-  // localhost may stand for ::1, and some servers bind only the address of their host name.
-  if (isBound(port, listeners) && /refused|(?:n't|not|failed to) connect/i.test(text)) {
+  if (isBound(port, listeners)) {
+    if (!/refused|(?:n't|not|failed to) connect/i.test(text)) return null;
+    // localhost may stand for ::1, and some servers bind only the address of their host name.
     const step = `Use 127.0.0.1 in the healthcheck, and make ${service.name} listen on 0.0.0.0`;
     return {
       text: `${service.name} listens on port ${port}, but the check does not reach it at ${host}`,
       fix: thenBuild(step, service),
     };
   }
-  if (port === null || !listeners?.open.length || isBound(port, listeners)) return null;
+  if (port === null || !listeners?.open.length) return null;
 
   const open = formatList(listeners.open.map(String));
   return {
@@ -101,9 +102,10 @@ function judgeLoopback(facts: AddressCase): Diagnosis | null {
 
 /** For an error without a port, suggests the only application that the service depends on, if that has one port. */
 function suggestDependency(facts: AddressCase): Diagnosis | null {
-  const [target, other] = facts.neededApplications ?? [];
-  const [port, otherPort] = (target && facts.ports.get(target)?.open) ?? [];
-  if (target === undefined || port === undefined || (other ?? otherPort) !== undefined) return null;
+  const [target, ...otherTargets] = facts.neededApplications ?? [];
+  if (target === undefined || otherTargets.length > 0) return null;
+  const [port, ...otherPorts] = facts.ports.get(target)?.open ?? [];
+  if (port === undefined || otherPorts.length > 0) return null;
   return {
     text: `${facts.host} is its own container, and ${nameOf(target)}, on which it depends, listens on port ${port}`,
     fix: adviseAddress(`${nameOf(target)}:${port}`, { ...facts, port }),
@@ -119,19 +121,24 @@ function judgeNumericAddress(holder: ContainerDetails | undefined, facts: Addres
   const { details, name } = service;
   const likelyServer = findOnlyListener(facts);
   const isMeant = holder !== undefined && (holder === likelyServer || mayServe(holder, facts));
+  // A server that was started after its client may have got a new address.
   const hasMoved = likelyServer !== undefined && (likelyServer.lastStartAt ?? 0) > (details.lastStartAt ?? Infinity);
   if (holder !== undefined && (isMeant || !hasMoved)) return judgeTarget(holder, facts);
 
-  // The first address of a network is the host's.
   const toSubnet = (address: string | null): string | undefined => address?.replace(/\d+$/, '');
-  if (host.endsWith('.1') || !details.networks.some(({ address }) => toSubnet(address) === toSubnet(host))) return null;
+  const isOnOwnNetwork = details.networks.some(({ address }) => toSubnet(address) === toSubnet(host));
+  const isGateway = host.endsWith('.1');
+  if (isGateway || !isOnOwnNetwork) return null;
 
   const owner = allContainers.find((other) => isRunning(other) && isNameOf(host, other));
   const state = `${host} now belongs to ${owner === undefined ? 'no container' : nameOf(owner)}`;
-  const culprit = dependencies.find((peer) => !isRunning(peer) && !(peer.container.exitCode === 0 && hasMoved));
+  // If the server has moved, a dependency that has exited without an error is not to blame.
+  const isExcused = ({ container }: ContainerDetails): boolean => hasMoved && container.exitCode === 0;
+  const culprit = dependencies.find((peer) => !isRunning(peer) && !isExcused(peer));
   if (culprit !== undefined) return { text: state, culprit };
   if (likelyServer === undefined) return { text: state };
-  if (!hasMoved || Object.values(details.env).some((value) => value.includes(host)))
+  const isHardCoded = Object.values(details.env).some((value) => value.includes(host));
+  if (!hasMoved || isHardCoded)
     return {
       text: `${state}, and ${nameOf(likelyServer)} listens on port ${port}`,
       fix: adviseAddress(`${nameOf(likelyServer)}:${port}`, facts),

@@ -33,7 +33,7 @@ const packageFolderPattern = /^.*?\/(?:node_modules|vendor|\.?venv)(?=\/|$)/;
 /** `e_machine` in elf(5), by the engine's names. */
 const processors: Readonly<Record<number, string>> = { 3: '386', 40: 'arm', 62: 'amd64', 183: 'arm64' };
 const machineOffset = 18;
-const permissionBits = { enter: 1, write: 2, read: 4 };
+const permissionBits = { execute: 1, write: 2, read: 4 };
 
 export function judgeFile(facts: FileCase): Diagnosis | null {
   return rules.map((rule) => rule(facts)).find((diagnosis) => diagnosis !== null) ?? null;
@@ -77,11 +77,11 @@ function judgeExecutable({ file, kind, complaint, service }: FileCase): Diagnosi
 /** Finds the file, or a folder on the way to it, that belongs to another user and denies access to the service's. */
 function judgeOwner({ file, kind, paths, parents = [], user, service }: FileCase): Diagnosis | null {
   if (user == null) return null;
-  const closedFolder = parents.find((parent) => !isPermitted('enter', parent, user));
+  const closedFolder = parents.find((parent) => !isPermitted('execute', parent, user));
   const entry = closedFolder ?? file ?? parents.at(-1);
-  const needs = kind === 'program' || closedFolder ? (['enter'] as const) : (['read', 'write'] as const);
-  if (entry === undefined || entry.uid === user.uid || needs.every((need) => isPermitted(need, entry, user)))
-    return null;
+  if (entry === undefined || entry.uid === user.uid) return null;
+  const needs = kind === 'program' || closedFolder ? (['execute'] as const) : (['read', 'write'] as const);
+  if (needs.every((need) => isPermitted(need, entry, user))) return null;
 
   return {
     text: `${entry.path} belongs to user ${entry.uid} (mode ${formatMode(entry)}), but ${service.name} runs as user ${user.uid}`,
@@ -159,7 +159,8 @@ function judgeFormat({ file, kind, architecture, service }: FileCase): Diagnosis
 
   const target = findBinaryPlatform(file.head);
   if (target === undefined) {
-    if (kind !== 'program' || file.head.includes(0) || file.head.toString().startsWith('#!')) return null;
+    const isBinary = file.head.includes(0);
+    if (kind !== 'program' || isBinary || file.head.toString().startsWith('#!')) return null;
     const fix = adviseEdit(file, service, (name) => `Begin ${name} with a line such as #!/bin/sh`);
     return { text: `${file.path} does not begin with #!`, fix };
   }
@@ -193,7 +194,8 @@ function judgeHidden({ hidden, service }: FileCase): Diagnosis | null {
   const { destination, name } = mount;
   const packages = packageFolderPattern.exec(path)?.[0];
   const text = `the ${name === null ? 'mount' : 'volume'} at ${destination} hides the image's ${path}`;
-  if (packages !== undefined && packages.length > destination.length)
+  const arePackagesBelowMount = packages !== undefined && packages.length > destination.length;
+  if (arePackagesBelowMount)
     return { text, fix: thenApply(`Add ${packages} to the volumes of ${service.name}`, service) };
   if (name === null) {
     const step = `Mount only what you edit instead of all of ${destination}, or create ${findHostPath(path, service) ?? 'it on the host'}`;
@@ -224,8 +226,8 @@ function judgeAbsent({ kind, name, paths, hidden, origin, service }: FileCase): 
   if (hidden === undefined || kind === 'module') return null;
 
   const path = paths.find((candidate) => findMount(service.details, candidate)) ?? paths[0] ?? '';
-  const isSearched = kind === 'program' && !name.includes('/');
-  if (isSearched && origin === 'health-check') {
+  const isLookedUpOnPath = kind === 'program' && !name.includes('/');
+  if (isLookedUpOnPath && origin === 'health-check') {
     const step = `Install ${name} in the image, or use a program that it has in the healthcheck`;
     return { text: `the check needs ${name}, which is not installed`, fix: thenBuild(step, service) };
   }
@@ -236,7 +238,7 @@ function judgeAbsent({ kind, name, paths, hidden, origin, service }: FileCase): 
       fix: 'To see whether the image has it, run paws-top without --read-only.',
     };
   }
-  if (isSearched)
+  if (isLookedUpOnPath)
     return {
       text: `${name} is not on the image's PATH`,
       fix: thenBuild('Install it, or correct the command', service),

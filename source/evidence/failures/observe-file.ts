@@ -11,7 +11,7 @@ export type Mount = NonNullable<ContainerDetails['mounts']>[number];
 export type FoundFile = Omit<FileEntry, 'isWhole' | 'modifiedAt' | 'size'> & { readonly path: string };
 export type UserIds = { readonly uid: number; readonly gid: number };
 
-/** An optional fact is read only for the complaint that needs it, which is what the error says about the file. */
+/** A complaint is what the error says about the file, such as `missing`. It decides which optional facts are read. */
 export type FileFacts = {
   /** Where it was expected, the likeliest first. */
   readonly paths: readonly string[];
@@ -21,7 +21,7 @@ export type FileFacts = {
   /** For `denied`: the existing folders on the way to it, outermost first, and the container's user. */
   readonly parents?: readonly FoundFile[];
   readonly user?: UserIds | null;
-  /** For `missing`, if the file exists after all: its interpreter or dynamic loader, if that does not. */
+  /** For `missing`, if the file exists after all: the interpreter or dynamic loader that the container lacks. */
   readonly missingInterpreter?: string | null;
   /** For `format`, as in "exec format error": the engine's CPU architecture. */
   readonly architecture?: string;
@@ -138,7 +138,8 @@ async function readUser({ user = '' }: ContainerDetails, read: ReadFile): Promis
   const passwd = await read('/etc/passwd');
   const accounts = (passwd?.head.toString() ?? '').split('\n').map((line) => line.split(':'));
   const [, , uid = name, gid = '0'] = accounts.find(([login, , id]) => login === name || id === name) ?? [];
-  return /^\d+$/.test(uid) ? { uid: Number(uid), gid: Number(/^\d+$/.test(group ?? '') ? group : gid) } : null;
+  const isNumeric = (text = ''): boolean => /^\d+$/.test(text);
+  return isNumeric(uid) ? { uid: Number(uid), gid: Number(isNumeric(group) ? group : gid) } : null;
 }
 
 /** The kernel reports a missing interpreter or dynamic loader as if the program were missing (execve(2), ENOENT). */

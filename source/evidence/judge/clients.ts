@@ -80,13 +80,8 @@ export function judgeClients(
   // A standby logs its own failure to replicate like the error of a client. It is then quoted already, and gets no
   // note.
   const isQuoted = ({ text }: ErrorRow) => evidence.explanations?.some(({ quote }) => quote.includes(text));
-  const notes =
-    findings.size > 0
-      ? []
-      : errors
-          .filter((error) => hasUnknownOutcome(error) && !isQuoted(error))
-          .slice(0, maxNotes)
-          .map((error) => toNote(error, context));
+  const unexplained = findings.size > 0 ? [] : errors.filter((error) => hasUnknownOutcome(error) && !isQuoted(error));
+  const notes = unexplained.slice(0, maxNotes).map((error) => toNote(error, context));
   const lastErrors = errors.filter((error) => isLastFault(error, context));
   const reasons = [
     ...judged,
@@ -120,17 +115,20 @@ function judgeErrors(errors: readonly ErrorRow[], context: ClientContext, sympto
     if (subject === null || findings.has(subject) || exits.has(subject)) continue;
 
     const container = snapshot.containers.find((candidate) => formatContainerLabel(candidate) === error.client);
-    if (container === undefined || container.state === 'running') {
-      const isFailing = !isLeftToRequests(error, subject, symptoms) && isClientFailing(error, container, context);
-      if (!isFailing || hasLinkFinding({ ...error, client }, context)) continue;
-
-      const finding = toFinding(subject, { ...error, client }, context);
-      const logged = findLoggedError({ ...error, client }, errors);
-      const explained = logged === undefined ? finding : withLoggedError(finding, logged, symptoms, context);
-      findings.set(subject, withAge(explained, error, context));
-    } else if (error.log !== null && hasExitedWith(container, error.log.at)) {
-      exits.set(subject, explainExit(subject, error, context));
+    if (container !== undefined && container.state !== 'running') {
+      if (error.log !== null && hasExitedWith(container, error.log.at))
+        exits.set(subject, explainExit(subject, error, context));
+      continue;
     }
+
+    if (isLeftToRequests(error, subject, symptoms) || !isClientFailing(error, container, context)) continue;
+    const attributed = { ...error, client };
+    if (hasLinkFinding(attributed, context)) continue;
+
+    const finding = toFinding(subject, attributed, context);
+    const logged = findLoggedError(attributed, errors);
+    const explained = logged === undefined ? finding : withLoggedError(finding, logged, symptoms, context);
+    findings.set(subject, withAge(explained, error, context));
   }
   return { findings, exits };
 }
@@ -187,12 +185,12 @@ const compareErrors = (a: ErrorRow, b: ErrorRow): number =>
   a.firstAt - b.firstAt;
 
 /**
- * Lower is nearer to the cause. An empty pool and an aborted transaction (SQLSTATE 25P02) follow from another error. An
- * error without a log is only a counter's, and says least.
+ * Lower is nearer to the cause. An empty pool and an aborted transaction (SQLSTATE 25P02) follow from another error,
+ * and "already exists" (`isAnswerState`) is often expected. An error without a log is only a counter's, and says least.
  */
 function rankByDistanceFromCause({ kind, sqlState, outcome, log }: ErrorRow): number {
   if (log === null) return 5;
-  if (!isRoutineError(kind)) return Number(kind === 'pool');
+  if (!isRoutineError(kind)) return kind === 'pool' ? 1 : 0;
   if (outcome?.cause !== undefined) return 2;
   return sqlState === '25P02' || isAnswerState(sqlState) ? 4 : 3;
 }
@@ -203,7 +201,8 @@ function rankByDistanceFromCause({ kind, sqlState, outcome, log }: ErrorRow): nu
  */
 function findClient(error: ErrorRow, { evidence }: ClientContext): string | null {
   const known = error.client ?? error.outcome?.client;
-  if (known !== undefined || error.statement === null || looksTyped(error.statement)) return known ?? null;
+  if (known !== undefined) return known;
+  if (error.statement === null || looksTyped(error.statement)) return null;
 
   const systems = listServingSystems(error.protocol);
   const links = (evidence.links ?? []).filter(
@@ -221,7 +220,7 @@ const isFromMonitor = ({ statement, text }: ErrorRow): boolean =>
 
 /** Whether an error deserves a finding. `container` is undefined if only a server has seen the error. */
 function isClientFailing(error: ErrorRow, container: Container | undefined, context: ClientContext): boolean {
-  const { kind, protocol, member, address, statement, isOngoing, log, outcome } = error;
+  const { protocol, member, address, isOngoing, log, outcome } = error;
   if ((!isOngoing && !isFailure(error)) || isFromMonitor(error)) return false;
   if (outcome?.result === 'failing' && member !== null) return true;
   if (log === null) return false;
@@ -230,17 +229,22 @@ function isClientFailing(error: ErrorRow, container: Container | undefined, cont
   const hasEndedRun =
     container !== undefined && isCrashLooping(container, context.snapshot.at) && log.at < (container.startedAt ?? 0);
   if (!isFailure(error) && !hasEndedRun) return false;
-  // Some clients find the primary by writing to every server, so only the outcome counts.
-  if (container === undefined && kind === 'read-only') return false;
-  // Without a client or a statement, it may be a rejected login of a health check, or of paws-top itself.
-  if (container === undefined)
-    return kind === 'pooler' || kind === 'server-fault' || (statement !== null && !isConnectionError(kind));
+  if (container === undefined) return showsFailureAtServer(error);
   if (member !== null) return true;
 
   // The error names no member, so it may be about a server outside the stack. Only a local address rules that out.
   if (protocol === null || listServers(context.snapshot, protocol).length === 0) return false;
   const host = hostOfAddress(address ?? '');
   return isLoopback(host) || host.startsWith('/') || !host.includes('.');
+}
+
+/** Whether an error that only a server has seen shows that some client fails. */
+function showsFailureAtServer({ kind, statement }: ErrorRow): boolean {
+  // Some clients find the primary by writing to every server, so only the outcome counts.
+  if (kind === 'read-only') return false;
+  if (kind === 'pooler' || kind === 'server-fault') return true;
+  // Without a statement, the error may be a rejected login of a health check, or of paws-top itself.
+  return statement !== null && !isConnectionError(kind);
 }
 
 function hasLinkFinding(error: ErrorRow, context: ClientContext): boolean {
@@ -308,9 +312,7 @@ function isLastFault(error: ErrorRow, context: ClientContext): boolean {
   return !isConnectionError(kind) || !listLinks(error, context).some(({ state }) => state === 'connected');
 }
 
-/**
- * Gives a symptom the fix for its client's last database error. That error has stopped only because the requests have.
- */
+/** Gives a symptom the fix for its client's last database error, which has stopped only because the requests have. */
 function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: ClientContext): Finding {
   const error = errors.find(({ client, outcome }) => (client ?? outcome?.client) === symptom.member);
   const fix = error && findFix(error, context);
@@ -347,9 +349,7 @@ const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]):
 const needsFinding = ({ member, code }: Finding, judged: readonly Finding[]): boolean =>
   !judged.some((other) => other.member === member && (other.level !== 'ok' || other.code === code));
 
-/**
- * Gives a symptom the fix for a link of its client that cannot work. The symptom shows that the client uses that link.
- */
+/** Gives a symptom the fix for its client's broken link, since the symptom shows that the client uses that link. */
 function withLinkProblem(symptom: Finding, { evidence }: ClientContext): Finding {
   const links = (evidence.links ?? []).filter(({ client }) => client === symptom.member);
   const hasAlternative = ({ system }: Link): boolean =>

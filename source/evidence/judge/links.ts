@@ -1,6 +1,6 @@
 /**
  * Turns the problems of links into findings, and excuses the failed probes that only one client's wrong setting
- * explains.
+ * explains. A link is a client's connection to a member, as one of the client's variables configures it.
  */
 import { formatList } from '../../base/format.ts';
 import type { EntryPointRow } from '../../model/evidence.ts';
@@ -84,13 +84,12 @@ export function isOneClientsPassword(row: EntryPointRow, links: readonly Link[])
 export function isUnusedLogin({ system, login }: EntryPointRow, links: readonly Link[]): boolean {
   const applications = links.filter((link) => link.kind === 'application' && link.system === system);
   const own = applications.filter((link) => link.login === login && link.problem !== null);
+  const sound = applications.filter(({ problem, state }) => problem === null && state !== 'failing');
   const hasAlternative = ({ client, state }: Link): boolean =>
-    applications.some(
-      (other) =>
-        other.problem === null &&
-        other.state !== 'failing' &&
-        (other.client === client ? other.variable !== null : other.state === 'connected' && state !== 'connected'),
-    );
+    sound.some((other) => {
+      if (other.client === client) return other.variable !== null;
+      return other.state === 'connected' && state !== 'connected';
+    });
   const isUnused = (link: Link): boolean =>
     link.state !== 'failing' && (link.problem?.step === 'database' || hasAlternative(link));
   return own.length > 0 && own.every(isUnused);

@@ -44,10 +44,9 @@ export type OutcomeInput = {
 };
 type Sample = OutcomeInput['samples'][number];
 
-/** `isOpen` means that further samples may change it. */
+/** `isOpen` means that further samples may change the outcome. */
 type Decision = ErrorOutcome & { readonly isOpen?: true };
 
-/** The outcome while further samples may decide it. */
 const undecided: Decision = {
   isOpen: true,
   result: 'unknown',
@@ -70,6 +69,10 @@ const lateCountMs = stallLimits.rare.ms;
 /** An answer belongs to an error within this time. */
 const sameRequestMs = 1_200;
 const comparedSeconds = 10;
+/** Answers coincide with an error if this share of the error's seconds has one. */
+const minCoincidingShare = 0.7;
+/** A client may try this often before it gives up, so one answer may stand for as many errors. */
+const maxErrorsPerAnswer = 3;
 /** Answers are taken for those to the errors if their numbers differ by at most this share. */
 const maxCountDifference = 0.25;
 /** No person repeats one mistake this often. */
@@ -139,7 +142,7 @@ function findConsole({ group, samples, client, clients }: OutcomeInput): string 
   const application = group.last.application ?? session?.application ?? '';
   if (application !== 'psql') return consolePattern.test(application) ? application : null;
 
-  // In a container of the stack, psql is a script's. So is one that keeps reconnecting, and sends no semicolon.
+  // psql counts as a script if it runs in a container of the stack, or keeps reconnecting and sends no semicolon.
   const isRepeated = group.count >= minRepetitions && !group.last.statement?.endsWith(';');
   const isScript = clients.some(({ name }) => name === client) || (isRepeated && session?.application !== 'psql');
   return isScript ? null : application;
@@ -149,22 +152,23 @@ function findConsole({ group, samples, client, clients }: OutcomeInput): string 
 export function hasEnded({ group, history }: OutcomeInput): boolean {
   const [first, ...later] = history.filter(({ at }) => at > group.lastAt);
   const last = later.at(-1) ?? first;
+  if (first === undefined || last === undefined) return false;
   // The catalog decides if it can. The counters are used only if it cannot, and if one table was counted.
-  if (first === undefined || last?.table == null || last.causeState !== 'unknown') return last?.causeState === 'gone';
+  if (last.causeState !== 'unknown') return last.causeState === 'gone';
+  if (last.table === null) return false;
   // A table has many queries, so another one's success says nothing about a query with a fault of its own.
   const isAboutTable = !isRoutineError(group.last.kind) || /lock\b/.test(group.last.text);
   if (last.operation === 'select' && !isAboutTable) return false;
 
   // Failures from just before the first sample may be counted only after it, and must not pass for successes.
   const lateFailures = countFailures(group, { at: first.at - lateCountMs }, first);
+  // `storage` changes when a table is recreated or truncated, which resets its counters.
   const isSameTable = first.database === last.database && first.counters?.storage === last.counters?.storage;
   const baseline = isSameTable ? first : later.find(({ counters }) => counters?.storage === last.counters?.storage);
   return baseline !== undefined && hasSuccess(baseline, last, lateFailures, group);
 }
 
-/**
- * Whether the statement looks typed by a person, whose session has usually ended by the time that its error is read.
- */
+/** Whether the statement looks typed by a person, whose session has usually ended before its error is read. */
 function mayHaveBeenTyped({ group, client }: OutcomeInput): boolean {
   const { statement } = group.last;
   if (client !== null || statement === null || generatedSqlPattern.test(statement)) return false;
@@ -215,21 +219,23 @@ function judgeInvalidInput(
   if (!group.last.isAboutParameter || last?.cause?.isProof) return null;
 
   // The latest sample since which there were enough failures to rule out chance.
-  const first =
-    last && history.findLast((from) => hasStalled(last.at - from.at, countFailures(group, from, last), false));
-  const from = first ?? history[0];
+  const hasSucceeded = false;
+  const stallStart =
+    last && history.findLast((from) => hasStalled(last.at - from.at, countFailures(group, from, last), hasSucceeded));
+  const from = stallStart ?? history[0];
   const failures = from && last ? countFailures(group, from, last) : 0;
   const measureGrowth = (field: 'scans' | 'changed'): number =>
     (last?.counters?.[field] ?? 0) - (from?.counters?.[field] ?? 0);
   // "Most" means more than twice the failures: in the client's answers, or in the table's scans or changed rows.
   const servesMost = sumResponses(responses, 'served') > 2 * sumResponses(responses, 'failed');
-  if (servesMost || Math.max(measureGrowth('scans'), measureGrowth('changed')) > 2 * Math.max(1, failures))
+  const tableUses = Math.max(measureGrowth('scans'), measureGrowth('changed'));
+  if (servesMost || tableUses > 2 * Math.max(1, failures))
     return {
       result: 'unknown',
       text: 'it answers invalid input with 5xx, and most other work succeeds',
       isInvalidInput: true,
     };
-  return isSampled && first === undefined ? { ...undecided, isInvalidInput: true } : null;
+  return isSampled && stallStart === undefined ? { ...undecided, isInvalidInput: true } : null;
 }
 
 /**
@@ -240,8 +246,9 @@ function judgeProvokedError(input: OutcomeInput): Decision | null {
   const { group, samples, history } = input;
   const { sqlState, text } = group.last;
   const statement = group.last.statement ?? '';
-  // NOWAIT asks whether another client has the lock.
-  if (!isAnswerState(sqlState) && !text.endsWith('" already exists') && !/\bnowait\b/i.test(statement)) return null;
+  const testsExistence = isAnswerState(sqlState) || text.endsWith('" already exists');
+  const testsLock = /\bnowait\b/i.test(statement);
+  if (!testsExistence && !testsLock) return null;
 
   const handled = {
     result: 'handled',
@@ -271,9 +278,7 @@ function judgeProvokedError(input: OutcomeInput): Decision | null {
   };
 }
 
-/**
- * Judges a statement that can never succeed. It is a failure if a program sent it, and unknown if a person may have.
- */
+/** Judges a statement that can never succeed: a failure if a program sent it, and unknown if a person may have. */
 function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decision | null {
   const { sqlState, statement, context, isBeforeExecution } = group.last;
   if (statement === null) return null;
@@ -311,11 +316,8 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
     .find(({ responses }) => {
       const answers = responses.filter((second) => second[field] > 0);
       const matched = errors.filter((error) => answers.some(({ at }) => Math.abs(at - error.at) <= sameRequestMs));
-      // 70 % of the errors' seconds must have such an answer. One answer may stand for up to three errors, because a
-      // client may try three times before it gives up.
-      return (
-        matched.length >= Math.max(minSeconds, 0.7 * errors.length) && 3 * sumResponses(answers, field) >= errorCount
-      );
+      if (matched.length < Math.max(minSeconds, minCoincidingShare * errors.length)) return false;
+      return maxErrorsPerAnswer * sumResponses(answers, field) >= errorCount;
     });
   if (found === undefined) return undefined;
 
@@ -356,9 +358,7 @@ function judgeCounters({ group, samples: recent, history, isOngoing }: OutcomeIn
 /** A connection that ends between statements loses nothing, unless it was idle in a transaction (SQLSTATE 25P03). */
 const losesWork = ({ last }: ErrorGroup): boolean => last.statement !== null || last.sqlState === '25P03';
 
-/**
- * Whether the counters show that an operation has succeeded between two samples, in which it failed `failures` times.
- */
+/** Whether the counters show a success of the operation between two samples, when it also failed `failures` times. */
 function hasSuccess(
   { counters: before }: Pick<Sample, 'counters'>,
   { counters: after, operation, table }: Sample,
@@ -381,8 +381,8 @@ function hasSuccess(
   if (hasCommitted && (operation === 'other' || table === null)) return true;
 
   // A query has succeeded if the table had more scans than the failures explain. A failed query makes one scan, none if
-  // it was rejected before it ran, and up to three if it timed out, with two parallel workers. The margin is for late
-  // counts.
+  // it was rejected before it ran, and up to three if it timed out, with two parallel workers.
   const scansOfFailure = last.kind === 'timeout' ? 3 : Number(!last.isBeforeExecution);
-  return after.scans - before.scans > scansOfFailure * (1.25 * failures + 2);
+  const failuresWithLateCounts = 1.25 * failures + 2; // a margin, because sessions report their scans late
+  return after.scans - before.scans > scansOfFailure * failuresWithLateCounts;
 }

@@ -30,7 +30,7 @@ export type Ending = {
   readonly cause: CauseState;
   /** When the catalog showed that the cause had been removed; 0 if it has not. */
   readonly repairedAt: number;
-  /** A service leaves its connections waiting. Its own finding then says whether a debugger is why clients give up. */
+  /** Some service leaves its connections waiting, as in a debugger. Its own finding then covers clients that give up. */
   readonly isAnyStalled: boolean;
 };
 
@@ -80,6 +80,7 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending
   const isFailing = isStreak || mixed !== null;
   // If the catalog still shows the cause, a restart has repaired nothing, and the failures of one route are enough.
   const isProblem = ending.cause === 'in-place' ? isFailing || hasSeveral : isFailing && !hasChangedSince;
+  // A note about a few failures, or about failures that may have been repaired, is dropped after `unknowableMs`.
   const mayExpire = !hasSeveral || hasChangedSince;
   if (!isProblem && mayExpire && now - lastAt > unknowableMs) return null;
 
@@ -142,8 +143,9 @@ function findMixedFailures(
   if (indexes.length < minFailures || successes.length < minFailures) return null;
 
   // The failures are over if they all fall within one route's run of failures, which a success has ended since.
-  const { from = Infinity, at = 0 } = requests.routes.lastRecovery ?? {};
-  if (from <= (seconds[first]?.at ?? 0) + 1_000 && at > (seconds[last]?.at ?? 0) + 1_000) return null;
+  const { from: routeFailedAt = Infinity, at: routeRecoveredAt = 0 } = requests.routes.lastRecovery ?? {};
+  const endOfSecond = (index: number): number => (seconds[index]?.at ?? 0) + 1_000;
+  if (routeFailedAt <= endOfSecond(first) && routeRecoveredAt > endOfSecond(last)) return null;
 
   // A gap is the number of seconds with only successes between two failures. The second longest counts as usual,
   // because the longest may separate two incidents that are both over.
@@ -151,12 +153,11 @@ function findMixedFailures(
   const [, usualGap = 0] = gaps.sort((a, b) => b - a);
   const compared = seconds.slice(first);
   const isFrequent = sumResponses(compared, 'failed') >= minFailedShare * sumResponses(compared, 'total');
-  return isFrequent && seconds.length - 1 - last <= usualGap ? compared : null;
+  const currentGap = seconds.length - 1 - last;
+  return isFrequent && currentGap <= usualGap ? compared : null;
 }
 
-/**
- * Returns the evidence for failed requests: the errors logged with the last one, and a reload just before the first.
- */
+/** Returns the evidence for failed requests: the errors logged with the last, and a reload just before the first. */
 function describeFailure(log: ClassifiedLog, firstAt: number, lastAt: number): Partial<Finding> {
   const { lastReload, lastFailure, source, requests } = log;
   const evidence = [...quoteErrorsAt(log, lastAt)];
