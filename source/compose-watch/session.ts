@@ -159,7 +159,7 @@ export class WatchSession {
     const watch = await this.#runUntilYield((signal) => startWatchProcess(engine, plan.call, { onLine, signal }));
 
     try {
-      // Compose may have read an edit that the guard has not seen.
+      // If the project's files have changed since the plan was checked, Compose may have read an unchecked edit.
       if (haveFilesChanged(plan.fileTimes)) return;
       // Compose is already running, so it will get the saves that come too late for the following build.
       watch.suspend();

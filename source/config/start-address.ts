@@ -37,7 +37,7 @@ type Env = Record<string, string | undefined>;
 /** A later `heal` may run with other variables, and must log in the same way and just as safely. */
 const storedVariableNames = ['PGHOSTADDR', 'PGUSER', 'PGDATABASE', ...Object.values(securityVariables)];
 
-/** Keeps only the options that are used, because another one, such as `sslpassword`, must not be stored. @throws StackError `usage` */
+/** Drops unused options, since one such as `sslpassword` must not be stored. @throws StackError `usage` */
 export function parseStartAddress(text: string): StartAddress {
   const address = parseConnectionString(addMissingScheme(text));
   if (isRedisScheme(address.scheme)) return translateRedisAddress(address);
@@ -64,7 +64,7 @@ export function parseStartAddress(text: string): StartAddress {
 export function registerStartAddress(text: string, env: Env): string {
   const parsed = parseStartAddress(text);
   const { scheme, servers, query, password } = parsed;
-  // A later `heal` must reach the same cluster.
+  // If the address leaves the server to PGHOST or PGSERVICE, store their values, so that a later `heal` reaches it too.
   const lacksHost = isPostgresScheme(scheme) && servers.length === 0 && !query.host && !query.service;
   const options = lacksHost ? { ...readDefaultServer(env), ...query } : query;
   const variables = isRedisScheme(scheme) ? [] : storedVariableNames.filter((name) => env[name]);

@@ -260,9 +260,9 @@ const loopback = /^(127\.|::1$|localhost$)/;
 function findExposedPorts(details: ContainerDetails): readonly Finding[] {
   const { container, ports, pid } = details;
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
-  // A name ends in `@host` in a stack with several hosts. Its members reach each other through these ports, which
-  // therefore cannot be bound to loopback.
-  if (pid === null || open.length === 0 || withoutHostSuffix(container.name) !== container.name) return [];
+  if (pid === null || open.length === 0) return [];
+  // Members on several hosts, whose names end in `@host`, need these ports to reach each other.
+  if (withoutHostSuffix(container.name) !== container.name) return [];
 
   const portTexts = open.map(
     ({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (container port ${port})`,

@@ -10,6 +10,8 @@ import { MiB } from '../systems/contract/metrics.ts';
 import { listedMemberCheck } from './checks-connection.ts';
 
 const GiB = 2 ** 30;
+/** Memory is nearly exhausted if what is available is below both of these. */
+const lowMemory = { bytes: 256 * MiB, share: 0.05 };
 /** How far the engine's clock must be off for a finding of each level. */
 const minClockSkewMs = { warning: 2_000, bad: 30_000 };
 
@@ -234,7 +236,7 @@ function findLowMemory({ machine, engine, stackState, compose, containers }: Doc
     const text = `starting ${names} requires about ${formatBytes(neededBytes)} of memory, but only ${formatBytes(available)} is available`;
     return [createFinding('machine.memory', 'bad', null, text, evidence)];
   }
-  if (available >= 256 * MiB || available >= total * 0.05) return [];
+  if (available >= lowMemory.bytes || available >= total * lowMemory.share) return [];
 
   const text = `only ${formatBytes(available)} of ${formatBytes(total)} of memory is available`;
   return [createFinding('machine.memory', 'bad', null, text, evidence)];

@@ -13,7 +13,7 @@ import { groupByCause } from '../stack/causes/groups.ts';
 import { kindOf } from '../stack/causes/kinds.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';
+import type { Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { isSameProblem } from './same-problem.ts';
 
@@ -33,10 +33,7 @@ export function evaluateChecks(
   { at, tookMs }: { readonly at: number; readonly tookMs: number },
 ): Diagnosis {
   const { snapshot, report } = facts.stackState ?? {};
-  // Without a stack, only the machine checks apply.
-  const applicable = checks.filter(({ area, appliesWithoutEngine }) =>
-    area === 'machine' ? appliesWithoutEngine || !facts.isWithoutEngine : hasStack(facts) && isAreaPresent(area, facts),
-  );
+  const applicable = checks.filter((check) => isApplicable(check, facts));
   const results = checks.flatMap((check) => runCheck(check, facts));
   const fromVerdict = results.filter(isFromVerdict);
   const fromChecks = results.filter((result) => !isFromVerdict(result) && applicable.includes(result.check));
@@ -128,9 +125,12 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
   return groups.toSorted((a, b) => Number(isBad(b)) - Number(isBad(a))).flat();
 }
 
-/** Whether the stack has anything for this area's checks. If the monitor has no state, every system counts as present. */
-function isAreaPresent(area: Exclude<CheckArea, 'machine'>, { stackState, containers }: DoctorFacts): boolean {
-  return area === 'containers' ? containers.length > 0 : stackState === null || stackState.snapshot[area] != null;
+/** Without a stack, only the machine checks apply. If the monitor has no state, every system counts as present. */
+function isApplicable({ area, appliesWithoutEngine }: DoctorCheck, facts: DoctorFacts): boolean {
+  if (area === 'machine') return appliesWithoutEngine || !facts.isWithoutEngine;
+  if (!hasStack(facts)) return false;
+  if (area === 'containers') return facts.containers.length > 0;
+  return facts.stackState === null || facts.stackState.snapshot[area] != null;
 }
 
 /** Members that a project file lists by address, without a container. */

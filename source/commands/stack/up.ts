@@ -50,7 +50,7 @@ export async function up(options: UpOptions): Promise<number> {
   const connect = options.connect ?? connectPlatform;
   const installer = await openEngineInstaller({ ...options, project: guessedProject, progress, connect });
   const interruptHint = `any containers already started will keep running; run ${folder === null ? '`paws-top up`' : 'the command'} again to continue`;
-  // Where the Compose files of existing containers come from; see `FileChoice`.
+  // Existing containers take their Compose files from the named folder, or else from their own labels.
   const defaultFileChoice = folder ? 'folder' : 'labels';
   const files = options.composeFile === null ? defaultFileChoice : 'given';
 
@@ -71,11 +71,12 @@ export async function up(options: UpOptions): Promise<number> {
     const { omitted = [] } = checkedPlatform;
     setup = { ...setup, platform: checkedPlatform };
     if (guessedProject === null) announceProject(stderr, name);
-    // On a Docker engine, only Swarm tasks are replaceable.
+    // `isReplaceable` marks an orchestrator's containers. On a Docker engine, those are Swarm tasks.
     if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
       throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
 
     const query = { project: name, folder, composeFile: options.composeFile, env, mayFetch: true };
+    // `isShipped` marks the included stack, for which the project loaded before connecting is preferred.
     const found = certainProject?.isShipped
       ? certainProject
       : await findComposeProject({ ...query, containers: [...containers, ...omitted] });

@@ -27,7 +27,7 @@ export function readClientSettings(env: Env): readonly ClientSettings[] {
     const defaults = settings.protocol === 'postgres' ? libpqOptions : {};
     found.push({ ...settings, options: { ...defaults, ...settings.options } });
   }
-  // A variable named just HOST is the weakest sign of a database, so it counts only if no other names a PostgreSQL.
+  // A variable named just HOST is weak evidence, so it counts only if no other variable names a PostgreSQL server.
   const named = found.filter(({ variable, isProtocolAssumed }) => variable !== 'HOST' || !isProtocolAssumed);
   return named.some(({ protocol }) => protocol === 'postgres') ? named : found;
 }
@@ -49,7 +49,7 @@ function findVariable(env: Env, prefix: string, suffixes: readonly string[]): st
 const userSuffixes = ['USER', 'USERNAME', 'HOST_USER'];
 const passwordSuffixes = ['PASSWORD', 'PASS', 'PASSWD', 'PWD', 'HOST_PASSWORD'];
 
-/** Langfuse's REDIS_AUTH is named after Redis's command. Elsewhere, that name is a switch. */
+/** REDIS_AUTH holds the password in Langfuse. It is ignored if its value is a switch, as in REDIS_AUTH=true. */
 function findPassword(env: Env, prefix: string): string | undefined {
   const auth = /REDIS|VALKEY/i.test(prefix) ? findVariable(env, prefix, ['AUTH', 'AUTH_TOKEN']) : undefined;
   const isSwitch = parseSwitch(readValue(env, auth) ?? '') !== null;
@@ -82,7 +82,8 @@ function readConnectionString(variable: string, value: string, env: Env): Client
   // user variable. Any other word may really be a password, which must not be shown as a user name.
   const { lacksColon, ...rest } = alone;
   const isWordUserName = lacksColon && ['default', readValue(env, user)].includes(parsed.password);
-  if (password === undefined || (parsed.password !== null && !isWordUserName)) return alone;
+  const hasOwnPassword = parsed.password !== null && !isWordUserName;
+  if (password === undefined || hasOwnPassword) return alone;
   const login = { user: isWordUserName ? parsed.password : parsed.user, password: readValue(env, password) };
   return { ...rest, ...login, partVariables: { password } };
 }

@@ -1,7 +1,8 @@
 /**
  * Compares the measurements of one stream of test writes with what the drill expects of its system, and describes a pass.
  * A measurement of the kind `client` comes from `paws-top measure`, and one of the kind `ledger` from a drill.
- * `writes.lost` is null if the loss is unknown, and a `predicted.maxMs` of 0 predicts no downtime.
+ * `writes.lost` is null if the loss is unknown, and a `predicted.maxMs` of 0 predicts no downtime. `stopsByMs` (by when
+ * writes must have stopped) and `survivedMs` (when each surviving write was acknowledged) count from the fault.
  */
 
 import { formatCount, plural } from '../../base/format.ts';
@@ -120,6 +121,7 @@ export function findUnmetExpectations(measurement: WriteMeasurement, evidence: D
 
 function checkDowntime(measurement: LedgerMeasurement, healingMs: number | null, fail: ReportFailure): void {
   const { expects, outageMs } = measurement;
+  const longestGapMs = outageMs ?? 0;
   const tookMs = recoveryMs(measurement, healingMs);
   const start = expects.outage === 'until-healed' ? 'healing' : 'the fault';
   const target = `(target ${formatTimeLimit(expects.targetMs)})`;
@@ -130,10 +132,10 @@ function checkDowntime(measurement: LedgerMeasurement, healingMs: number | null,
     fail('drill.slow-recovery', `writes did not resume until ${formatDrillDuration(tookMs)} after ${start} ${target}`);
 
   // The longest gap may come after the recovery, for example when the old leader returns.
-  const isLaterGap = expects.outage !== 'until-healed' && tookMs !== null && (outageMs ?? 0) > tookMs + toleratedGapMs;
-  if ((measurement.isIntermittent || isLaterGap) && (outageMs ?? 0) > expects.targetMs)
+  const isLaterGap = expects.outage !== 'until-healed' && tookMs !== null && longestGapMs > tookMs + toleratedGapMs;
+  if ((measurement.isIntermittent || isLaterGap) && longestGapMs > expects.targetMs)
     fail('drill.long-downtime', `${downtime} ${target}`);
-  if (expects.outage === 'none' && (outageMs ?? 0) > maxGapMs)
+  if (expects.outage === 'none' && longestGapMs > maxGapMs)
     fail('drill.unexpected-downtime', `${downtime}, but none was expected (limit ${formatTimeLimit(maxGapMs)})`);
 }
 

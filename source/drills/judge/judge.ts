@@ -41,10 +41,12 @@ export type DrillJudgement = Required<Pick<DrillReport, 'verdict' | 'why' | 'cod
 export function judgeDrill(observed: DrillEvidence): DrillJudgement {
   const evidence = {
     ...observed,
+    // paws-top's relay changes how a client sees the fault, so no application's result proves anything then.
     apps: observed.wasChangedByRelay ? observed.apps.map(discountAppResult) : observed.apps,
     wasUndoDelayed: observed.wasUndoDelayed === true && !isDecidedBeforeUndo(observed),
   };
   const doubts = findAllDoubts(evidence);
+  // An unknown value fails the user's limit only if the drill is complete, with nothing else in doubt.
   const context = { ...evidence, isComplete: doubts.length === 0 };
 
   // The times are judged at their lower bounds, so that a problem of paws-top itself cannot fail the drill.

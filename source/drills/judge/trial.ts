@@ -35,10 +35,10 @@ const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure:
   'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
 };
 
-/** Whether the effect on the data is unknown, and no read or `--app-verify` check settles it. */
+/** Whether the effect on the data is unknown, and neither `app.read` nor an `--app-verify` check settles it. */
 function isUnverified({ data, check, isCoveredByRead }: Trial): boolean {
   if (data?.result !== 'unknown') return false;
-  // The counter may not see the table that a trigger changes.
+  // A check that has only read a counter may miss the table that a trigger changes.
   if (check?.isCounterOnly && data.differences.some(({ mayFireTrigger }) => mayFireTrigger)) return true;
   const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
   return !isVouchedFor || hasPossibleCopy(data);
@@ -49,10 +49,10 @@ export function classifyData(trial: Trial): TrialOutcome | null {
   const { duplicatedIds, lostIds, unread, data, check, isConfirmed, health } = trial;
   if (duplicatedIds.length > 0) return 'duplicated';
   // A missing write is lost only if the application still works. Otherwise it may yet be made by a queued job.
+  // `isInterrupted` means that another trial's failure ended the wait for the missing writes.
   const hasHadTime = health === 'working' && trial.isInterrupted !== true;
   if (lostIds.length > 0 && hasHadTime) return 'lost';
   if (data?.result === 'dropped' && health !== 'working') return 'unverified';
-  // `isInterrupted` means that another trial's failure ended the wait for the missing writes.
   const isIncomplete = data?.result === 'dropped' || data?.result === 'partial';
   if (isIncomplete && trial.isInterrupted) return check?.result === 'failed' ? 'check-failed' : 'unverified';
   // `isConfirmed` is false if no second run has shown the damage again.
@@ -76,8 +76,10 @@ function classifyTrial(trial: Trial): TrialOutcome {
   const { health, contact, isAcknowledged, isResent } = trial;
   const dataProblem = classifyData(trial);
   if (health !== 'working' && dataProblem !== 'duplicated') return health;
-  if (trial.isSuspected && !isFailure(dataProblem)) return 'suspected';
-  if (contact === 'missed' && !isFailure(dataProblem)) return 'not-reached';
+  if (dataProblem !== null && isFailure(dataProblem)) return dataProblem;
+  // The application exited after several trials, including this one, but not when each ran alone.
+  if (trial.isSuspected) return 'suspected';
+  if (contact === 'missed') return 'not-reached';
   if (dataProblem !== null) return dataProblem;
   if (contact !== 'met') return 'unaffected';
   if (trial.kind === 'race') return isAcknowledged ? 'serialized' : 'refused';

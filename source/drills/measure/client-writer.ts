@@ -19,6 +19,8 @@ export const connectIntervalMs = 100;
 const reconnectIntervalMs = 50;
 /** A connection is reused for at most this long, unless logins are slow. */
 const maxConnectionAgeMs = 250;
+/** A failure is outdated if its request was sent more than this long before the last acknowledgement. */
+const maxFailureAgeMs = 250;
 /** Caps the login time estimate at the first login's plus this, since a login during an outage is not typical. */
 const maxLoginDelayMs = 500;
 /** While connections fail at once, they are retried at twice the rate, but no faster than this, to time the recovery. */
@@ -94,6 +96,7 @@ export class ClientWriter {
 
     setMaxListeners(0, this.#abandoning.signal);
     this.#timer = setTimeout(this.#tick);
+    // `ownTrouble` marks a failure that paws-top caused itself, as with an expired token. The charts leave those out.
     this.log.onEnd(({ outcome, ownTrouble }) => {
       if (ownTrouble === undefined) this.writes.record(outcome ?? 'indeterminate');
     });
@@ -244,9 +247,8 @@ export class ClientWriter {
     this.#options.onAck(connected);
   }
 
-  /** Records a failure, unless the request was sent well before the last acknowledgement and so is outdated. */
   #noteFailure(sentAt: number): void {
-    if (sentAt < this.#lastAck.at - maxConnectionAgeMs) return;
+    if (sentAt < this.#lastAck.at - maxFailureAgeMs) return;
     this.#lastFailureAt = performance.now();
     this.#replaceNewest(null);
   }

@@ -171,22 +171,22 @@ export async function waitForRedundancy(
     const targets = plan.breaks.flatMap((injection) => injection.targets);
     const targetContainers = new Set(targets.map(({ container }) => container).filter(Boolean));
 
-    // If an unrelated part of the stack was unhealthy before the drill, do not require an overall ok verdict.
-    const wasAllHealthy = before.report.verdict.level === 'ok';
-    // This is also true if the only problems were those of clients, or stopped containers that hold no member.
-    const wereMembersHealthy = drillProblemsOf(before.report.verdict).length === 0;
-    const areMembersHealthy = ({ verdict }: Report): boolean =>
-      drillProblemsOf(verdict).every(({ system }) => system === 'containers');
     const isFullyRecovered = ({ report }: StackState) =>
-      (serverProblemsOf(report.verdict).length === 0 || !wasAllHealthy) &&
-      (areMembersHealthy(report) || !wereMembersHealthy) &&
-      haveTargetsReturned(targetContainers, before.report, report);
+      isAsHealthyAsBefore(report, before.report) && haveTargetsReturned(targetContainers, before.report, report);
     const recoveredState = await monitor.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
     return isRedundantBySystem.every(Boolean) && recoveredState !== null;
   } catch (error) {
     if (signal.aborted) return false;
     throw error;
   }
+}
+
+/** If an unrelated part of the stack was unhealthy before the drill, an overall ok verdict is not required. */
+function isAsHealthyAsBefore({ verdict }: Report, before: Report): boolean {
+  if (before.verdict.level === 'ok' && serverProblemsOf(verdict).length > 0) return false;
+  // `drillProblemsOf` leaves out the problems of clients, and stopped containers that hold no member.
+  const wereMembersHealthy = drillProblemsOf(before.verdict).length === 0;
+  return !wereMembersHealthy || drillProblemsOf(verdict).every(({ system }) => system === 'containers');
 }
 
 /** Whether the targets run again. A pod may return under a new name, so for a missing name the counts are compared. */
