@@ -30,6 +30,7 @@ type Options = Parameters<CreateInspector>[0];
 const refreshMs = 1_000;
 /** How long a single inspection waits for an error to recur and for its outcome, and how often it looks. */
 const waitMs = { recurrence: 3_500, outcome: 13_000, interval: 400 };
+const waitingCodes = ['containers.client-waiting', 'containers.outcome-unknown'];
 
 export class ClientWatch {
   readonly readLog: ReadLog;
@@ -116,10 +117,9 @@ export class ClientWatch {
     const symptoms = this.#outcomes.listSymptoms();
     // Time alone can end a failure or a wait, so these are judged again even if no new line arrives.
     const mayChange =
-      symptoms.some(({ code, level }) => level !== 'ok' || code === 'containers.client-waiting') ||
-      symptoms.some(({ code }) => code === 'containers.outcome-unknown') ||
+      symptoms.some(({ code, level }) => level !== 'ok' || waitingCodes.includes(code)) ||
       errors.some((row) => row.perSecond > 0 || isFailure(row)) ||
-      this.#collector.listClientLogs().some((log) => log.hasFailedSince(this.#options.now() - maxPauseMs));
+      this.#hasClientFailedSince(this.#options.now() - maxPauseMs);
     if (this.#options.isContinuous && mayChange) this.#nextRefresh.schedule(refreshMs);
 
     const unchecked = [
@@ -148,9 +148,11 @@ export class ClientWatch {
   #isWorthWaiting(startedAt: number): boolean {
     const elapsedMs = (this.#readAt ?? startedAt) - startedAt;
     if (this.#polled === null || elapsedMs >= waitMs.outcome) return false;
+    // An error's outcome, which is whether the work gets done all the same, may still be undecided.
     if (this.#outcomes.isOpen()) return true;
-    // No outcome is open. The rest is a shorter wait, made only while the members are healthy. A log does not show that
-    // a cause has just been removed, so an earlier failure gets some time to occur once more.
+
+    // A log does not show that a cause has just been removed. So while the members are healthy, an earlier failure gets
+    // a short time to occur once more.
     if (elapsedMs >= waitMs.recurrence || this.#listMemberProblems().length > 0) return false;
 
     const isRunning = ({ log }: ErrorRow) =>
@@ -159,8 +161,12 @@ export class ClientWatch {
       .listRows()
       .filter((row) => isFailure(row) && isRunning(row) && (row.client ?? row.statement) !== null);
     if (failures.length > 0) return failures.some(({ lastAt }) => lastAt < startedAt);
-    if (this.#collector.listClientLogs().some((log) => log.hasFailedSince(startedAt - waitMs.recurrence))) return true;
+    if (this.#hasClientFailedSince(startedAt - waitMs.recurrence)) return true;
     return this.#outcomes.listSymptoms().some(({ level }) => level !== 'ok');
+  }
+
+  #hasClientFailedSince(time: number): boolean {
+    return this.#collector.listClientLogs().some((log) => log.hasFailedSince(time));
   }
 
   async #observe(): Promise<void> {

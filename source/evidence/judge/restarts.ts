@@ -17,7 +17,7 @@ import { systemByName } from '../../systems/systems.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { hasExitedWith } from '../classify/collector.ts';
 import type { Crash } from '../classify/crashes.ts';
-import { type ResponseSecond, sumResponses } from '../classify/responses.ts';
+import { sumResponses } from '../classify/responses.ts';
 import { logWindowMs } from '../observe/log-source.ts';
 
 export type RestartInput = {
@@ -26,7 +26,7 @@ export type RestartInput = {
   readonly logs: readonly ClassifiedLog[];
 };
 
-/** The time in which a server was away, by the engine's clock. */
+/** The time in which a server was away, by the engine's clock, which is `skewMs` ahead of ours. */
 type Absence = { readonly server: Member; readonly from: number; readonly to: number; readonly isCrash: boolean };
 
 /** A server disconnects its clients a little before it exits, and they notice its absence a little later. */
@@ -113,23 +113,17 @@ function listAbsences(server: Member, input: RestartInput): readonly Absence[] {
   return from === undefined || to == null ? absences : [...absences, { server, from, to, isCrash: false }];
 }
 
-/**
- * Whether a client may have exited because it lost its server: it logged an error about that server, or has a link to
- * it. The link is not enough with exit code 255, which Docker records after a reboot that has restarted the server too.
- */
-const mayHaveLostServer = (
-  { exitCode }: ContainerDetails['container'],
-  { isLinked, endsWithError }: { readonly isLinked: boolean; readonly endsWithError: boolean },
-): boolean => endsWithError || (isLinked && exitCode !== 255);
+/** A client that started after the server had gone had no connection to lose. */
+const hasStartedBefore = (time: number, { lastStartAt, container }: ContainerDetails): boolean =>
+  (lastStartAt ?? container.startedAt ?? Infinity) < time;
 
 /** Whether a client's present trouble, if it has any, began while its server was away. */
 function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evidence: Evidence): boolean {
-  const { container, lastStartAt } = log.details;
+  if (!hasStartedBefore(from, log.details)) return false;
+
+  const { container } = log.details;
   const { lines, skewMs } = log.source;
   const begin = from - marginMs.before;
-  // A client that started later had no connection to lose.
-  if ((lastStartAt ?? container.startedAt ?? Infinity) >= from) return false;
-
   const isDuring = (at: number): boolean => at >= begin && at <= to + marginMs.after;
   const isLinked = evidence.links?.some(({ client, member }) => client === log.name && member === server.name) === true;
   const isAboutServer = ({ member, protocol }: ErrorRow): boolean =>
@@ -138,20 +132,18 @@ function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evide
   const endsWithError = errors.some((error) => isAboutServer(error) && isDuring(error.lastAt + skewMs));
   if (container.state !== 'running') {
     const exitAt = container.finishedAt ?? 0;
-    return (
-      mayHaveLostServer(container, { isLinked, endsWithError }) && isDuring(exitAt) && hasExitedWith(container, exitAt)
-    );
+    // A link is not enough with exit code 255, which Docker records after a reboot that has restarted the server too.
+    const mayHaveLostServer = endsWithError || (isLinked && container.exitCode !== 255);
+    return mayHaveLostServer && isDuring(exitAt) && hasExitedWith(container, exitAt);
   }
 
   const [oldestError] = errors.filter(({ isOngoing }) => isOngoing).toSorted((a, b) => a.firstAt - b.firstAt);
-  if (oldestError !== undefined && oldestError.firstAt + skewMs < begin) return false;
-  // If requests were served after the restart, a missing table or privilege may have gone later.
-  const isServedBetween = ({ at, served }: ResponseSecond) =>
-    served > 0 && at + skewMs > to && at < (oldestError?.firstAt ?? 0);
-  if (['missing-object', 'privilege'].includes(oldestError?.kind ?? '') && log.responses.some(isServedBetween))
-    return false;
-  if (oldestError !== undefined && isDuring(oldestError.firstAt + skewMs)) return isAboutServer(oldestError);
-  // A program that has died under a watcher logs nothing more.
+  if (oldestError !== undefined) {
+    const errorBeganAt = oldestError.firstAt + skewMs;
+    if (errorBeganAt < begin || mayHaveLaterCause(oldestError, to, log)) return false;
+    if (isDuring(errorBeganAt)) return isAboutServer(oldestError);
+  }
+  // A program that has died under a file watcher logs nothing more.
   if (endsWithError && isDuring(lines.at(-1)?.at ?? 0)) return true;
 
   // No error dates the trouble, so the requests must: they worked before the absence, and have all failed since.
@@ -162,21 +154,24 @@ function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evide
   return isLinked && hadWorked && hasOnlyFailedAfter(to, log);
 }
 
+/** A table or privilege may have gone after the restart, if requests were served between the restart and the error. */
+function mayHaveLaterCause(error: ErrorRow, restartedAt: number, { responses, source }: ClassifiedLog): boolean {
+  if (error.kind !== 'missing-object' && error.kind !== 'privilege') return false;
+  return responses.some(({ at, served }) => served > 0 && at + source.skewMs > restartedAt && at < error.firstAt);
+}
+
 function hasOnlyFailedAfter(time: number, { responses, source }: ClassifiedLog): boolean {
   const after = responses.filter(({ at }) => at + source.skewMs > time);
   return Boolean(after[0]?.failed) && sumResponses(after, 'served') === 0;
 }
 
-/**
- * Whether a client fails and has no connection, but its log is too busy to show whether that began with the restart.
- */
+/** Whether a client fails and has no connection, but its log is too busy to show whether that began with the restart. */
 function mayHaveFailedSince({ server, from, to }: Absence, log: ClassifiedLog, { links = [] }: Evidence): boolean {
   const { details, source, name } = log;
-  const hasStartedEarlier = (details.lastStartAt ?? details.container.startedAt ?? Infinity) < from;
   // The server returned before the first line that was read, but within `logWindowMs` of the last one.
   const isUnread = (source.lines[0]?.at ?? 0) > to && to > (source.lines.at(-1)?.at ?? 0) - logWindowMs;
   const serverLinks = links.filter(({ client, member }) => client === name && member === server.name);
   const isUnconnected =
     serverLinks.length > 0 && serverLinks.every(({ connections, problem }) => connections === 0 && !problem);
-  return hasStartedEarlier && isUnread && isUnconnected && hasOnlyFailedAfter(to, log);
+  return hasStartedBefore(from, details) && isUnread && isUnconnected && hasOnlyFailedAfter(to, log);
 }

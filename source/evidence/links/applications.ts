@@ -98,35 +98,24 @@ export async function judgeApplication(
   check: Check,
 ): Promise<readonly JudgedLink[]> {
   const { client, connections } = application;
-  const label = formatContainerLabel(client.container);
+  const logged = allErrors.filter((error) => relevantKinds.has(error.kind) && isErrorOf(application, error));
   // A pool that cannot connect may only log that it is full. One that really is full holds connections, so an error of
-  // the kind `pool` counts below only if the client has none.
+  // the kind `pool` counts only if the client has none.
   const isConnected = [...connections.values()].some((count) => count > 0);
-  const isOwn = (error: ErrorRow): boolean => {
-    const source = error.client ?? (error.outcome?.result === 'failing' ? error.outcome.client : undefined);
-    return source === undefined ? asksForOwnDatabase(error, application) : source === label;
-  };
-  const logged = allErrors.filter((error) => relevantKinds.has(error.kind) && isOwn(error));
   const errors = logged.filter(({ isOngoing, kind }) => isOngoing && (kind !== 'pool' || !isConnected));
-  // A client logs in only for a request, or after ever longer pauses, so its last rejection is checked too.
+  // A client logs in only for a request, or after ever longer pauses. So a rejected login is checked even if it has
+  // stopped recurring, as long as the client has logged no later result.
   const rejections = logged.filter(({ kind, isLastResult }) => kind === 'login' && isLastResult);
-  // An error that fits no variable may reveal a target that is configured elsewhere.
-  const targets = [...application.targets];
-  for (const error of errors.filter(({ kind }) => isConnectionError(kind) || kind === 'read-only')) {
-    const settings = targets.some((target) => mayComeFrom(error, target, stack))
-      ? null
-      : inferSettings(error, application, stack);
-    if (settings !== null) targets.push(toTarget(client, settings, stack));
-  }
+  const targets = includeInferredTargets(application, errors, stack);
 
   const suspects: Suspect[] = [];
   for (const target of targets) {
-    const own = [...errors, ...rejections].filter(
+    const fitting = [...errors, ...rejections].filter(
       (error) => mayComeFrom(error, target, stack) && !hasLikelierTarget(error, target, targets, stack),
     );
     const judge = (candidates: readonly ErrorRow[]) =>
       judgeTarget(application, target, candidates, check, stack.snapshot.at);
-    suspects.push({ ...(await judge(own)), judgeWithoutError: () => judge([]) });
+    suspects.push({ ...(await judge(fitting)), judgeWithoutError: () => judge([]) });
   }
   const judged = await preferConfirmedCauses(suspects);
 
@@ -144,29 +133,45 @@ export async function judgeApplication(
     if (error !== undefined) judged[index] = { link: { ...link, state: 'failing' }, error };
   }
 
-  // An error that one variable explains says nothing about the others.
-  const explained = new Set(judged.filter(({ link }) => link.problem !== null).map(({ error }) => error));
-  const links = judged.map(({ link, error }): JudgedLink => {
-    if (hasLikelierWriter({ link, error }, judged))
-      return { link: { ...link, state: stateOf(link.connections), problem: null } };
-
-    const isCleared = error !== undefined && link.problem === null && explained.has(error);
-    return isCleared ? { link: { ...link, state: stateOf(link.connections) } } : { link, error };
-  });
-  // Add a link for each connected server that no variable's link accounts for. A link also accounts for connections
-  // that it does not count: those that hang in a TLS handshake, and the dead ones of `isCutOff`.
+  const links = keepBestExplanations(judged);
   for (const [server, count] of connections) {
-    const isListed = links.some(
-      ({ link }) =>
-        link.member === server.name &&
-        link.system === server.system &&
-        (link.connections ||
-          link.problem?.step === 'tls' ||
-          (link.problem?.step === 'network' && link.state === 'failing')),
-    );
-    if (count > 0 && !isListed) links.push({ link: createObservedLink(label, 'application', server, count) });
+    if (count <= 0 || links.some(({ link }) => accountsForConnections(link, server))) continue;
+    links.push({ link: createObservedLink(formatContainerLabel(client.container), 'application', server, count) });
   }
   return links;
+}
+
+function isErrorOf(application: Application, error: ErrorRow): boolean {
+  const source = error.client ?? (error.outcome?.result === 'failing' ? error.outcome.client : undefined);
+  if (source === undefined) return asksForOwnDatabase(error, application);
+  return source === formatContainerLabel(application.client.container);
+}
+
+/** An error that fits no variable may reveal a target that is configured elsewhere. */
+function includeInferredTargets(application: Application, errors: readonly ErrorRow[], stack: LinkStack): Target[] {
+  const targets = [...application.targets];
+  for (const error of errors.filter(({ kind }) => isConnectionError(kind) || kind === 'read-only')) {
+    if (targets.some((target) => mayComeFrom(error, target, stack))) continue;
+    const settings = inferSettings(error, application, stack);
+    if (settings !== null) targets.push(toTarget(application.client, settings, stack));
+  }
+  return targets;
+}
+
+/** Takes the error off each link for which another link is a better explanation. */
+function keepBestExplanations(judged: readonly JudgedLink[]): JudgedLink[] {
+  const explained = new Set(judged.filter(({ link }) => link.problem !== null).map(({ error }) => error));
+  return judged.map(({ link, error }) => {
+    const isExplainedElsewhere = error !== undefined && link.problem === null && explained.has(error);
+    if (!isExplainedElsewhere && !hasLikelierWriter({ link, error }, judged)) return { link, error };
+    return { link: { ...link, state: stateOf(link.connections), problem: null } };
+  });
+}
+
+/** Besides the connections that it counts, a link covers those that hang in a TLS handshake or are dead (`isCutOff`). */
+function accountsForConnections({ member, system, connections, problem, state }: Link, server: Server): boolean {
+  if (member !== server.name || system !== server.system) return false;
+  return Boolean(connections) || problem?.step === 'tls' || (problem?.step === 'network' && state === 'failing');
 }
 
 /**
@@ -274,8 +279,10 @@ function mayComeFrom(error: ErrorRow, { settings, routes }: Target, { snapshot, 
 
   const [address] = pairServers(error.address ?? '');
   if (address === undefined) {
-    const [, role = settings.user] = /for user "([\w.@-]+)"/.exec(error.text) ?? [];
-    return (settings.user ?? role) === role && (error.protocol !== null || !isUnreached(error));
+    const role = /for user "([\w.@-]+)"/.exec(error.text)?.[1];
+    if (role !== undefined && settings.user !== null && role !== settings.user) return false;
+    // A failure to connect that names neither an address nor a protocol may be about any other service.
+    return error.protocol !== null || !isUnreached(error);
   }
 
   // A server such as Sentinel may have sent the client on to the address in the error.
@@ -368,11 +375,12 @@ async function judgeTarget(
   const unexplained = countsWithoutCause(connectionError, count) ? connectionError : undefined;
   const error = problem === null ? unexplained : errors.find(({ kind }) => symptoms[problem.step].includes(kind));
   // A URL that a driver cannot parse ends the program before it tries to connect.
-  const isEnding = client.container.exitCode === 1 || (count === 0 && isCrashLooping(client.container, now));
-  const hasCrashed = problem?.step === 'url' && errors.length === 0 && isEnding;
+  const hasCrashed = client.container.exitCode === 1 || (count === 0 && isCrashLooping(client.container, now));
+  const hasCrashedOnUrl = problem?.step === 'url' && errors.length === 0 && hasCrashed;
   const isExternal = route.isExternal === true && problem === null;
   const server = isExternal ? null : route.server;
-  const isFailing = hasCrashed || isCutOff(application, settings, route) || (error !== undefined && server !== null);
+  const isFailing =
+    hasCrashedOnUrl || isCutOff(application, settings, route) || (error !== undefined && server !== null);
   const state = isFailing ? 'failing' : stateOf(count);
   const link: Link = {
     client: formatContainerLabel(client.container),

@@ -28,9 +28,7 @@ type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPoi
 const maxClients = 30;
 /** A client that has not reconnected by then may just be idle. */
 const lostForMs = 60_000;
-/**
- * No check of a server begins later than this after its first, so that a hung one does not cost a timeout per client.
- */
+/** A server's checks must all begin within this time, so that a hung server does not cost a timeout per client. */
 const maxChecksMs = 2_500;
 const outOfTime: LinkCheck = { problem: null, detail: 'there was no time to check it' };
 
@@ -125,9 +123,9 @@ export class LinkInspection {
 
       const networks = client.networks.map(({ name }) => name);
       const inputs = [settings, networks, route.server?.name, route.server?.details?.container.startedAt];
-      const hasProblem = route.server !== null && stack.hasKnownProblem(route.server.system, route.server.name);
-      const hasPassed = (result: LinkCheck): boolean => result.problem === null && result !== outOfTime && !hasProblem;
-      return this.#passed(inputs, stack.snapshot.at, () => check(attempt), hasPassed);
+      const isServerFailing = route.server !== null && stack.hasKnownProblem(route.server.system, route.server.name);
+      const isReusable = (result: LinkCheck) => result.problem === null && result !== outOfTime && !isServerFailing;
+      return this.#passed(inputs, stack.snapshot.at, () => check(attempt), isReusable);
     };
 
     return (attempt) => {
@@ -150,24 +148,19 @@ export class LinkInspection {
     };
 
     const sockets = await this.#findProgramSockets((peer) => findServer(peer) !== undefined);
+    const clientSockets = sockets.filter((socket) => socket.established && !isOwnTunnel(socket, access));
     const links: Link[] = [];
-    for (const [name, programSockets] of Map.groupBy(
-      sockets.filter((socket) => socket.established && !isOwnTunnel(socket, access)),
-      ({ program }) => program.name,
-    )) {
+    for (const [name, programSockets] of Map.groupBy(clientSockets, ({ program }) => program.name)) {
       for (const [server, { length }] of Map.groupBy(programSockets, ({ peer }) => findServer(peer)))
         if (server !== undefined) links.push(createObservedLink(name, 'process', server, length));
     }
     return links.slice(0, maxClients);
   }
 
-  /**
-   * paws-top does not repeat a rejected login for minutes. This ends that pause once the client's login works again.
-   */
+  /** paws-top does not repeat a rejected login for minutes. This ends that pause once the client's login works again. */
   #retryRepairedLogins(links: readonly Link[], stack: LinkStack): void {
-    for (const before of this.#previous.filter(
-      ({ problem }) => problem?.step === 'login' || problem?.step === 'pg_hba',
-    )) {
+    const rejected = this.#previous.filter(({ problem }) => problem?.step === 'login' || problem?.step === 'pg_hba');
+    for (const before of rejected) {
       const isRepaired = !links.some((link) => isSameClient(link, before) && link.problem !== null);
       const access = findServerOf(before, stack)?.access;
       const endpoint = (access?.postgres ?? access)?.endpoint;

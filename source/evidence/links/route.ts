@@ -120,11 +120,8 @@ export function adviseAddress(client: ContainerDetails, settings: ClientSettings
     return `Add host.docker.internal:host-gateway to extra_hosts. ${adviseHostAndPort(settings, 'host.docker.internal', ownPort)}`;
 
   const { service, replica, name } = details.container;
-  return adviseHostAndPort(
-    settings,
-    details.origin.dnsName ?? (replica === undefined ? service : null) ?? name,
-    ownPort,
-  );
+  const host = details.origin.dnsName ?? (replica === undefined ? service : null) ?? name;
+  return adviseHostAndPort(settings, host, ownPort);
 }
 
 function adviseHostAndPort(settings: ClientSettings, host: string, port: number): string {
@@ -190,59 +187,55 @@ function routeUnknownHost(trip: Trip): Route {
   if (hasHiddenRoutes(trip)) return { server: null, port, detail: 'no member is known by that name' };
 
   const server = findIntendedServer(trip);
-  const isLocalName = isIP(host) === 0 ? !host.includes('.') : /^(10|172|192\.168)\./.test(host);
-  if (server === undefined || !isLocalName) return { server: null, port, isExternal: true };
+  const isName = isIP(host) === 0;
+  const isLocal = isName ? !host.includes('.') : /^(10|172|192\.168)\./.test(host);
+  if (server === undefined || !isLocal) return { server: null, port, isExternal: true };
 
-  // Other stacks on a shared network add names too.
-  const text = `no container of the stack has the ${isIP(host) ? 'address' : 'name'} ${host} (${nameSetting(settings, 'host')})`;
+  const text = `no container of the stack has the ${isName ? 'name' : 'address'} ${host} (${nameSetting(settings, 'host')})`;
   const problem = { step: 'name', text, fix: adviseAddress(client, settings, server) } as const;
+  // On a network that is shared with other stacks, one of their containers may have the name.
   const isOnOwnNetworks =
     client.networks.length > 0 && client.networks.every(({ name }) => name.startsWith(`${client.container.project}_`));
-  return isOnOwnNetworks && isIP(host) === 0
-    ? { server, port, problem }
-    : { server, port, isExternal: true, suspicion: problem };
+  if (isName && isOnOwnNetworks) return { server, port, problem };
+  return { server, port, isExternal: true, suspicion: problem };
 }
 
 /** Checks whether the client has a network on which it reaches the member that it names. */
 function routeToMember(trip: Trip, server: Server): Route {
-  const { client, settings, host, port } = trip;
-  const { details, name } = server;
+  const { host, port } = trip;
+  const { details } = server;
   if (details === null || hasHiddenRoutes(trip))
     return { server, port: server.ports.includes(port) ? port : (server.ports[0] ?? port) };
   if (isIP(host) !== 0 && !isNameOf(host, details)) return routeThroughHost(trip);
+  return { server, port, ...checkNetworks(trip, server, details) };
+}
 
+function checkNetworks(trip: Trip, server: Server, details: ContainerDetails): Pick<Route, 'problem' | 'suspicion'> {
+  const { client, settings, host } = trip;
+  const needsDns = isIP(host) === 0;
   const onHost = [client, details].find(isOnHostNetwork);
   if (onHost !== undefined) {
     const text = `${displayName(onHost.container)} uses the host's network, so the name ${host} does not resolve`;
-    return isIP(host)
-      ? { server, port }
-      : { server, port, suspicion: { step: 'network', text, fix: adviseAddress(client, settings, server) } };
+    return needsDns ? { suspicion: { step: 'network', text, fix: adviseAddress(client, settings, server) } } : {};
   }
+
+  // A client in another container's network, or with its own address for the name, may have a route that cannot be seen.
+  const hasUnknownNetwork = client.networks.length === 0 && client.container.network?.startsWith('container:');
+  if (hasUnknownNetwork || client.extraHosts?.includes(host)) return {};
 
   const listNetworks = ({ networks }: ContainerDetails): readonly string[] => networks.map((network) => network.name);
   const shared = listNetworks(client).filter((network) => listNetworks(details).includes(network));
   const [network] = listNetworks(details);
   const label = displayName(client.container);
-  // A client with a network of unknown kind, or its own address for the name, may have a route that cannot be seen.
-  if (
-    client.extraHosts?.includes(host) ||
-    (client.networks.length === 0 && client.container.network?.startsWith('container:'))
-  )
-    return { server, port };
   if (shared.length === 0 && network !== undefined) {
-    const text = `they share no network: ${label} is on ${listNetworks(client).join(', ') || 'none'}, and ${name} on ${network}`;
-    const fix = adviseNetwork(client, network, details.container.project);
-    return { server, port, problem: { step: 'network', text, fix } };
+    const text = `they share no network: ${label} is on ${listNetworks(client).join(', ') || 'none'}, and ${server.name} on ${network}`;
+    return { problem: { step: 'network', text, fix: adviseNetwork(client, network, details.container.project) } };
   }
-  const sharesOnlyDefaultBridge = shared.join() === 'bridge';
-  if (!sharesOnlyDefaultBridge || isIP(host) !== 0) return { server, port };
 
-  const fix = `Put ${label} and ${name} on a network of their own, instead of the default bridge.`;
-  return {
-    server,
-    port,
-    suspicion: { step: 'network', text: 'the default bridge network resolves no container names', fix },
-  };
+  const sharesOnlyDefaultBridge = shared.join() === 'bridge';
+  if (!sharesOnlyDefaultBridge || !needsDns) return {};
+  const fix = `Put ${label} and ${server.name} on a network of their own, instead of the default bridge.`;
+  return { suspicion: { step: 'network', text: 'the default bridge network resolves no container names', fix } };
 }
 
 /** Compose gives every container a network, so one without any has been disconnected. */

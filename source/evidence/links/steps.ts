@@ -100,9 +100,8 @@ function stopIfNotRunning(_attempt: Attempt, server: Server): LinkCheck | null {
 }
 
 /**
- * Checks the server's listening sockets, but only on suspicion: the port is not a known one, or the client cannot reach
- * it. A problem of the server is enough only on this machine, because reading a remote container's sockets takes an
- * exec.
+ * Checks the server's listening sockets, but only if the port is not a known one, the client cannot reach it, or the
+ * server has a problem. The last reason counts only on this machine, because a remote container's sockets take an exec.
  */
 async function checkPort(attempt: Attempt, server: Server, stack: LinkStack): Promise<LinkCheck | null> {
   const isLocalServerOut = stack.hasKnownProblem(server.system, server.name) && stack.platform.local;
@@ -186,14 +185,16 @@ async function checkListener(
 
   // A server that is starting listens nowhere yet.
   const published = findPublishedPort(server, port);
-  const right = [published, ...server.ports].find((candidate) => candidate !== undefined && open.includes(candidate));
-  if (right === undefined) return null;
+  const openPort = [published, ...server.ports].find(
+    (candidate) => candidate !== undefined && open.includes(candidate),
+  );
+  if (openPort === undefined) return null;
 
-  const why = published === right ? `${port} is the port published on the host` : `nothing listens on port ${port}`;
+  const why = published === openPort ? `${port} is the port published on the host` : `nothing listens on port ${port}`;
   return {
     step: 'port',
-    text: `${why}; inside the network, ${name} listens on ${right}`,
-    fix: `${adviseSetting(settings, 'port', right)}.`,
+    text: `${why}; inside the network, ${name} listens on ${openPort}`,
+    fix: `${adviseSetting(settings, 'port', openPort)}.`,
   };
 }
 

@@ -39,6 +39,8 @@ const pauseMs = { changing: 400, remote: 900, working: 2_000, failing: 5_000 };
 const promptCommand = /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$/;
 /** An error explains an exit if it was logged at most this long before. */
 const lastWordsMs = 3_000;
+/** The engine may stamp a program's last line this long after its exit. */
+const lateLineMs = 100;
 
 export class ServiceRun {
   observed: ServiceObservation | undefined;
@@ -46,6 +48,7 @@ export class ServiceRun {
   readonly failures = new Map<'ports' | 'log' | 'exits', StackError>();
   /** The service is starting, crash-looping or perhaps stalled. Time alone can then change its state. */
   isChanging = true;
+  /** `sockets.isServed` means that the container listens on a port at which its clients can reach it. */
   readonly sockets = new SocketWatch();
   /** At the last look, the service was not serving, or its connections were stalled. */
   #isFailing = false;
@@ -107,10 +110,10 @@ export class ServiceRun {
       return own.length === 0 ? null : readLogSigns(own, run);
     };
 
-    // Splits the log between the previous run and this one. The engine notes the time of a start after the program has
-    // begun, and may stamp a line just after its exit.
+    // Splits the log between the previous run and this one. `startedAt` alone would not do, because the engine notes
+    // it after the program has begun.
     const exitAt = details.lastExitAt ?? details.container.finishedAt ?? 0;
-    const runStartAt = isRunning ? Math.min(exitAt + 100, startedAt ?? now) : now;
+    const runStartAt = isRunning ? Math.min(exitAt + lateLineMs, startedAt ?? now) : now;
     const lastSigns = hasExited ? readSigns(exitAt - lastWordsMs, runStartAt) : null;
     const signs = isRunning ? readSigns(runStartAt, Infinity) : null;
     // A program that sends requests may log them just as a server does.
@@ -147,7 +150,7 @@ export class ServiceRun {
 
   async #readListeners(service: ObservedService, { platform, now }: RunContext): Promise<WatchedListeners | null> {
     const { container, details, dependents } = service;
-    // Such a container's sockets are not its own.
+    // In the host's network or another container's, the sockets may belong to other programs.
     const sharesNetwork = /^(?:host$|container:)/.test(container.network ?? '');
     const mayServe = container.ports !== undefined || dependents !== undefined;
     // A `precondition` failure means that the container cannot run `cat` to show its sockets, so it is not repeated.
@@ -156,21 +159,23 @@ export class ServiceRun {
     return this.#attempt('ports', this.sockets.read(platform, container, details, now()));
   }
 
-  /**
-   * Returns the shared reader's lines, or reads the log itself if those may not be enough. The shared reader has only
-   * the last minutes, and a program under a file watcher may have crashed long before.
-   */
   async #readLines(
-    { container, details, lines }: ObservedService,
+    service: ObservedService,
     { platform }: RunContext,
     { uptimeMs, hasExited }: Readonly<{ uptimeMs: number; hasExited: boolean }>,
   ): Promise<readonly TimedLine[] | null> {
-    const isComplete = lines !== undefined && !hasExited && (lines.length > 0 || uptimeMs < logWindowMs);
+    if (!hasExited && !this.#needsOlderLines(service, uptimeMs)) return service.lines?.slice(-keptLines) ?? null;
+    return this.#attempt('log', readLogLines({ platform, id: service.container.id }, { tail: keptLines }));
+  }
+
+  /** The shared reader has only the last minutes of a log. A program under a file watcher may have crashed long before. */
+  #needsOlderLines({ container, details, lines }: ObservedService, uptimeMs: number): boolean {
+    const hasSharedReader = lines !== undefined;
+    if (hasSharedReader && (lines.length > 0 || uptimeMs < logWindowMs)) return false;
+    if (!this.sockets.isServed && container.ports !== undefined) return true;
+
     const mayHaveFileWatcher = details.mounts?.some(({ type }) => type === 'bind') || container.hasBuild;
-    const isInDoubt = hasExited || (!this.sockets.isServed && container.ports !== undefined);
-    const isWorthReading = isInDoubt || (mayHaveFileWatcher && (lines !== undefined || !this.sockets.isServed));
-    if (isComplete || !isWorthReading) return lines?.slice(-keptLines) ?? null;
-    return this.#attempt('log', readLogLines({ platform, id: container.id }, { tail: keptLines }));
+    return Boolean(mayHaveFileWatcher) && (hasSharedReader || !this.sockets.isServed);
   }
 
   async #readExits(

@@ -71,25 +71,28 @@ export function createProxyCheck() {
   };
 }
 
+function findProbingSystem(protocol: ClientSettings['protocol'], { inspections }: LinkContext): SystemName | undefined {
+  for (const [system, { clientProtocol, probeProxy }] of inspections)
+    if (probeProxy && clientProtocol === protocol) return system;
+  return undefined;
+}
+
 function listProxyUses(context: LinkContext): readonly ProxyUse[] {
   const running = describeStack(context).clients.filter(({ container }) => container.state === 'running');
   const uses: ProxyUse[] = [];
   for (const client of running) {
     for (const settings of readClientSettings(client.env)) {
       const { protocol, servers, isProtocolAssumed } = settings;
-      const [system] =
-        [...context.inspections].find(
-          ([, { clientProtocol, probeProxy }]) => probeProxy && clientProtocol === protocol,
-        ) ?? [];
+      const system = findProbingSystem(protocol, context);
       // With several addresses, the failure of one means nothing.
       const [server] = servers.length === 1 ? servers : [];
       if (system === undefined || server === undefined) continue;
 
       const proxy = running.find((other) => other !== client && isReachedAs(server.host, other, client));
-      // DB_HOST may as well name another kind of database.
-      const mayBeOther =
-        isProtocolAssumed && !/pg|pool|bouncer|odyssey/i.test(`${server.host} ${proxy?.container.image}`);
-      if (proxy === undefined || mayBeOther) continue;
+      if (proxy === undefined) continue;
+
+      // A variable such as DB_HOST may as well name another kind of database, so the name or the image must fit too.
+      if (isProtocolAssumed && !/pg|pool|bouncer|odyssey/i.test(`${server.host} ${proxy.container.image}`)) continue;
       uses.push({ client, settings, proxy, port: server.port ?? defaultPorts[protocol], system });
     }
   }
@@ -133,16 +136,16 @@ function toFinding(
   // A proxy that closes the connection may have told its log or another client why.
   const probeError = classifyError(row.detail ?? '');
   const isClosed = probeError?.kind === 'disconnected';
-  const reason = isClosed ? logged.find(({ kind, perSecond }) => kind === 'unavailable' && perSecond > 0) : undefined;
-  const known = reason === undefined ? probeError : classifyError(reason.text);
+  const why = isClosed ? logged.find(({ kind, perSecond }) => kind === 'unavailable' && perSecond > 0) : undefined;
+  const cause = why === undefined ? probeError : classifyError(why.text);
   // A closed connection is proof only on a local engine. Elsewhere, a broken tunnel may have closed it.
   const servesNoOne =
-    ((isClosed && platform.local) || known?.kind === 'unavailable') && !isRecentlyStarted(proxy.container);
+    ((isClosed && platform.local) || cause?.kind === 'unavailable') && !isRecentlyStarted(proxy.container);
   const level = logged.some(isFailure) || servesNoOne ? 'down' : 'ok';
   const clientName = displayName(client.container);
   const text = `${row.member}, the server in ${settings.variable} of ${clientName}, fails new clients`;
-  const fix = known?.fix?.({
-    name: known.match[1] ?? '',
+  const fix = cause?.fix?.({
+    name: cause.match[1] ?? '',
     role: settings.user ?? (settings.protocol === 'postgres' ? null : 'default'),
     database: settings.database ?? settings.user,
     member: proxy.container.service ?? row.member,
@@ -155,6 +158,6 @@ function toFinding(
     sanitizeLine(text),
     fix && sanitizeLine(fix),
   );
-  const quote = reason === undefined ? `a new connection gets: ${row.detail}` : `${reason.client} logs: ${reason.text}`;
+  const quote = why === undefined ? `a new connection gets: ${row.detail}` : `${why.client} logs: ${why.text}`;
   return { ...finding, evidence: [quote] };
 }
