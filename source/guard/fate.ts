@@ -58,7 +58,7 @@ export const hasNoVolume = ({ areas }: ContainerStorage): boolean =>
     ({ path, lostOn }) => lostOn.includes('remove') || (neverHoldsData.test(path) && !/data|\/var\/lib\//.test(path)),
   );
 
-/** Judges data whose directory is unknown. Unless a mount that is lost has a telling name, all mounts must agree. */
+/** Judges data whose directory is unknown. A lost mount whose path suggests data decides; otherwise all must agree. */
 function guessFate(areas: readonly StorageArea[], disruption: Disruption): DataFate {
   const candidates = areas.filter(({ path }) => !neverHoldsData.test(path));
   const lost = candidates.filter(({ lostOn }) => lostOn.includes(disruption));
@@ -131,9 +131,9 @@ function findFateOfLoadedFile(change: ContainerChange, data: MemberData): DataFa
  * whose configuration file may have been edited. `doubt` says why the directory of its replacement is unknown.
  */
 function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nextStart }: MemberData): DataFate {
-  // A `move` to another directory is judged by `findDetachedData`.
-  if (move !== undefined || nextStart === undefined || nextStart.outcome === 'kept')
-    return doubt === undefined ? { outcome: 'kept' } : { outcome: 'unknown', why: doubt };
+  // With a `move`, the replacement has another directory than `nextStart` assumes. `findDetachedData` judges that.
+  const isAtRisk = move === undefined && nextStart !== undefined && nextStart.outcome !== 'kept';
+  if (!isAtRisk) return doubt === undefined ? { outcome: 'kept' } : { outcome: 'unknown', why: doubt };
   // A removal starts nothing, so the configuration file can still be corrected.
   return disruption === 'remove' ? { outcome: 'unknown', why: nextStart.why } : nextStart;
 }

@@ -101,37 +101,44 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
   for (const [name, rules] of dataRulesBySystem) {
     // Nobody expects a cache to outlast its stack.
     const guardedChanges = changes.filter(({ container }) => !(endsStack && storage[container]?.data[name]?.isCache));
-    const toMember = (row: Row): Member =>
-      describeMember(row, name, { ...stackChange, containers: guardedChanges }, storage);
-    const polledContainers = new Set<string>();
-    const clusters = state === null ? [] : clustersIn(state.report, name);
-    for (const { report } of clusters) {
-      const rows = report.members.map((row) => ({ ...row, container: storageKeyOf({ ...row, system: name }) }));
-      const standalone = stackChange.isTakeDown ? (rules.standalone?.(report) ?? []) : [];
-      // A standalone server without a volume is taken for a cache, so losing its data in a take-down is only a warning.
-      const caches = rows.filter((row) => standalone.includes(row.name) && storage[row.container]?.hasNoVolume);
-      remarks.push(
-        ...caches
-          .map(toMember)
-          .filter(losesData)
-          .map((cache) => describeEmptyStart(cache.name, cache.fate.why)),
-      );
-
-      const members = rows.map((row) =>
-        caches.includes(row) ? { ...toMember(row), fate: losesNothing } : toMember(row),
-      );
-      const cluster = { system: systems[name] as System, rules, report, members, stackChange };
-      remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
-      for (const { container } of rows) polledContainers.add(container);
-    }
-
-    // These containers hold the system's data but are in no polled cluster, so no other copy is known.
-    const unpolled = Object.entries(storage)
-      .filter(([container, { data }]) => data[name] !== undefined && !polledContainers.has(container))
-      .map(([container, data]) => toMember({ name: data.name, container, reading: 'failed' }));
-    remarks.push(...unpolled.filter(losesData).map(describePossiblyOnlyCopy), ...describeUnknown(unpolled));
+    remarks.push(...assessSystem(name, rules, { ...stackChange, containers: guardedChanges }, state, storage));
   }
   return remarks;
+}
+
+/** Judges each polled cluster of a system, and then the other containers that hold its data. */
+function assessSystem(
+  name: SystemName,
+  rules: ClusterRules,
+  stackChange: StackChange,
+  state: StackState | null,
+  storage: StackStorage,
+): Remark[] {
+  const toMember = (row: Row): Member => describeMember(row, name, stackChange, storage);
+  const remarks: Remark[] = [];
+  const polledContainers = new Set<string>();
+  for (const { report } of state === null ? [] : clustersIn(state.report, name)) {
+    const rows = report.members.map((row) => ({ ...row, container: storageKeyOf({ ...row, system: name }) }));
+    const standalone = stackChange.isTakeDown ? (rules.standalone?.(report) ?? []) : [];
+    const members: Member[] = [];
+    for (const row of rows) {
+      const member = toMember(row);
+      // A standalone server without a volume is taken for a cache, so losing its data in a take-down is only a warning.
+      const isCache = standalone.includes(row.name) && storage[row.container]?.hasNoVolume;
+      if (isCache && losesData(member)) remarks.push(describeEmptyStart(member.name, member.fate.why));
+      members.push(isCache ? { ...member, fate: losesNothing } : member);
+      polledContainers.add(row.container);
+    }
+
+    const cluster = { system: systems[name] as System, rules, report, members, stackChange };
+    remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
+  }
+
+  // No other copy is known of the data of a container that is in no polled cluster.
+  const unpolled = Object.entries(storage)
+    .filter(([container, { data }]) => data[name] !== undefined && !polledContainers.has(container))
+    .map(([container, data]) => toMember({ name: data.name, container, reading: 'failed' }));
+  return [...remarks, ...unpolled.filter(losesData).map(describePossiblyOnlyCopy), ...describeUnknown(unpolled)];
 }
 
 function assessFailedRead({ disruption }: ContainerChange, container: ContainerData | undefined): Remark[] {
@@ -154,6 +161,7 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     if (remarksByMount.has(place?.mount)) continue;
 
     const fate = data.fates[disruption];
+    // `isDoubtful` marks a volume of which nothing else suggests that it holds data.
     const toRemark = data.isDoubtful ? warning : dataLoss;
     // The replacement's new data directory concerns only the store that is in the old one.
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);

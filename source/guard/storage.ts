@@ -65,14 +65,14 @@ const unknownData: MemberData = {
   isCache: false,
 };
 
-/** Reads where one container keeps data. Reads through `unchecked` are neither retried nor reported as `failedRead`. */
+/** Reads where one container keeps data. Reads through `rawPlatform` are neither retried nor reported as `failedRead`. */
 async function readContainerData(
-  unchecked: Platform,
+  rawPlatform: Platform,
   details: ContainerDetails,
   members: readonly MemberAccess[],
 ): Promise<ContainerData> {
   const { container } = details;
-  const reads = checkReads(unchecked);
+  const reads = checkReads(rawPlatform);
   const { platform } = reads;
   const storage = (await platform.storage?.(details).catch(fallbackOnStackError(null))) ?? null;
   const role = members.length > 0 ? null : await readRole(platform, details);
@@ -98,8 +98,8 @@ async function readContainerData(
     hasNoVolume: storage !== null && hasNoVolume(storage),
     data,
     // A folder that cannot be read counts as used, which is on the safe side.
-    stores: isOtherProgram ? await readStores(unchecked, details, storage) : [],
-    ...(isOtherProgram && (await readHostData(unchecked, details))),
+    stores: isOtherProgram ? await readStores(rawPlatform, details, storage) : [],
+    ...(isOtherProgram && (await readHostData(rawPlatform, details))),
     ...(failedRead !== null && { failedRead }),
   };
 }
@@ -141,6 +141,7 @@ async function readMemberData(
     : await rules.readSetup(details, createRestartReader(platform, details));
   if (setup === null) return data;
 
+  // `isReported` means that the running server itself has named its directory.
   const reportedDirectory = located.isReported ? directories?.[0] : undefined;
   const nextStart = await predictNextStart(rules, member, setup, reportedDirectory);
   const runningSetup =
@@ -177,25 +178,34 @@ async function predictNextStart(
   if (source === null) return { outcome: 'kept' };
   if (directory === null) return { outcome: 'unknown', why: describeUnreadSetup(source) };
 
-  const toFate = (isLost: boolean, place: string): DataFate => {
-    const why = sanitizeLine(`according to ${source}, its next start would look for the data in ${place}`);
-    return isLost
-      ? { outcome: 'lost', why, keepsFiles: false, fix: 'correct that file first' }
-      : { outcome: 'unknown', why };
-  };
+  const explain = (place: string): string =>
+    sanitizeLine(`according to ${source}, its next start would look for the data in ${place}`);
   const path = posix.resolve(workingDirectory || '/', directory);
   if (inUse === undefined) {
     const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(null));
-    if (isEmpty === null) return toFate(false, `${path}, which paws-top cannot read`);
+    if (isEmpty === null) return { outcome: 'unknown', why: explain(`${path}, which paws-top cannot read`) };
+    if (!isEmpty) return { outcome: 'kept' };
+
     // A running server that writes files as soon as it starts cannot be using an empty directory.
     const hasFilesElsewhere = rules.writesAtStart === true && container.state === 'running';
-    return isEmpty ? toFate(isCertain && hasFilesElsewhere, `${path}, which has no files`) : { outcome: 'kept' };
+    const why = explain(`${path}, which has no files`);
+    return isCertain && hasFilesElsewhere ? lostByEdit(why) : { outcome: 'unknown', why };
   }
 
   const isSame = path === inUse || (await resolveDirectories(platform, details, [directory]))?.[0] === inUse;
+  if (isSame) return { outcome: 'kept' };
+
   const isPathKnown = posix.isAbsolute(directory) || workingDirectory !== undefined;
-  return isSame ? { outcome: 'kept' } : toFate(isCertain && isPathKnown, `${path}, instead of ${inUse}`);
+  const why = explain(`${path}, instead of ${inUse}`);
+  return isCertain && isPathKnown ? lostByEdit(why) : { outcome: 'unknown', why };
 }
+
+const lostByEdit = (why: string): DataFate => ({
+  outcome: 'lost',
+  why,
+  keepsFiles: false,
+  fix: 'correct that file first',
+});
 
 /** Lists the directories in which a program that paws-top does not monitor, such as MySQL, seems to keep data. */
 async function readStores(

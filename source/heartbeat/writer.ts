@@ -45,8 +45,8 @@ type AckedWrite = { readonly value: number; readonly member: string; readonly is
 /** Decides whether another process's heartbeat may be removed, from its name and its last value. */
 type IsAbandoned = (name: string, value: number) => Promise<boolean>;
 
-/** A period in which writes are not acknowledged. `silent` is true if they hang instead of failing. */
-type Outage = { readonly since: number; readonly why: string; readonly silent: boolean; isReported: boolean };
+/** A period in which writes are not acknowledged. `isSilent` is true if they hang instead of failing. */
+type Outage = { readonly since: number; readonly why: string; readonly isSilent: boolean; isReported: boolean };
 
 type WriteTarget = {
   readonly access: MemberAccess;
@@ -169,13 +169,13 @@ export class HeartbeatWriter {
   }
 
   /** Does nothing before the first acknowledgement, because writes that never worked have not stopped. */
-  #beginOutage(since: number, why: string, silent = false): void {
+  #beginOutage(since: number, why: string, { isSilent = false } = {}): void {
     if (this.#lastAck === null) return;
 
     // An ongoing outage is updated only when writes that used to hang begin to fail.
     const ongoing = this.#outage;
-    if (ongoing === null) this.#outage = { since, why, silent, isReported: false };
-    else if (ongoing.silent && !silent) this.#outage = { ...ongoing, why, silent };
+    if (ongoing === null) this.#outage = { since, why, isSilent, isReported: false };
+    else if (ongoing.isSilent && !isSilent) this.#outage = { ...ongoing, why, isSilent };
   }
 
   readonly #tick = (): void => {
@@ -202,7 +202,7 @@ export class HeartbeatWriter {
     if (target.requestedAt === null) {
       target.request = this.#attemptWrite(target);
     } else if (now - target.requestedAt > maxSilenceMs * timeoutMultiplier()) {
-      this.#beginOutage(target.requestedAt, `${nameOf(target)} did not answer`, true);
+      this.#beginOutage(target.requestedAt, `${nameOf(target)} did not answer`, { isSilent: true });
     }
   }
 
@@ -219,7 +219,7 @@ export class HeartbeatWriter {
 
   #reportOutageIfDue(now: number): void {
     if (this.#outage === null || this.#outage.isReported || this.#lastAck === null) return;
-    const delayMs = this.#outage.silent ? reportAfterMs.silent : reportAfterMs.refused;
+    const delayMs = this.#outage.isSilent ? reportAfterMs.silent : reportAfterMs.refused;
     if (now - this.#outage.since < delayMs * timeoutMultiplier()) return;
 
     this.#outage.isReported = true;
@@ -334,7 +334,7 @@ export class HeartbeatWriter {
   /** Reports an outage that ended before its report was due. Returns whether it has been reported, now or earlier. */
   #reportEndedOutage(endedOutage: Outage, outageMs: number, member: string): boolean {
     if (endedOutage.isReported) return true;
-    if (endedOutage.silent || outageMs < minOutageMs) return false;
+    if (endedOutage.isSilent || outageMs < minOutageMs) return false;
 
     this.#onNotice({ kind: 'stopped', at: endedOutage.since, member, why: endedOutage.why });
     return true;

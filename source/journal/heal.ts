@@ -172,8 +172,8 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<Ent
         undo.op === 'command'
           ? await undoCommand(undo, options)
           : await applyUndo(undo, entry, await engines.connectFor(entry));
-      // The step has found nothing to undo.
-      if (description === null) {
+      const hasFoundNothingToUndo = description === null;
+      if (hasFoundNothingToUndo) {
         isPending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
         continue;
       }
@@ -217,7 +217,7 @@ const pollIntervalMs = 2_000;
  * stopping a container for its grace period (30 s for the shipped Patroni), a command's effect may take as long, and a helper
  * container may be starting.
  */
-const pendingWindowMs = { start: 35_000, other: 10_000 };
+const pendingWindowMs = { stopOrCommand: 35_000, other: 10_000 };
 
 /**
  * Returns the latest time at which a fault may take effect, in epoch ms. The window starts when the entry was written
@@ -225,9 +225,8 @@ const pendingWindowMs = { start: 35_000, other: 10_000 };
  */
 function pendingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }: HealContext): number {
   // `op` names the undo, so `start` belongs to a fault that stops or kills a container.
-  const windowMs = undo.some(({ op }) => op === 'start' || op === 'command')
-    ? pendingWindowMs.start
-    : pendingWindowMs.other;
+  const isStopOrCommand = undo.some(({ op }) => op === 'start' || op === 'command');
+  const windowMs = isStopOrCommand ? pendingWindowMs.stopOrCommand : pendingWindowMs.other;
   return (unanswered === true ? begunAt : createdAt) + windowMs;
 }
 

@@ -33,10 +33,12 @@ const forwardedProxyUnblockMs = 90;
 const forwardedRetryMs = 150;
 
 /**
- * The first port-forward may take this many write timeouts to open and log in, and its duration sets the later
- * timeouts. On a busy cluster it can be slow, and attempts that are given up and repeated only slow each other down.
+ * The first port-forward may take this many write timeouts to open and log in. On a busy cluster it can be slow, and
+ * attempts that are given up and repeated only slow each other down.
  */
 const firstForwardTimeouts = 10;
+/** A later port-forward may take this many times as long as the first one did. */
+const laterForwardFactor = 3;
 
 type SpareConnection = { readonly connection: LedgerConnection; readonly ready: Promise<boolean> };
 
@@ -239,7 +241,7 @@ export class LedgerWriter {
     const timeoutMs = this.#timeoutMs * loadMultiplier();
     if (!this.#isPortForwarded) return timeoutMs;
     if (this.#firstForwardMs === null) return firstForwardTimeouts * this.#timeoutMs;
-    return Math.max(timeoutMs, 3 * this.#firstForwardMs);
+    return Math.max(timeoutMs, laterForwardFactor * this.#firstForwardMs);
   }
 
   #recordCheckDuration(durationMs: number, isNewConnection: boolean): void {
@@ -277,8 +279,9 @@ export class LedgerWriter {
       return null;
     }
 
-    // A turn that began as a mere check writes at once, unless all members accept writes and share them in rotation.
     if (attempt !== null) return attempt;
+
+    // A turn that began as a mere check writes at once, unless all members accept writes and share them in rotation.
     if (this.#store.isMultiWriter || this.#stopping.signal.aborted) {
       this.#closeUnlessCurrent(connection);
       return null;
@@ -306,6 +309,7 @@ export class LedgerWriter {
   #checkUnblockMs(isNewConnection: boolean): number | null {
     if (!this.#isPortForwarded) return this.#store.isProxy ? unblockAfterMs : null;
     if (this.#firstForwardMs === null) return null;
+    // If port-forwards are slow to open, wait longer, so that only about three are opening at a time.
     if (this.#store.isProxy) return Math.max(forwardedProxyUnblockMs, this.#firstForwardMs / 3);
     if (isNewConnection) return null;
     return Math.max(overdueCheck.minMs, overdueCheck.factor * this.#lastCheckMs);
@@ -355,7 +359,7 @@ export class LedgerWriter {
   }
 
   async #turnWithoutTimeout(connection: LedgerConnection): Promise<void> {
-    const attempt = connection.isDead() ? null : this.#attemptLog.begin(this.member, true);
+    const attempt = connection.isDead() ? null : this.#attemptLog.begin(this.member, this.#isOldPrimary);
     if (attempt === null) return this.#dropNoTimeoutConnection(connection);
 
     this.#isNoTimeoutWritePending = true;

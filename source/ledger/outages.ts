@@ -190,21 +190,20 @@ function findTestedPart({ start, end, closedBy }: Gap, unsuccessful: readonly Ti
     return { tested: { start, end: Math.max(start, heldBack.start) }, ownTrouble: budgetTrouble };
 
   const attempts = unsuccessful.filter(({ sentAt }) => sentAt <= (closedBy?.sentAt ?? end));
-  const isReal = ({ ownTrouble }: TimedAttempt): boolean => ownTrouble === undefined;
+  const isRealTest = ({ ownTrouble }: TimedAttempt): boolean => ownTrouble === undefined;
+  const hasLongWait = closedBy !== null && end - closedBy.sentAt > rules.toleratedGapMs;
+  const firstRealTest = attempts.find(isRealTest) ?? (hasLongWait ? closedBy : undefined);
   const leadingTrouble = attempts[0]?.ownTrouble;
-  // The first of the attempts at the gap's end that all failed because of own trouble.
-  const firstTrailing = attempts[attempts.findLastIndex(isReal) + 1];
-  const hasWaited = closedBy !== null && end - closedBy.sentAt > rules.toleratedGapMs;
-  const firstReal = attempts.find(isReal) ?? (hasWaited ? closedBy : undefined);
+  // Every attempt after the last real test failed because of own trouble.
+  const afterLastRealTest = attempts[attempts.findLastIndex(isRealTest) + 1];
 
   const tested = {
-    start: leadingTrouble === undefined ? start : (firstReal?.sentAt ?? start),
-    end: hasWaited ? end : (firstTrailing?.sentAt ?? end),
+    start: leadingTrouble === undefined ? start : (firstRealTest?.sentAt ?? start),
+    end: hasLongWait ? end : (afterLastRealTest?.sentAt ?? end),
   };
-  const hiddenMs = end - start - lengthOf(tested);
-  const isNegligible = firstReal === undefined ? end - start <= rules.toleratedGapMs : hiddenMs <= rules.toleratedGapMs;
-  if (isNegligible) return { tested: { start, end }, ownTrouble: null };
-  return { tested, ownTrouble: firstTrailing?.ownTrouble ?? leadingTrouble ?? null };
+  const hiddenMs = firstRealTest === undefined ? end - start : end - start - lengthOf(tested);
+  if (hiddenMs <= rules.toleratedGapMs) return { tested: { start, end }, ownTrouble: null };
+  return { tested, ownTrouble: afterLastRealTest?.ownTrouble ?? leadingTrouble ?? null };
 }
 
 function classifyEnding(

@@ -121,8 +121,9 @@ export function chooseOutageRules(
   const before = ackTimes.filter((at) => at < faultAt).sort((a, b) => a - b);
   const gapsBeforeMs = before.slice(1).map((at, index) => at - (before[index] ?? at));
   const usualMs = median(gapsBeforeMs) ?? 0;
+  const intervalMs = 1000 / perSecond;
   const minMs = isUserFault ? unusualGap.minUserFaultMs : unusualGap.minDrillMs;
-  const toleratedGapMs = Math.max(minMs, unusualGap.factor * Math.max(1000 / perSecond, usualMs));
+  const toleratedGapMs = Math.max(minMs, unusualGap.factor * Math.max(intervalMs, usualMs));
   return { faultAt, to, toleratedGapMs, steadyMs: writeSteadyMs };
 }
 
@@ -203,9 +204,11 @@ function hasRelapsed({ outages, ending }: Availability, hasResumed: boolean, { t
   const serious = outages.filter((outage) => outage.errors > 0 || lengthOf(outage) > maxStallMs);
   const last = serious.at(-1);
   if (last === undefined || ending === 'unknown') return false;
-  if (last.isOngoing) return hasResumed || serious.length > 1;
+
+  const hasEarlierOutage = serious.length > 1;
+  if (last.isOngoing) return hasResumed || hasEarlierOutage;
   // A last write that was slow, but acknowledged, is no relapse.
-  return serious.length > 1 && last.errors > 0 && last.start > to - steadyMs;
+  return hasEarlierOutage && last.errors > 0 && last.start > to - steadyMs;
 }
 
 /**
@@ -305,12 +308,12 @@ export function buildWriteHistogram(
   padTo(Math.ceil((to - from) / sliceMs));
   const oldPrimaries = new Set(attempts.filter(({ isToOldPrimary }) => isToOldPrimary).map(({ member }) => member));
   const successor = listAcks(attempts).find(({ member, at }) => at >= injectedAt && !oldPrimaries.has(member));
-  const movedOnAt = oldPrimaries.size === 0 ? Number.POSITIVE_INFINITY : (successor?.at ?? Number.POSITIVE_INFINITY);
+  const takeoverAt = successor?.at ?? Number.POSITIVE_INFINITY;
 
   for (const { outcome, sentAt, endedAt, isToOldPrimary, ownTrouble } of attempts) {
     if (ownTrouble !== undefined) continue;
     const at = outcome === 'acked' ? (endedAt ?? sentAt) : sentAt;
-    if (outcome === null || at < from || (isToOldPrimary && at > movedOnAt)) continue;
+    if (outcome === null || at < from || (isToOldPrimary && at > takeoverAt)) continue;
     const slice = Math.floor((at - from) / sliceMs);
     padTo(slice + 1);
     histogram[outcome][slice] = (histogram[outcome][slice] ?? 0) + 1;
