@@ -76,8 +76,8 @@ function applyNextAttribute(style: Style, parts: string[]): Style {
 
   if (code === extendedColour.foreground || code === extendedColour.background || code === extendedColour.underline) {
     // A colour is written as `38:5:208` or `38;5;208`. An underline colour is consumed, but not applied.
-    const colour =
-      subparameters.length > 0 ? takeExtendedColour(subparameters, true) : takeExtendedColour(parts, false);
+    const isColonForm = subparameters.length > 0;
+    const colour = takeExtendedColour(isColonForm ? subparameters : parts, isColonForm);
     if (colour === null || code === extendedColour.underline) return style;
 
     const parameters = `${code};${colour}`;

@@ -71,6 +71,7 @@ type Queue = {
 /** How far a source's lines may be out of order: stdout and stderr are timestamped separately, and continuation lines lag. */
 const slackMs = 250;
 const maxQueuedLines = 8_192;
+const minQueueBytes = 64 * 1024;
 const chunkBytes = 64 * 1024;
 const beginning: LogTimestamp = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 
@@ -89,14 +90,13 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
   const copyLine = createLineCopier(clock);
   let queuedCount = 0;
 
-  const bytesPerQueue = (): number => Math.max(64 * 1024, limit / Math.max(1, queues.length));
-  const isFull = (queue: Queue): boolean =>
-    queue.bytes >= bytesPerQueue() || queue.lines.length - queue.head >= maxQueuedLines;
+  const bytesPerQueue = (): number => Math.max(minQueueBytes, limit / Math.max(1, queues.length));
+  const isFull = (queue: Queue): boolean => queue.bytes >= bytesPerQueue() || countLines(queue) >= maxQueuedLines;
 
   function add(queue: Queue, line: LogLine): void {
     const index = insertLine(queue, copyLine(line));
     queuedCount += 1;
-    if (queue.lines.length - queue.head === 1) heap.push(queue);
+    if (countLines(queue) === 1) heap.push(queue);
     else if (index === queue.head) heap.siftUp(queue);
 
     if (!queue.paused && !queue.ended && isFull(queue)) {
@@ -125,8 +125,7 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
   function resumeSources(): void {
     for (const queue of queues) {
       if (!queue.paused) continue;
-      const lineCount = queue.lines.length - queue.head;
-      if (queue.bytes * 2 > bytesPerQueue() || lineCount * 2 > maxQueuedLines) continue;
+      if (queue.bytes * 2 > bytesPerQueue() || countLines(queue) * 2 > maxQueuedLines) continue;
 
       queue.paused = false;
       queue.pause(false);
@@ -216,6 +215,8 @@ function createQueue(source: number, pause: Queue['pause']): Queue {
   };
 }
 
+const countLines = ({ lines, head }: Queue): number => lines.length - head;
+
 /** Inserts a line in timestamp order, and returns its index. */
 function insertLine(queue: Queue, line: QueuedLogLine): number {
   const { lines } = queue;
@@ -266,10 +267,11 @@ function findHistoryPosition(queues: readonly Queue[]): Position | null {
 function findDuePosition(queues: readonly Queue[], arrivedBy: number): Position | null {
   let latest: Position | null = null;
   for (const { lines, head, paused, newestEntry, source } of queues) {
-    let next = head;
-    while (next < lines.length && (lines[next] as QueuedLogLine).arrivedAt <= arrivedBy) next += 1;
-    if (next === head && !paused) continue;
-    const position = { entry: paused ? newestEntry : (lines[next - 1] as QueuedLogLine).entry, source };
+    let dueEnd = head;
+    while (dueEnd < lines.length && (lines[dueEnd] as QueuedLogLine).arrivedAt <= arrivedBy) dueEnd += 1;
+    if (dueEnd === head && !paused) continue;
+
+    const position = { entry: paused ? newestEntry : (lines[dueEnd - 1] as QueuedLogLine).entry, source };
     if (latest === null || comparePositions(position, latest) > 0) latest = position;
   }
   return latest;

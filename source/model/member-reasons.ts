@@ -76,15 +76,8 @@ export function memberProblemReasons<M extends AnyMember>(
     const text = `${nameWithRole(member.name, options.role(member))} ${description}`;
     const custom = options.override?.(member) ?? null;
     if (custom !== null) {
-      reasons.push(
-        createReason(
-          custom.code ?? code,
-          custom.level,
-          member.name,
-          text + custom.ending,
-          adviceOf(custom) ?? member.fixIfMissing,
-        ),
-      );
+      const fix = adviceOf(custom) ?? member.fixIfMissing;
+      reasons.push(createReason(custom.code ?? code, custom.level, member.name, text + custom.ending, fix));
       continue;
     }
 
@@ -93,15 +86,8 @@ export function memberProblemReasons<M extends AnyMember>(
     const showsTolerance = !isToleranceShown && !isUnknown && member.presence !== 'current';
     isToleranceShown ||= showsTolerance;
     const ending = showsTolerance ? toleranceSuffix(options.canLose, options.groupName) : '';
-    reasons.push(
-      createReason(
-        code,
-        isUnknown ? 'unknown' : 'degraded',
-        member.name,
-        text + ending,
-        member.fixIfMissing ?? adviseOnRejection(member),
-      ),
-    );
+    const fix = member.fixIfMissing ?? adviseOnRejection(member);
+    reasons.push(createReason(code, isUnknown ? 'unknown' : 'degraded', member.name, text + ending, fix));
   }
   return [...reasons, ...startupReasons(options.system, members, options.isSystemUnknown)];
 }

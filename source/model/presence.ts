@@ -77,9 +77,9 @@ export function findUpCommand({
 export function classifyAvailability(reading: Reading<unknown>, container: Container | null): MemberAvailability {
   if (reading.status === 'absent' || (container !== null && container.state !== 'running')) return 'gone';
   if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
-  // The last response, if there is one, is from before the container last started.
-  if (container?.health === 'starting' && (reading.at === null || reading.at < (container.startedAt ?? 0)))
-    return 'starting';
+
+  const hasAnsweredSinceStart = reading.at !== null && reading.at >= (container?.startedAt ?? 0);
+  if (container?.health === 'starting' && !hasAnsweredSinceStart) return 'starting';
   if (reading.status === 'stale') return reading.value === null ? 'pending' : 'late';
 
   const kind = reading.problem?.kind;

@@ -130,7 +130,7 @@ const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] => (fact =
 
 /**
  * Returns the incoming events, without the late ones that are already logged. A subscription that was down delivers its
- * missed events late, and polling has meanwhile logged some of them, in the same order.
+ * missed events late, marked with `lateSince`, and polling has meanwhile logged some of them, in the same order.
  *
  * Suppose the leader went from A to B to C, and polling saw only C. The late "C" matches the logged one, and is
  * dropped. The late "B" is kept, but is superseded, and takes the time of the logged "C".
@@ -152,11 +152,12 @@ function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEv
 
   /** Returns the logged events on a topic that a late event may still match, oldest first. */
   function getLoggedQueue(topic: string, since: number): StackEvent[] {
+    const known = loggedByTopic.get(topic);
+    if (known !== undefined) return known;
+
     const lateFacts = late.flatMap(factsOf).filter((fact) => fact.topic === topic);
     const values = new Set(lateFacts.map(({ value }) => value));
-    const queue =
-      loggedByTopic.get(topic) ??
-      log.filter(({ fact, seenAt }) => fact?.topic === topic && seenAt >= since && values.has(fact.value));
+    const queue = log.filter(({ fact, seenAt }) => fact?.topic === topic && seenAt >= since && values.has(fact.value));
     loggedByTopic.set(topic, queue);
     return queue;
   }

@@ -140,7 +140,7 @@ class WorkerLogFinder implements LogFinder {
     this.#isWorking = true;
     await Promise.resolve();
 
-    while (this.#activeSearch !== null && this.#activeSearch.expression !== null && this.#activeSearch.error === null) {
+    while (this.#activeSearch?.expression && this.#activeSearch.error === null) {
       // These texts belong to the current search: no other search can start before the job is submitted.
       const texts = this.#highlights.take();
       if (texts.length > 0) await this.#findHighlights(this.#activeSearch, this.#activeSearch.expression, texts);
@@ -222,7 +222,7 @@ class WorkerLogFinder implements LogFinder {
 }
 
 function createWorkspace({ chunk, offset, length, seq }: SharedLogMemory): SearchWorkspace {
-  const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * 4));
+  const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * Int32Array.BYTES_PER_ELEMENT));
   const results = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
   return { lines: { chunk, offset, length, seq }, slots, results };
 }

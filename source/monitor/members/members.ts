@@ -116,7 +116,9 @@ export class MemberPollers {
     for (const { access, pollers } of this.#entries.values()) {
       if (!isDue(access.member)) continue;
       for (const [probe, poller] of pollers) {
-        if (poller.pendingPoll !== null || (kind === 'partial' && this.#isSkippable(access.member, probe))) continue;
+        if (poller.pendingPoll !== null) continue;
+        if (kind === 'partial' && this.#isSkippable(access.member, probe)) continue;
+
         const run = async (): Promise<void> => {
           // Another round may have begun this poll while it waited for its turn.
           const hasPolled = await poller.poll(this.#options.hintsFor(access.member));
@@ -320,23 +322,21 @@ export class SeenLinks {
   }
 
   #add({ system, member, source }: SystemLink): void {
-    const key = keyOf({ system, name: member });
+    const key = idOf({ system, name: member });
     const known = this.#sources.get(key) ?? [];
     if (!known.includes(source)) this.#sources.set(key, [...known, source]);
   }
 
   sourcesOf(member: Pick<Member, 'system' | 'name'>): readonly string[] | undefined {
-    return this.#sources.get(keyOf(member));
+    return this.#sources.get(idOf(member));
   }
 
   /** Forgets a member that has left the stack, so that another may take its name. */
   forget(member: Pick<Member, 'system' | 'name'>): void {
-    this.#sources.delete(keyOf(member));
+    this.#sources.delete(idOf(member));
     for (const [key, sources] of this.#sources) {
       const remaining = sources.filter((source) => source !== member.name);
-      if (key.startsWith(`${member.system} `)) this.#sources.set(key, remaining);
+      if (key.startsWith(`${member.system}:`)) this.#sources.set(key, remaining);
     }
   }
 }
-
-const keyOf = ({ system, name }: Readonly<Record<'system' | 'name', string>>): string => `${system} ${name}`;

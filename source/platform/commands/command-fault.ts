@@ -162,20 +162,20 @@ async function runAndVerifyUndo(step: UndoRequest, signal?: AbortSignal): Promis
   const firstObservation = observeFault(sign, step, signal).catch(toUnverified);
   const before = await withTimeout(firstObservation, firstObservationTimeoutMs, () => null);
   const result = await runCommand(argv, step, signal);
+  const hasUndoFailed = result.exitCode !== 0;
   // A port that answers proves that the member is back. A check's exit code 1 does not outweigh a failed undo, because
   // many programs also exit with 1 when they fail, for example after their login has expired.
-  if (result.exitCode !== 0 && 'check' in sign && !step.wasNeverInjected)
+  if (hasUndoFailed && 'check' in sign && !step.wasNeverInjected)
     throw new StackError('rejected.command-failed', describeFailure(argv, result));
 
   const deadline = performance.now() + timeoutMs;
-
   for (;;) {
     const { isUndone, text } = await observeFault(sign, step, signal).catch(toUnverified);
     signal?.throwIfAborted();
     if (isUndone && before?.isUndone) return null;
-    if (isUndone && result.exitCode !== 0) return `${name} shows no fault, although ${describeFailure(argv, result)}`;
+    if (isUndone && hasUndoFailed) return `${name} shows no fault, although ${describeFailure(argv, result)}`;
     if (isUndone) return `${name} is back after ${formatCommand(argv)}`;
-    if (result.exitCode !== 0) throw new StackError('rejected.command-failed', describeFailure(argv, result));
+    if (hasUndoFailed) throw new StackError('rejected.command-failed', describeFailure(argv, result));
 
     if (performance.now() > deadline) {
       const message = `${formatCommand(argv)} succeeded, but ${name} is not back: ${text}; check its log`;

@@ -106,7 +106,8 @@ export async function readComposeChoice(
   const splitPaths = (list: string | undefined, separator: string): readonly string[] | null =>
     list ? list.split(separator).map((path) => resolve(folder, path)) : null;
   const explicitEnvFiles = flags.envFiles ?? splitPaths(env.COMPOSE_ENV_FILES, ',');
-  // These "local" variables are read first, because they may set COMPOSE_FILE, and with it the project's folder.
+  // The "local" env files are the named ones, or else the current folder's. They are read first, because they may set
+  // COMPOSE_FILE, and with it the project's folder.
   const localEnvFiles = explicitEnvFiles ?? (flags.composeFile ? [] : findDefaultEnvFiles(folder));
   const local = { ...(await readEnvFiles(localEnvFiles, env)), ...env };
   const listed = flags.composeFile

@@ -70,7 +70,7 @@ export async function loadComposeProject(options: {
 
   const variables: Record<string, string | undefined> = { ...defaults, ...options.env };
   const nameFromVariables = isShipped ? null : variables.COMPOSE_PROJECT_NAME || null;
-  const explicitName = options.project ?? nameFromVariables ?? null;
+  const explicitName = options.project ?? nameFromVariables;
   if (explicitName !== null) {
     variables.COMPOSE_PROJECT_NAME = explicitName;
     if (isShipped) variables.PAWS_PROJECT = explicitName;
@@ -307,11 +307,12 @@ export async function findCompose(run: RunSubprocess): Promise<{ command: readon
   const plugins = pluginRoots.map((root) => [join(root, 'docker/cli-plugins/docker-compose')]);
   for (const command of [['docker', 'compose'], ['docker-compose'], ...plugins]) {
     const result = await run([...command, 'version', '--short'], { timeoutMs: 10_000 });
+    if (result.exitCode !== 0) continue;
+
     // A build without a version, such as conda-forge's, prints this default (docker/compose, internal/variables.go).
-    if (result.exitCode === 0 && result.stdout.trim() === 'dev') return { command, version: 'dev' };
+    if (result.stdout.trim() === 'dev') return { command, version: 'dev' };
     const version = /^v?(\d+\.\d+[\w.+-]*)/.exec(result.stdout.trim())?.[1];
-    if (result.exitCode === 0 && version !== undefined && Number.parseInt(version, 10) >= 2)
-      return { command, version };
+    if (version !== undefined && Number.parseInt(version, 10) >= 2) return { command, version };
   }
   return null;
 }
