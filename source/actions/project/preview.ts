@@ -69,7 +69,7 @@ export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<re
     const all = facts.services.filter((service) => exists(service) || selection.open.has(service));
     plain = await previewCall(draft, createUpCall(draft, [], all), dryRun);
   }
-  if (plain?.blocker === null && isComplete(draft, plain)) return [plain];
+  if (plain?.blocker === null && isComplete(draft, plain) && !replacesToReconnect(draft, plain)) return [plain];
 
   const previews = writeExplicitCalls(draft).map(async (call) => {
     const preview = await previewCall(draft, call, dryRun);
@@ -97,6 +97,18 @@ function isComplete(draft: Draft, { steps }: Preview): boolean {
     draft.request.replaces === 'none' || differences.some(({ kind }) => kind === 'mount');
   const required = [...draft.selection.replaced].filter(isRequired);
   return required.every(({ containers }) => containers.some(({ name }) => steps.replaced.includes(name)));
+}
+
+/**
+ * Whether the call replaces a container only because it has lost a network, as newer versions of Compose do
+ * (pkg/compose/convergence.go, checkExpectedNetworks). Connecting it again keeps its files and its memory.
+ */
+function replacesToReconnect({ facts, selection }: Draft, { steps }: Preview): boolean {
+  if (steps === null || replacesResource(steps)) return false;
+  return facts.services
+    .filter((service) => !selection.replaced.has(service) && !service.hasUnexplainedSetting)
+    .flatMap(({ reconnections = [] }) => reconnections)
+    .some(({ container }) => steps.replaced.includes(container));
 }
 
 /** Whether a call may change this dependency, which it does not name. Without a dry run, any doubt counts. */

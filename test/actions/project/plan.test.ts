@@ -214,6 +214,20 @@ test('a running dependency is left out if its new image keeps the dry run from a
   ]);
 });
 
+test.each([
+  ['is connected again', {}, 'reconnect web-1'],
+  ['is replaced if its service was edited', edited, 'replace web-1'],
+])('a container that Compose would replace for its lost network %s', async (_, edit, expected) => {
+  const attachment = { network: 'shop_default', ipv4: null, ipv6: null, aliases: ['web'], links: [] };
+  const reconnections = [{ container: 'shop-web-1', attachment, cause: 'disconnected', isMissing: false } as const];
+  const dryRun: DryRun = async ({ args }) => ({
+    hasSucceeded: true,
+    output: args.includes('--no-recreate') ? '' : ' Container shop-web-1 Recreate \n Container shop-web-1 Recreated ',
+  });
+  const services = [serviceWith('web', ['running'], { reconnections, ...edit })];
+  expect(summarise(await plan(services, { replaces: 'changed' }, dryRun))).toBe(expected);
+});
+
 test('planning runs no provider', async () => {
   const services = [serviceWith('cloud', [], { isProvider: true }), serviceWith('web', [], needs('cloud'))];
   expect(summarise(await plan(services, {}, () => Promise.reject(new Error('the provider would run'))))).toBe(
