@@ -68,6 +68,10 @@ const sameRequestMs = 1_000;
  */
 const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attempts === 1 && failure !== null;
 
+/** Whether an error comes from a server that only counts its errors. PostgreSQL logs them instead. */
+const isOfCountingServer = ({ protocol }: Pick<ErrorRow, 'protocol'>): boolean =>
+  protocol !== null && protocol !== 'postgres';
+
 export class OutcomeWatch {
   readonly #collector: ErrorCollector;
   readonly #services: ServiceObserver;
@@ -201,7 +205,7 @@ export class OutcomeWatch {
       const note = refusals ?? noteKeyErrors(member, series, this.#judgedAt());
       if (note === null) return null;
 
-      const rows = this.listRows().filter((row) => row.protocol === 'redis' && (row.member ?? member) === member);
+      const rows = this.listRows().filter((row) => isOfCountingServer(row) && (row.member ?? member) === member);
       if (rows.some((row) => row.kind === 'privilege' && isFailure(row))) return null;
       const isJudged = (row: ErrorRow): boolean => isFailure(row) || (row.isOngoing && row.log !== null);
       return refusals === null && rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? null : note;
@@ -304,7 +308,7 @@ export class OutcomeWatch {
 
     const errors = this.#listOwnErrors(log);
     const logged = errors.filter(({ group }) => group.origin.side === 'client');
-    const ofRedis = logged.find(({ group: { last } }) => last.protocol !== null && last.protocol !== 'postgres');
+    const ofRedis = logged.find(({ group }) => isOfCountingServer(group.last));
     if (ofRedis !== undefined) {
       const { unresolved } = log.requests;
       const servers = [...this.#commands.values()].map(({ series }) => listHistoryWithoutProbes(series));
