@@ -101,7 +101,6 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
   return (await Promise.all(findings)).flat();
 }
 
-/** Returns the name of the container that publishes a host port, or null. */
 export function findContainerPublishingPort(containers: readonly ContainerDetails[], hostPort: number): string | null {
   const active = containers.filter(({ container }) => activeStates.has(container.state));
   return active.find(({ ports }) => ports.some((port) => port.hostPort === hostPort))?.container.name ?? null;
@@ -168,7 +167,6 @@ export function listUsedSubnets(
   ];
 }
 
-/** Finds engine networks and local routes that overlap the project's subnets. */
 export function findSubnetConflicts(
   input: Pick<PreflightInput, 'project' | 'networks' | 'hasData'>,
   routes: Routes,
@@ -245,7 +243,7 @@ function suggestMemoryFix(profile: string | null, minimalBytes: number, availabl
   return `free some memory (the minimal profile needs ${size})`;
 }
 
-/** Checks free disk space. A build temporarily needs 2 GB (base image, packages, stages); running needs little. */
+/** A build temporarily needs 2 GB (base image, packages, stages); running needs little. */
 export function checkFreeDisk(
   free: number | null,
   { willBuild, dataFolder }: Pick<PreflightInput, 'willBuild' | 'dataFolder'>,

@@ -47,8 +47,9 @@ export async function detectEngineMachine(
     return { local: false, machine: { name, addresses, controlPort, resolveEndpoint } };
   }
 
-  const controlPort = host === null ? null : Number(new URL(address).port || 443);
-  if (host !== null && !isLoopback(host)) {
+  const isSocket = host === null;
+  const controlPort = isSocket ? null : Number(new URL(address).port || 443);
+  if (!isSocket && !isLoopback(host)) {
     const records = await lookup(host, { all: true });
     const addresses = records.map((record) => record.address);
     const resolveEndpoint = createPublishedPortResolver(host);
@@ -62,11 +63,11 @@ export async function detectEngineMachine(
   const sharedNamespace = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
   if (sharedNamespace === 'processes') return { local: true, machine: thisMachine() };
 
-  const arePortsOnLoopback = sharedNamespace === 'network' || isBehindDesktopForwarding(address, info);
+  const isDesktopVm = isBehindDesktopForwarding(address, info);
+  const arePortsOnLoopback = sharedNamespace === 'network' || isDesktopVm;
   const resolveEndpoint = arePortsOnLoopback ? createPublishedPortResolver('127.0.0.1') : async () => null;
   // A loopback port may be a tunnel to the desktop engine of another computer.
-  const isOwnVirtualMachine =
-    host === null && isBehindDesktopForwarding(address, info) && isDesktopProduct(address, info);
+  const isOwnVirtualMachine = isSocket && isDesktopVm && isDesktopProduct(address, info);
   return {
     local: false,
     machine: {

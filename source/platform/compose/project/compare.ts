@@ -53,7 +53,7 @@ export async function resolveServices(
   const inspectImage = createImageInspector(engine);
 
   const groups = groupByInput(launch, valueChoice, engine.env).map(async ({ input, services }) => {
-    // An inactive service may lack its env file, which fails only if its profile is enabled.
+    // Enabling every profile fails if an inactive service lacks its env file. Then enable only the needed ones.
     const config = await readResolvedConfig(engine, input, ['*']).catch(() =>
       readResolvedConfig(engine, input, neededProfiles),
     );
@@ -116,8 +116,6 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     (a, b) => (a.containers[0]?.createdAt ?? 0) - (b.containers[0]?.createdAt ?? 0),
   );
   const withValues = oldestFirst.filter(({ shellValues }) => Object.keys(shellValues).length > 0);
-  // Required variables may always be borrowed, because Compose cannot read the files without them. A plan refuses to
-  // create a container with such a borrowed value.
   const missing = services.flatMap(({ missingVariables }) => missingVariables);
   const groups = new Map<string, { input: ComposeInput; services: LaunchedService[] }>();
 
@@ -125,14 +123,18 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     const { project, shellValues, visibleVariables } = service;
     const neighbours = withValues.filter((other) => other.project.path === project.path);
     const used = [...service.usedVariables, ...service.buildVariables];
-    // A value in `unclearVariables` may be from older files instead of a shell, so it is not lent where it may be used.
     // An env file's variable may also reach a service through another variable, or through the name of an `env_file`.
-    const mayUse = (name: string): boolean =>
-      !missing.includes(name) && (used.includes(name) || project.variables[name] !== undefined);
-    const lendable = neighbours.flatMap((other) =>
-      Object.entries(other.shellValues).filter(([name]) => !(other.unclearVariables.includes(name) && mayUse(name))),
+    const mayUse = (name: string): boolean => used.includes(name) || project.variables[name] !== undefined;
+    function canBorrow(name: string, lender: LaunchedService): boolean {
+      if (visibleVariables.includes(name)) return false;
+      // Compose cannot read the files without a required variable. A plan refuses to create a container with this value.
+      if (missing.includes(name)) return true;
+      // An unclear value may come from older files instead of a shell, so it is borrowed only where it has no effect.
+      return !lender.unclearVariables.includes(name) || !mayUse(name);
+    }
+    const borrowed = neighbours.flatMap((lender) =>
+      Object.entries(lender.shellValues).filter(([name]) => canBorrow(name, lender)),
     );
-    const borrowed = lendable.filter(([name]) => !visibleVariables.includes(name));
     const entries = [...borrowed, ...Object.entries(shellValues)];
     const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));
 
@@ -164,12 +166,17 @@ export async function readDifferences(
     const { imageId } = details;
     const oldImage = imageId === undefined || imageId === image?.id ? image : await inspectImage(imageId);
 
-    // Compare mounts even if the hash matches: renaming a top-level volume does not change the service's hash.
     const remounts = compareMounts(resolved, config, details, (image ?? oldImage)?.volumes ?? []);
-    const differences: Difference[] = hashMatches ? [] : [...compareSettings(resolved, details, oldImage?.env ?? null)];
-    const relevant = hashMatches ? remounts.filter(({ path }) => hasNamedVolumeAt(resolved, path)) : remounts;
-    for (const remount of relevant) differences.push({ kind: 'mount', ...remount });
-    if (!hashMatches && differences.length === 0) differences.push({ kind: 'settings' });
+    const mountDifferences = remounts.map((remount) => ({ kind: 'mount' as const, ...remount }));
+    const differences: Difference[] = [];
+    if (hashMatches) {
+      // Renaming a top-level volume does not change the service's hash, so named volumes are still compared.
+      differences.push(...mountDifferences.filter(({ path }) => hasNamedVolumeAt(resolved, path)));
+    } else {
+      differences.push(...compareSettings(resolved, details, oldImage?.env ?? null), ...mountDifferences);
+      // The kind `settings` stands for a difference that only the hash shows.
+      if (differences.length === 0) differences.push({ kind: 'settings' });
+    }
 
     const hasOtherImageName = differences.some(({ kind }) => kind === 'image');
     if (!hasOtherImageName && containers.some((replica) => outdated.includes(replica)))
@@ -302,11 +309,10 @@ export async function findChangedServices(
     const { declared, containers, appliedScale } = service;
     if (!needed.has(service)) return false;
     const isScaleEdited = containers.length > 0 && appliedScale !== declared.scale;
-    const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
-    const comesFromFiles = (kind: Difference['kind']): boolean =>
-      kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image';
     const mayHaveEditedValue = service.unclearVariables.some((name) => !service.uneditedVariables.includes(name));
-    return isScaleEdited || mayHaveEditedValue || kinds.some(comesFromFiles);
+    const comesFromFiles = ({ kind }: Difference): boolean =>
+      kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image';
+    return isScaleEdited || mayHaveEditedValue || (differences.get(declared.name) ?? []).some(comesFromFiles);
   };
   const retagged = [...differences.keys()].filter((name) =>
     differences.get(name)?.some(({ kind }) => kind === 'image'),

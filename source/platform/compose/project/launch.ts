@@ -68,6 +68,7 @@ export async function readLaunch(
   const containers = listServiceContainers(all, found.name).toSorted((a, b) => createdAtOf(b) - createdAtOf(a));
   const byService = Map.groupBy(containers, ({ container }) => container.service ?? '');
   const { hasUserFiles } = traitsOf(found);
+  // Only a user's project has a stored start. The stack that is included with paws-top has none.
   const stored = hasUserFiles ? readLastStart(engine.env, found.name) : null;
   // A start from another main file says nothing about these services, but still tells which files a container has.
   const lastStart = stored?.files.path === found.path ? stored : null;
@@ -87,8 +88,8 @@ export async function readLaunch(
     const replicas = byService.get(name) ?? [];
     const [newest] = replicas;
     const files = newest === undefined ? null : findContainerFiles(newest, stored);
-    const definition =
-      newest && files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
+    const hasOwnFiles = newest !== undefined && files !== null && existsSync(files.path);
+    const definition = hasOwnFiles ? await loadDefinition(files, createdAtOf(newest)) : main;
     const declared = definition.project.file.services.find((service) => service.name === name);
     const remembered = lastStart?.services.find((service) => service.name === name);
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
@@ -142,16 +143,17 @@ function findProfiles(
   function wasConfigured(profile: string): boolean {
     const isStoredAsConfigured = lastStart?.configuredProfiles?.includes(profile) === true;
     // If the stored start shows that COMPOSE_PROFILES did not enable this profile, trust that over the file times below.
-    const isKnown = lastStart?.configuredProfiles !== undefined || lastStart?.profiles.includes(profile) === true;
-    const wasEnabledByHand = !isStoredAsConfigured && isKnown;
-    const unseen = listStartedIn(profile).filter(
+    const hasStoredAnswer = lastStart?.configuredProfiles !== undefined || lastStart?.profiles.includes(profile);
+    if (hasStoredAnswer && !isStoredAsConfigured) return false;
+
+    const startedOutside = listStartedIn(profile).filter(
       ({ containers, remembered }) => remembered?.createdAt !== containers[0]?.createdAt,
     );
-    if (wasEnabledByHand || unseen.length === 0) return isStoredAsConfigured;
+    if (startedOutside.length === 0) return isStoredAsConfigured;
 
-    // These containers were started outside paws-top. If an env file has changed since, COMPOSE_PROFILES may have named
+    // These services were started outside paws-top. If an env file has changed since, COMPOSE_PROFILES may have named
     // their profile at the time.
-    const startedAt = Math.max(...unseen.flatMap(({ containers }) => containers.map(createdAtOf)));
+    const startedAt = Math.max(...startedOutside.flatMap(({ containers }) => containers.map(createdAtOf)));
     const hasSetting = isStoredAsConfigured || project.variables.COMPOSE_PROFILES !== undefined;
     return hasSetting && project.envFiles.some((path) => isModifiedSince(path, startedAt));
   }
@@ -232,8 +234,9 @@ function findAppliedScale({ declared, containers, remembered }: KnownService, ch
   if (count === declared.scale) return count;
   // No container was added or removed since the last start was stored, or none exists, so the stored number holds.
   if (count === 0 || remembered?.scale === count) return remembered?.declaredScale ?? declared.scale;
-  const isEdited = declared.scale !== (remembered?.declaredScale ?? 1) && changedAt > (containers[0]?.createdAt ?? 0);
-  return isEdited ? count : declared.scale;
+  const hasNewScale = declared.scale !== (remembered?.declaredScale ?? 1);
+  const isFileNewer = changedAt > (containers[0]?.createdAt ?? 0);
+  return hasNewScale && isFileNewer ? count : declared.scale;
 }
 
 function findExit(
@@ -245,7 +248,8 @@ function findExit(
   if (finishedAt === null) return null;
   const known = remembered?.exit?.at === finishedAt ? remembered.exit : null;
   // Keep a remembered `stopped`, because the engine drops a stop's signal event before it drops the exit event.
-  const cause = known?.cause === 'stopped' ? null : findExitCause(events, id);
+  if (known?.cause === 'stopped') return known;
+  const cause = findExitCause(events, id);
   return cause === null ? known : { at: finishedAt, cause };
 }
 

@@ -61,23 +61,29 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
   const { containers } = service;
   const beforeRollback = choice?.undone?.find(({ declared }) => declared.name === service.declared.name);
   const isAbsentAgain = beforeRollback?.containers.length === 0 && containers.length === 0;
+  // If a rollback has removed the service's only containers, continue from its record before that start.
   const { remembered } = isAbsentAgain ? beforeRollback : service;
   // Keep the old record if a container could not be inspected; otherwise the service would seem to have been removed.
   if (service.omitted?.length) return remembered;
 
   const [newest] = containers;
-  const scale = listReplicaNumbers(containers).length;
   const volumes = newest?.mounts
     ?.map(({ name }) => name ?? '')
     .filter((name) => name !== '' && !isAnonymousVolume(name));
+  const count = listReplicaNumbers(containers).length;
+  const current = {
+    scale: count,
+    declaredScale: service.appliedScale,
+    lastScale: count === 0 ? remembered?.scale || remembered?.lastScale : undefined,
+  };
   // After a failed change, fewer containers do not mean that the user has scaled the service down.
-  const keepsScale = choice?.hasFailed && remembered !== undefined && scale < remembered.scale;
-  const lastScale = scale === 0 ? remembered?.scale || remembered?.lastScale : undefined;
+  const keepsScale = choice?.hasFailed && remembered !== undefined && count < remembered.scale;
+  const { scale, declaredScale, lastScale } = keepsScale ? remembered : current;
   return {
     name: service.declared.name,
-    scale: keepsScale ? remembered.scale : scale,
-    declaredScale: keepsScale ? remembered.declaredScale : service.appliedScale,
-    lastScale: keepsScale ? remembered.lastScale : lastScale,
+    scale,
+    declaredScale,
+    lastScale,
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(service.shellValues),
     unclearVariables: service.unclearVariables,
@@ -126,18 +132,18 @@ function findUnlabelledFiles(
 
 /** Saves a launch seen while monitoring. A project that only lost containers is skipped: `compose down` may be under way. */
 export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: ProjectLaunch): Promise<void> {
-  const { services } = launch;
-  const hasShrunk = services.some(({ containers, remembered }) => containers.length < (remembered?.scale ?? 0));
+  const { services, lastStart } = launch;
   const hasNewContainer = services.some(
     ({ containers, remembered }) => (containers[0]?.createdAt ?? 0) > (remembered?.createdAt ?? 0),
   );
-  if (hasShrunk && !hasNewContainer) return;
+  // A new container means a new start, whose profiles are inferred afresh.
+  if (hasNewContainer || lastStart === null) return rememberLaunch(env, launch);
+
+  const hasShrunk = services.some(({ containers, remembered }) => containers.length < (remembered?.scale ?? 0));
+  if (hasShrunk) return;
   // Stopping a container switches no profile on or off, so the stored profiles are kept. The exception is an inactive
   // profile that only COMPOSE_PROFILES had switched on.
-  const { lastStart } = launch;
   const isStillOn = (profile: string): boolean =>
-    launch.profiles.includes(profile) || !lastStart?.configuredProfiles?.includes(profile);
-  const choice = lastStart && { ...lastStart, profiles: lastStart.profiles.filter(isStillOn) };
-  // A new container means a new start, whose profiles are inferred afresh.
-  await rememberLaunch(env, launch, hasNewContainer ? undefined : (choice ?? undefined));
+    launch.profiles.includes(profile) || !lastStart.configuredProfiles?.includes(profile);
+  await rememberLaunch(env, launch, { ...lastStart, profiles: lastStart.profiles.filter(isStillOn) });
 }

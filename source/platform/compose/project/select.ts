@@ -116,8 +116,9 @@ async function selectNames(evidence: Evidence): Promise<readonly string[]> {
   if (first !== undefined && starts.length === 1) return [await applyEnvFilesToName(first, evidence)];
 
   const name = await readComposeName();
-  // With no start, or with several, Compose's own name wins. Of several remembered starts, the first is the newest.
-  if (first === undefined || starts.some((start) => start.name === name)) return name === null ? [] : [name];
+  if (first === undefined) return name === null ? [] : [name];
+  // Of several starts, the one with Compose's own name wins. Of several remembered ones, the first is the newest.
+  if (name !== null && starts.some((start) => start.name === name)) return [name];
   if (first.state === 'remembered') return [first.name];
   return [...new Set(prefer(starts, isRunning).map((start) => start.name))];
 }
@@ -132,8 +133,9 @@ function findNearestStarts({ query, folder, choice, scopes, starts }: Evidence):
   let remembered: readonly Start[] | undefined;
   for (const scope of scopes) {
     const existing = starts.filter((start) => wasStartedIn(scope, start) && hasWantedFiles(start));
-    const best = prefer(prefer(existing, isRunning), wasStartedHereOrAbove);
-    // The other projects from the best ones' folders are rivals too, even if they are stopped.
+    const runningOrAll = prefer(existing, isRunning);
+    const best = prefer(runningOrAll, wasStartedHereOrAbove);
+    // Every project that was started in the same folder as one of `best` is a candidate too, even if it is stopped.
     const isFolderOfBest: Scope = (path) => best.some((other) => isSamePath(other.folder, path));
     if (best.length > 0) return existing.filter((start) => wasStartedIn(isFolderOfBest, start));
 
@@ -164,70 +166,70 @@ async function applyEnvFilesToName({ name, files }: Start, { choice, query }: Ev
   return current === previous ? name : current;
 }
 
-/**
- * Selects the files of the project with this name. Of its starts, `existing` is that of its containers, `known` is that or
- * else the remembered one, and `local` is `known` if it was started from this folder's scopes.
- */
 async function selectFiles(name: string, evidence: Evidence): Promise<Omit<Selection, 'name' | 'rivals'>> {
   const { query, flags, choice, scopes } = evidence;
   const isHere = (start: Start): boolean => scopes.some((scope) => wasStartedIn(scope, start));
-  const [existing] = prefer(
-    evidence.starts.filter((start) => start.name === name),
-    isHere,
-  );
-  const known = existing ?? readRememberedStart(query.env, name);
-  const local = known !== undefined && isHere(known) ? known : undefined;
-  const otherFolder = local === undefined && existing?.folder && existsSync(existing.folder) ? existing.folder : null;
+  const containerStarts = evidence.starts.filter((start) => start.name === name);
+  const [containerStart] = prefer(containerStarts, isHere);
+  const anyStart = containerStart ?? readRememberedStart(query.env, name);
+  const startHere = anyStart !== undefined && isHere(anyStart) ? anyStart : undefined;
+  const folderElsewhere = startHere === undefined ? containerStart?.folder : undefined;
+  const otherFolder = folderElsewhere && existsSync(folderElsewhere) ? folderElsewhere : null;
 
-  if (!(await belongsToFolder(name, { known, local, otherFolder }, evidence))) {
+  if (!(await belongsToFolder(name, { anyStart, startHere, otherFolder }, evidence))) {
     const explicit = flags.project === name && flags.envFiles ? { envFiles: flags.envFiles } : {};
-    const files = known?.files ? applyExplicitFiles(known.files, explicit) : null;
-    return { files, explicit, start: known, composeFiles: null, otherFolder };
+    const files = anyStart?.files ? applyExplicitFiles(anyStart.files, explicit) : null;
+    return { files, explicit, start: anyStart, composeFiles: null, otherFolder };
   }
 
   // Ignore a start that is remembered from another folder: it belongs to a different project with the same name.
-  const start = existing ?? local;
-  const explicit = listExplicitParts(evidence, local);
-  const recorded = local?.files && existsSync(local.files.path) ? local.files : choice.files;
+  const start = containerStart ?? startHere;
+  const explicit = listExplicitParts(evidence, startHere);
+  const baseFiles = startHere?.files && existsSync(startHere.files.path) ? startHere.files : choice.files;
+  if (baseFiles === null) return { files: start?.files ?? null, explicit, start, composeFiles: null, otherFolder };
+
   // If the user names the folder, every default override applies. Otherwise, only one written since the start does.
-  const since = query.folder ? 0 : (local?.at ?? 0);
-  const withOverrides = recorded && addDefaultOverrides(recorded, choice.files, since);
-  const files = withOverrides && applyExplicitFiles(withOverrides, explicit);
-  return { files: files ?? start?.files ?? null, explicit, start, composeFiles: choice.files, otherFolder };
+  const since = query.folder ? 0 : (startHere?.at ?? 0);
+  const withOverrides = addDefaultOverrides(baseFiles, choice.files, since);
+  const files = applyExplicitFiles(withOverrides, explicit);
+  return { files, explicit, start, composeFiles: choice.files, otherFolder };
 }
+
+type ProjectStarts = Record<'anyStart' | 'startHere', Start | undefined> & Pick<Selection, 'otherFolder'>;
 
 /** Whether the folder's files and settings apply to this project, as opposed to one that is only viewed from here. */
 async function belongsToFolder(
   name: string,
-  { known, local, otherFolder }: Record<'known' | 'local', Start | undefined> & Pick<Selection, 'otherFolder'>,
+  { anyStart, startHere, otherFolder }: ProjectStarts,
   { query, flags, choice, readComposeName }: Evidence,
 ): Promise<boolean> {
   if (flags.composeFile !== undefined) return name === (flags.project ?? (await readComposeName()));
   if (otherFolder !== null) return false;
   if (query.folder) return true;
-  if (local !== undefined)
-    return !choice.hasExplicitFiles || hasSameMainFile(local, choice) || name === (await readComposeName());
-  // The folder of these containers is unknown or missing here. Their files may be on the engine's machine.
-  if (known !== undefined && known.state !== 'remembered') return false;
+  if (startHere !== undefined)
+    return !choice.hasExplicitFiles || hasSameMainFile(startHere, choice) || name === (await readComposeName());
+  // The project has containers whose folder is unknown or missing here. Their files may be on the engine's machine.
+  if (anyStart !== undefined && anyStart.state !== 'remembered') return false;
 
   const { env, project } = query;
+  if (project === null) return true;
   const isIncludedStack =
-    known === undefined && (name === (env.PAWS_PROJECT || 'paws') || existsSync(secretsFilePath(env, name)));
-  return project === null || (!isIncludedStack && name === (await readComposeName()));
+    anyStart === undefined && (name === (env.PAWS_PROJECT || 'paws') || existsSync(secretsFilePath(env, name)));
+  return !isIncludedStack && name === (await readComposeName());
 }
 
 const hasSameMainFile = (start: Start | undefined, { files }: ComposeChoice): boolean =>
   files !== null && isSamePath(start?.files?.path, files.path);
 
 /** Returns the paths that the user has set with flags or variables. They replace those of the earlier start. */
-function listExplicitParts({ flags, choice }: Evidence, local: Start | undefined): Partial<ComposeFilePaths> {
+function listExplicitParts({ flags, choice }: Evidence, startHere: Start | undefined): Partial<ComposeFilePaths> {
   const { files, hasExplicitFiles, explicitEnvFiles } = choice;
   if (files === null || !(hasExplicitFiles || flags.resetFiles))
     return explicitEnvFiles === null ? {} : { envFiles: explicitEnvFiles };
 
   // COMPOSE_FILE says nothing about the env files with which its project was started.
   const keepsEnvFiles =
-    !flags.composeFile && !flags.resetFiles && explicitEnvFiles === null && hasSameMainFile(local, choice);
+    !flags.composeFile && !flags.resetFiles && explicitEnvFiles === null && hasSameMainFile(startHere, choice);
   return keepsEnvFiles ? { overrides: files.overrides, path: files.path, folder: files.folder } : files;
 }
 

@@ -80,13 +80,17 @@ function findSmallestSolution(
 ): readonly DeviatingVariable[] | null {
   const names = listVariableNames(setting.template);
   for (const name of names.filter((candidate) => !known.has(candidate))) {
-    const solution = solve(setting, values, new Set(names.filter((other) => other !== name)));
+    const allOthers = new Set(names.filter((other) => other !== name));
+    const solution = solve(setting, values, allOthers);
     if (solution !== null) return solution;
   }
   return solve(setting, values, known);
 }
 
-/** Finds values for the unknown variables that yield the actual setting. Each value ends where the next known text begins. */
+/**
+ * Finds values for the variables that are not `known`. Each value ends where the next known text begins: the template
+ * `${HOST}:${PORT}/app` and the actual value `db:5433/app` give HOST=db and PORT=5433.
+ */
 function solve(
   setting: Setting,
   values: ComposeVariables,

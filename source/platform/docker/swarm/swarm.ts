@@ -122,9 +122,11 @@ function explainRefusal(slot: SwarmSlot | undefined, action: string): string | n
     return `${name} is a Swarm task, which cannot rejoin its network after being isolated; use a partition instead`;
 
   const condition = slot.task?.Spec.RestartPolicy?.Condition ?? 'any';
-  const isCleanExit = action === 'stop' || action === 'restart';
-  const wouldNotBeReplaced = (action === 'kill' && condition === 'none') || (isCleanExit && condition !== 'any');
-  return wouldNotBeReplaced ? `Swarm would not replace ${name}: its restart condition is "${condition}"` : null;
+  const notReplaced = `Swarm would not replace ${name}: its restart condition is "${condition}"`;
+  if (action === 'kill' && condition === 'none') return notReplaced;
+  // A stopped task exits cleanly, so the condition `on-failure` does not replace it either.
+  if ((action === 'stop' || action === 'restart') && condition !== 'any') return notReplaced;
+  return null;
 }
 
 /** Checks that the action is allowed and returns the container's ID on its own engine. @throws StackError `precondition` */
