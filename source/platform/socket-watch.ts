@@ -55,7 +55,7 @@ export class SocketWatch {
   /** `hasOnlyRefused` at the last sample. While it is true, a listener at `::` is taken to accept only IPv6. */
   #hasOnlyRefused = false;
   /** The CPU time of the container's processes when connections began to wait. */
-  #firstSample: Readonly<{ at: number; cpuMs: number }> | null = null;
+  #cpuBaseline: Readonly<{ at: number; cpuMs: number }> | null = null;
   /** The number of its TCP sockets at the last read; while it keeps serving, the lowest number seen. Null if remote. */
   #socketCount: number | null = null;
 
@@ -101,8 +101,9 @@ export class SocketWatch {
         await sleep(pauseMs.undecided);
         listeners = await readOnce();
       }
-      const staysServed = this.isServed && isServed(container, listeners);
-      this.#noteServed(isServed(container, listeners), now);
+      const isServedNow = isServed(container, listeners);
+      const staysServed = this.isServed && isServedNow;
+      this.#noteServed(isServedNow, now);
       this.#socketCount = count !== null && staysServed ? Math.min(count, this.#socketCount ?? count) : count;
       this.#lastListeners = listeners;
       return listeners;
@@ -120,22 +121,29 @@ export class SocketWatch {
 
     // Connections come and go, so a port that is served has closed only if there are fewer sockets than ever before.
     const count = countTcpSockets(pid) ?? 0;
-    if (this.isServed ? count < this.#socketCount : count !== this.#socketCount) return true;
+    const mayHavePortChanged = this.isServed ? count < this.#socketCount : count !== this.#socketCount;
+    if (mayHavePortChanged) return true;
     if (Date.now() - this.#readAt < pauseMs.traffic) return false;
 
     const counters = readLocalFile(pid, 'snmp');
     if (hasOnlyRefused(counters) !== this.#hasOnlyRefused) return true;
     if (!this.#mayHaveQueue(counters)) return false;
 
-    const listeners = await this.#readLocal(pid, () => false).catch(fallbackOnStackError(null));
+    const neverEnough: Condition = () => false;
+    const listeners = await this.#readLocal(pid, neverEnough).catch(fallbackOnStackError(null));
     return this.isUndecided || JSON.stringify(listeners?.stalls) !== JSON.stringify(this.#lastListeners.stalls);
   }
 
   #noteServed(isServedNow: boolean, now: number): void {
-    if (isServedNow && !this.isServed && this.#lastListeners !== null) this.recoveredAt = Date.now();
-    if (isServedNow) this.closedAt = null;
-    else if (this.isServed) this.closedAt = now;
+    const wasServed = this.isServed;
     this.isServed = isServedNow;
+    if (isServedNow) {
+      const isFirstRead = this.#lastListeners === null;
+      if (!wasServed && !isFirstRead) this.recoveredAt = Date.now();
+      this.closedAt = null;
+    } else if (wasServed) {
+      this.closedAt = now;
+    }
     const wasEverServed = isServedNow || this.closedAt !== null;
     this.unservedSince = wasEverServed ? undefined : (this.unservedSince ?? now);
   }
@@ -163,13 +171,14 @@ export class SocketWatch {
   async #addActivity(pid: number): Promise<readonly Stall[]> {
     const { stalls, isUndecided } = this.#queues;
     if (stalls.length === 0 && !isUndecided) {
-      this.#firstSample = null;
+      this.#cpuBaseline = null;
       return stalls;
     }
 
     const { isTraced, cpuMs } = await readProcessActivity(pid);
-    this.#firstSample ??= { at: Date.now(), cpuMs };
-    const isSpinning = cpuMs - this.#firstSample.cpuMs > spinningShare * (Date.now() - this.#firstSample.at);
+    this.#cpuBaseline ??= { at: Date.now(), cpuMs };
+    const elapsedMs = Date.now() - this.#cpuBaseline.at;
+    const isSpinning = cpuMs - this.#cpuBaseline.cpuMs > spinningShare * elapsedMs;
     return stalls.map((stall) => ({ ...stall, isSpinning, debugger: isTraced ? 'attached' : stall.debugger }));
   }
 

@@ -42,6 +42,8 @@ type Notifications = { container: [ContainerEvent]; change: []; lost: [StackErro
 export const cnpgGroup = 'postgresql.cnpg.io/v1';
 const pingTimeoutMs = 3_000;
 const kubeletTimeoutMs = 2_500;
+/** How long the result of a node's check is reused. After that time, a silent node is checked again. */
+const nodeCheckValidMs = { silent: 1_000, answering: 100 };
 /** If a request through a kubelet takes longer than this to open, its node is checked. */
 export const slowOpenMs = 600;
 
@@ -186,8 +188,7 @@ export class Namespace {
     else this.#silentNodes.delete(node);
     this.#notify();
 
-    // The result is reused during this pause. After it, a silent node is checked again.
-    void pause(isSilent ? 1_000 : 100, signal).then(() => {
+    void pause(isSilent ? nodeCheckValidMs.silent : nodeCheckValidMs.answering, signal).then(() => {
       this.#nodeChecks.delete(node);
       if (isSilent && !signal.aborted) void this.checkNode(node);
     });
@@ -298,7 +299,6 @@ function podsError(error: StackError): StackError {
   );
 }
 
-/** Finds a container by its ID or its name. */
 export const findInstance = (namespace: Namespace, id: string): Instance | undefined =>
   namespace.instances().find((instance) => instance.id === id || instance.name === id);
 

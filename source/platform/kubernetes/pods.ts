@@ -79,7 +79,6 @@ const placeholder = (name: string, labels: Pod['metadata']['labels'], spec: Pod[
   status: { phase: missingPhase },
 });
 
-/** Lists the pods that a StatefulSet should have. */
 export function listExpectedSetPods({ metadata, spec }: StatefulSet): readonly Pod[] {
   const { replicas = 1, ordinals, template, serviceName = '' } = spec;
   const count = metadata.deletionTimestamp === undefined ? replicas : 0;

@@ -75,9 +75,10 @@ export class SettingsReader {
       // With `subPath`, only that part of the volume appears at the mount path.
       const root = posix.join('/', mount.subPath ?? '');
       for (const [pathInVolume, text] of await this.#readVolume(pod, mount.name)) {
+        if (!isWithin(pathInVolume, root)) continue;
         const pathInContainer = posix.join(mount.mountPath, posix.relative(root, pathInVolume));
-        if (isWithin(pathInVolume, root) && isWithin(pathInContainer, path) && mountOf(pathInContainer) === mount)
-          files.set(pathInContainer, text);
+        const isHidden = mountOf(pathInContainer) !== mount;
+        if (!isHidden && isWithin(pathInContainer, path)) files.set(pathInContainer, text);
       }
     }
     return files;
@@ -126,7 +127,6 @@ export class SettingsReader {
     };
   }
 
-  /** Lists the values of the variables that come from Secrets. */
   async #listSecretValues(spec: Instance['spec'], env: Labels): Promise<readonly string[]> {
     const envFrom = spec.envFrom?.filter(({ secretRef }) => secretRef !== undefined) ?? [];
     const imported = await this.#readEnvFrom({ ...spec, envFrom });

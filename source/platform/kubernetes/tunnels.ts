@@ -191,7 +191,6 @@ export class Tunnels {
     }
   }
 
-  /** Connects a client to the pod through a new port-forward. */
   async #forward(socket: Socket, fromClient: PassThrough, tunnel: TrackedPort, signal: AbortSignal): Promise<void> {
     const { pod, port, health } = tunnel;
     const onBroken = async (): Promise<void> => {
@@ -234,11 +233,9 @@ export class Tunnels {
     const call = { path: this.#namespace.api.pathOf(`pods/${pod}:${port}/proxy${path}`), signal };
     const slowOpenTimer = setTimeout(() => void this.#checkNodeOrApi(pod), slowOpenMs * latencyMultiplier());
     try {
-      // The second argument accepts error responses too, if their status may be the pod's own.
-      const response = await this.#namespace.api.open(
-        call,
-        ({ statusCode = 0 }) => statusCode !== 401 && !apiFailureStatuses.includes(statusCode),
-      );
+      // An error response is accepted too, if its status may be the pod's own.
+      const mayBeFromPod = (status = 0): boolean => status !== 401 && !apiFailureStatuses.includes(status);
+      const response = await this.#namespace.api.open(call, ({ statusCode }) => mayBeFromPod(statusCode));
       const body = await readBody(response, call);
       const head = `HTTP/1.0 ${response.statusCode} \r\nContent-Length: ${body.length}\r\n\r\n`;
       // A Status object is the API server's own report that it could not get an answer from the pod.

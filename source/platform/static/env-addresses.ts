@@ -42,9 +42,11 @@ export async function readAddressVariables(path: string, env: Env): Promise<Env>
   return variables;
 }
 
+const hasServerVariable = (variables: Env): boolean => serverVariables.some((name) => variables[name]);
+
 /** Whether DATABASE_URL, REDIS_URL or libpq's variables name a server, as opposed to an application's own, such as DB_HOST. */
 const hasStandardAddress = (variables: Env): boolean =>
-  findUrlVariables(variables).length > 0 || serverVariables.some((name) => variables[name]);
+  findUrlVariables(variables).length > 0 || hasServerVariable(variables);
 
 /** A URL that names only a user, such as `redis://default@cache`, takes the password from the variable beside it. */
 function completeUrl(name: string, variables: Env): string {
@@ -58,7 +60,7 @@ function completeUrl(name: string, variables: Env): string {
 /** Warns if a system is named only in variables such as DB_HOST. They are ignored once a standard variable is set. */
 function warnOfUnusedSystem(path: string, variables: Env): void {
   const names = findUrlVariables(variables);
-  const hasPostgres = names.includes('DATABASE_URL') || serverVariables.some((name) => variables[name]);
+  const hasPostgres = names.includes('DATABASE_URL') || hasServerVariable(variables);
   const hasRedis = names.includes('REDIS_URL');
   const unused = readClientSettings(variables).find(({ protocol }) =>
     protocol === 'postgres' ? !hasPostgres : !hasRedis,
@@ -85,18 +87,19 @@ export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?
   if (hasStandardAddress(variables)) warnOfUnusedSystem(path, variables);
 
   const addresses = names.map((name) => completeUrl(name, variables));
-  const hasServerVariable = serverVariables.some((name) => variables[name]);
+  const hasDatabaseUrl = names.includes('DATABASE_URL');
   // An empty URL takes its server and login from the PG variables, as in libpq.
-  if (hasServerVariable && !names.includes('DATABASE_URL')) addresses.unshift('postgres://');
+  if (hasServerVariable(variables) && !hasDatabaseUrl) addresses.unshift('postgres://');
   addresses.push(...nonstandard.map((settings) => toAddress(settings, variables)));
   if (addresses.length === 0) {
     const message = `${path} has no address: set DATABASE_URL, REDIS_URL, DB_HOST, PGHOST or PGSERVICE in it`;
     throw new StackError('usage.invalid-env-file', sanitizeLine(message));
   }
 
-  // A service or an address in the shell would override the file's host.
-  const hasPostgres = names.includes('DATABASE_URL') || nonstandard.some(({ protocol }) => protocol === 'postgres');
-  if (hasServerVariable || hasPostgres) for (const name of serverVariables) delete env[name];
+  const namesPostgresServer =
+    hasDatabaseUrl || hasServerVariable(variables) || nonstandard.some(({ protocol }) => protocol === 'postgres');
+  // The shell's PGSERVICE or PGHOSTADDR would override the file's host.
+  if (namesPostgresServer) for (const name of serverVariables) delete env[name];
   for (const [name, value] of Object.entries(variables))
     if (name.startsWith('PG') && isStandardVariable(name)) env[name] = value;
   return addresses;

@@ -95,8 +95,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #hasBeenSilent = false;
   /** The last watch was not ended by the server, so it may have been dead for a while. The next one gets the short timeout. */
   #wasCutShort = false;
-  /** Whether a watch's response is being read now. */
-  #isOpen = false;
+  #isReadingWatch = false;
   #isFirstAttempt = true;
 
   constructor(api: Api, path: string, { isWanted = () => true, onChange, signal }: WatchOptions<T>) {
@@ -130,7 +129,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   }
 
   interrupt(reason: StackError): void {
-    if (!this.#isOpen) return;
+    if (!this.#isReadingWatch) return;
     this.problem = reason;
     this.#connection.abort();
   }
@@ -227,7 +226,7 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
       timeoutSeconds,
     };
     const response = await this.#api.open({ path: this.#path, query, signal });
-    this.#isOpen = true;
+    this.#isReadingWatch = true;
     this.#wasCutShort = true; // until `#readEvents` sees the server end the watch
     if (!this.#hasBeenSilent) this.#markCurrent();
     await this.#readEvents(response, timeoutSeconds, signal);
@@ -249,7 +248,11 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
         // A broken connection ends the watch like its timeout does. The next request tells whether the server is gone.
         const next = await chunks.next().catch(ignoreError('continue a watch', null));
         const isBroken = next === null;
-        if (this.#hasBeenSilent) this.#endSilence(!isBroken);
+        if (this.#hasBeenSilent) {
+          // After a silent watch, only data or a regular end proves that the copy is current again.
+          if (isBroken) throw new StackError('timeout', `the watch has fallen silent (${this.#path})`);
+          this.#markCurrent();
+        }
         if (isBroken || next.done) {
           this.#wasCutShort = isBroken;
           this.#brokenCount = isBroken && !signal.aborted ? this.#brokenCount + 1 : 0;
@@ -262,16 +265,10 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
         for (const line of lines) if (line !== '') this.#apply(parseEvent(line));
       }
     } finally {
-      this.#isOpen = false;
+      this.#isReadingWatch = false;
       clearTimeout(silenceTimer);
       response.destroy();
     }
-  }
-
-  /** After a silent watch, data or a regular end proves that the copy is current again. A broken connection is a failure. */
-  #endSilence(hasAnswered: boolean): void {
-    if (!hasAnswered) throw new StackError('timeout', `the watch has fallen silent (${this.#path})`);
-    this.#markCurrent();
   }
 
   #markCurrent(): void {
@@ -284,8 +281,9 @@ class WatchedCollection<T extends KubernetesObject> implements Collection<T> {
   #reportFailure(error: StackError): void {
     const status = statusCodeOf(error);
     // Resuming from the same version would fail in the same way.
-    const isUnusable = error.kind === 'garbage' || error.kind === 'internal';
-    if (status === httpGone || status === httpGatewayTimeout || isUnusable) this.#version = null;
+    const isVersionRejected = status === httpGone || status === httpGatewayTimeout;
+    const isDataUnusable = error.kind === 'garbage' || error.kind === 'internal';
+    if (isVersionRejected || isDataUnusable) this.#version = null;
     this.#hasJustExpired = status === httpGone;
 
     this.problem = error;

@@ -166,10 +166,11 @@ export async function undoPartition(namespace: Namespace, undo: PartitionUndo): 
   /** Takes the next step towards removing the rules. Returns true once they are gone. */
   async function attempt(): Promise<boolean> {
     const pod = await fetchPod(namespace, podName);
+    // The rules end with their pod.
+    if (pod === null || pod.metadata.uid !== uid) return true;
     // The rules may still be there if the pod's node does not report (kubernetes.io, "Pod Lifecycle").
-    if (pod?.metadata.uid === uid && pod.status?.phase === 'Unknown') return false;
-    // The rules ended with the pod, or were never installed.
-    if (pod === null || pod.metadata.uid !== uid || pod.status?.phase !== 'Running') return true;
+    if (pod.status?.phase === 'Unknown') return false;
+    if (pod.status?.phase !== 'Running') return true;
 
     const timer = findUnfinishedTimer(pod, container);
     if (timer === null) return true;

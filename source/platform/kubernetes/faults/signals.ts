@@ -163,9 +163,9 @@ export async function prepareSignals(
   const memberContainer = { pod: pod.metadata.name, container: spec.name };
 
   const { exitCode } = await runCommand(namespace, { ...memberContainer, argv: ['sh', '-c', firstProcessScript] });
-  // Any code other than 0 and 1 means that the member's image has no shell, so the helper cannot use that image.
-  const needsHelper = exitCode !== 0;
+  // Exit code 1: the server is process 1. Any other failure: the image has no shell, so the helper cannot use it.
   const isServerFirstProcess = exitCode === 1;
+  const needsHelper = exitCode !== 0;
   const helper = needsHelper ? createHelperName('signal') : ''; // the journal stores '' for no helper
   const image = isServerFirstProcess ? imageOf(instance) : toolsImage(namespace.env);
   const runtimeId = runtimeIdOf(instance);
@@ -232,6 +232,9 @@ export async function prepareProcessKill(namespace: Namespace, instance: Instanc
   };
 }
 
+/** A replacement helper only runs the undo, so it is built for this short time instead of the fault's duration. */
+const replacementSeconds = 30;
+
 /** A replacement helper gets a new name. Otherwise, if it stayed Pending, the undo would assume that the fault never began. */
 const replacementNameOf = (helper: string): string => `${helper}-again`;
 
@@ -244,7 +247,8 @@ async function ensureHelper(namespace: Namespace, step: SignalUndo, pod: Pod): P
   }
 
   await removeHelperPod(namespace, replacement);
-  await startHelperPod(namespace, replacement, buildNodeHelper({ ...step, helper: replacement }, pod, 30));
+  const manifest = buildNodeHelper({ ...step, helper: replacement }, pod, replacementSeconds);
+  await startHelperPod(namespace, replacement, manifest);
   return { pod: replacement, container: helperContainerName };
 }
 

@@ -106,8 +106,8 @@ export function containerProblems(instance: Instance, now: number): readonly Orc
 }
 
 /**
- * Counts the pods that a budget will cover once they are healthy, besides the `covered` ones of the same cluster: those
- * that are missing, and those that are not ready and so have no role label yet.
+ * Counts the further pods that a budget will cover once they are healthy. They belong to the same cluster (`groupOf`) as
+ * a `covered` pod, and are either missing, or not ready and therefore still without a role label.
  */
 function countAbsentPeers(covered: readonly Pod[], pods: readonly Pod[]): number {
   const groups = new Set(covered.map(groupOf));
@@ -141,7 +141,8 @@ function checkBudgetAllowsDrain(budget: DisruptionBudget, pods: readonly Pod[]):
 
   // With a number in `minAvailable`, `expectedPods` counts only the pods that match right now.
   const absent = typeof spec.minAvailable === 'number' ? countAbsentPeers(covered, pods) : 0;
-  if (status.desiredHealthy < status.expectedPods + absent) return null;
+  const allowsEviction = status.desiredHealthy < status.expectedPods + absent;
+  if (allowsEviction) return null;
 
   const why = isForLeader
     ? 'it protects the leader, and no standby can take over; add a standby'
