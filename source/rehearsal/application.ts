@@ -19,8 +19,8 @@ const slowStartMs = 5_000;
 const retryIntervalMs = 100;
 const maxRefusals = 3;
 /**
- * A server may listen before it has its routes, as JupyterHub's proxy does, and answer 404 meanwhile. One that was slow
- * to listen is slow with its routes too, so it gets a multiple of that time.
+ * How long a 404 is tolerated. A server may listen before it has its routes, as JupyterHub's proxy does. One that was
+ * slow to listen is slow with its routes too, so it gets `factor` times as long as its first 404 took to come.
  */
 const notFoundGrace = { factor: 2, minMs: 2_000, maxMs: 12_000 };
 /** HTTP statuses that ask the client to try again: a timeout, "too early" and "too many requests". */
@@ -66,14 +66,13 @@ function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: nu
     if (status !== 404 || !hasServer) return refusals >= maxRefusals;
 
     const elapsedMs = performance.now() - startedAt;
-    graceEndMs ??= elapsedMs + Math.min(notFoundGrace.maxMs, Math.max(minGraceMs, notFoundGrace.factor * elapsedMs));
+    const graceMs = Math.min(notFoundGrace.maxMs, Math.max(minGraceMs, notFoundGrace.factor * elapsedMs));
+    graceEndMs ??= elapsedMs + graceMs;
     return refusals >= maxRefusals && elapsedMs >= graceEndMs;
   };
 }
 
-/**
- * In a GraphQL mutation, `{id}` may be meant as the selection of a field, but paws-top takes it for its placeholder.
- */
+/** In a GraphQL mutation, `{id}` may be meant to select a field, but paws-top takes it for its placeholder. */
 function hintAtGraphQl(writes: TestWrites | null): string {
   const hasSelection = /\bmutation\b.*[\w)]\s*\{id\}/s.test(JSON.stringify(writes?.app.write ?? ''));
   return hasSelection ? '. {id} becomes a UUID, so write a GraphQL selection as { id }' : '';
@@ -225,6 +224,7 @@ export class Application {
       return writes.tally(recent).lostIds.length;
     };
 
+    // The first round does not wait. It only measures the backlog, which each later round must reduce.
     let waitMs = 0;
     let backlog = Number.POSITIVE_INFINITY;
     while (!(await this.#waitUntilStored(last, writes, expectation, waitMs))) {
@@ -240,9 +240,12 @@ export class Application {
   async #waitUntilStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
     const { signal } = this.#options;
     if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
-    const hasDropped = (): boolean => expectation.compareStatements(request, true).result === 'dropped';
-    const isDone = (): boolean =>
-      !expectation.isUnprocessed(request) && !(expectation.timing.hasWorker && hasDropped());
+    function isDone(): boolean {
+      if (expectation.isUnprocessed(request)) return false;
+      if (!expectation.timing.hasWorker) return true;
+      // The result `dropped` means that a write is missing, which the worker may still make.
+      return expectation.compareStatements(request, { isAcknowledged: true }).result !== 'dropped';
+    }
     if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;
     // After a real wait, a request that is stored in part is enough. The trial's comparison judges the missing part.
     return waitMs > 0 && !expectation.isUnprocessed(request);

@@ -21,7 +21,7 @@ const maxTries = 3;
  * is longer if the application has a *tail*, that is, sends statements after its response.
  */
 const gapMs = { usual: 30, withTail: 200 };
-const intervalMs = 20;
+const pollMs = { cut: 20, lateWrite: 100 };
 
 export type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
 
@@ -45,7 +45,7 @@ async function tryCut(context: CutContext, trigger: string): Promise<TrialObserv
   const { request, failure: pendingFailure } = await writes.start(trigger);
   const failure = await pendingFailure;
   // The statement to cut may come after the response. After `reachMs`, it is no longer expected.
-  await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
+  await waitUntil(() => request.cut !== null, { intervalMs: pollMs.cut, timeoutMs: expectation.reachMs, signal });
   if (request.cut === null && failure === null)
     return { ...application.preferExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
 
@@ -71,9 +71,12 @@ async function tryCut(context: CutContext, trigger: string): Promise<TrialObserv
 /** Whether the application may still send writes that are missing, or one that it believes to have failed. */
 function hasOpenWork(expectation: Expectation, request: TracedRequest): boolean {
   const { cut, isAcknowledged } = request;
-  if (cut === null || (!isAcknowledged && !expectation.timing.hasWorker)) return false;
-  if (listMissing(expectation.compare(request, isAcknowledged)).length > 0) return true;
-  if (!isAcknowledged || isResent(request, expectation)) return false;
+  if (cut === null) return false;
+  const hasMissingWrite = (): boolean => listMissing(expectation.compare(request, { isAcknowledged })).length > 0;
+  // Only a worker goes on with a request that has failed.
+  if (!isAcknowledged) return expectation.timing.hasWorker && hasMissingWrite();
+  if (hasMissingWrite()) return true;
+  if (isResent(request, expectation)) return false;
 
   // The request succeeded without repeating the statement that was cut, so a retry of its transaction may follow.
   const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
@@ -91,7 +94,9 @@ const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
 /** Whether late writes carry the request's id. A queue's own scripts need not, as they know only the job's number. */
 function isLateWorkTraceable({ writes }: Expectation): boolean {
   const awaited = writes.filter((write) => isAwaited(write) && write.isRequired);
-  const withoutScripts = awaited.filter(({ example }) => example.action !== 'opaque' || example.isCounted);
+  // A script has unknown effects (`opaque`), and its answer does not count the changed rows.
+  const isScript = ({ example }: ExpectedWrite): boolean => example.action === 'opaque' && !example.isCounted;
+  const withoutScripts = awaited.filter((write) => !isScript(write));
   return awaited.some(({ isTraceable }) => isTraceable) && withoutScripts.every(({ isTraceable }) => isTraceable);
 }
 
@@ -108,6 +113,6 @@ async function waitForLateWrite(context: CutContext, request: TracedRequest): Pr
   const earlierWrites = countWrites();
   const isOver = (): boolean =>
     application.hasExited() || (countWrites() > earlierWrites && expectation.isComplete(request));
-  await waitUntil(isOver, { intervalMs: 5 * intervalMs, timeoutMs, signal });
+  await waitUntil(isOver, { intervalMs: pollMs.lateWrite, timeoutMs, signal });
   await waitForQuiet(request, signal);
 }

@@ -39,19 +39,18 @@ export function isResent(
   // beyond that usual number is a resend.
   const usualRuns = expectation.writes.filter(({ example }) => example.statement.text === original.text).length;
   if (original.changes.length === 1 && runs.length <= usualRuns) return false;
-  return runs.some(
-    (other) =>
-      other.number > cut.number &&
-      other.connection !== cut.connection &&
-      formatSelectors(other) === formatSelectors(original) &&
-      (other.fate === 'committed' || (other.role !== 'write' && other.error === null)),
-  );
+
+  const afterReconnect = runs.filter(({ number, connection }) => number > cut.number && connection !== cut.connection);
+  const hasSucceeded = ({ fate, role, error }: TracedStatement): boolean =>
+    fate === 'committed' || (role !== 'write' && error === null);
+  // A selector has the values that choose the rows, such as the 3 in `WHERE id = 3`.
+  return afterReconnect.some((run) => hasSucceeded(run) && formatSelectors(run) === formatSelectors(original));
 }
 
 /** Health checks can add to the sum of the writes, so beside them it proves only that a write is missing. */
 function removeSurplus(totals: WriteComparison): WriteComparison {
   const differences = totals.differences.filter(({ kind }) => kind === 'missing');
-  return { ...totals, result: decideResult(differences, true, false), differences };
+  return { ...totals, result: decideResult(differences, { isAcknowledged: true }), differences };
 }
 
 /**
@@ -84,7 +83,7 @@ function compareRequests(rehearsal: Rehearsal, run: TrialRun): WriteComparison |
   const cutRequest = findCutRequest(run);
   const others = compareUncutRequests(rehearsal, run)?.data ?? null;
   if (cutRequest === undefined) return others;
-  const own = path.expectation.compare(cutRequest, cutRequest.isAcknowledged);
+  const own = path.expectation.compare(cutRequest, { isAcknowledged: cutRequest.isAcknowledged });
   return isDamaged(others) && !isDamaged(own) ? others : own;
 }
 
@@ -136,7 +135,7 @@ function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComp
 }
 
 /** `isRunning`: the rehearsal is still in progress, so damage may not have had its confirming run yet. */
-function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial {
+function toTrial(rehearsal: Rehearsal, run: TrialRun, { isRunning = false } = {}): Trial {
   const { writes, path } = rehearsal;
   const isRace = run.planned.subject.kind === 'race';
   // A race sends one id twice, which may rightly be stored twice, so the read does not judge it.
@@ -170,16 +169,17 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial
  */
 function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
   function hasDuplicate(earlier: TrialRun): boolean {
-    const { duplicatedIds, data } = toTrial(rehearsal, earlier, false);
+    const { duplicatedIds, data } = toTrial(rehearsal, earlier);
     return duplicatedIds.length > 0 || data?.result === 'repeated';
   }
   const earlierRuns = rehearsal.replacedRuns.filter((earlier) => earlier !== run && earlier.planned === run.planned);
   const replaced = earlierRuns.find(hasDuplicate);
   if (replaced === undefined) return run;
-  const hasFailed = judgeTrial(toTrial(rehearsal, run, false)).failures.length > 0;
+  const hasFailed = judgeTrial(toTrial(rehearsal, run)).failures.length > 0;
+  if (hasFailed) return run;
   // The exit that ended the earlier run may have been another trial's.
   const observation = replaced.observation.health === 'exited' ? run.observation : replaced.observation;
-  return hasFailed ? run : { ...replaced, observation, repetition: run };
+  return { ...replaced, observation, repetition: run };
 }
 
 /**
@@ -254,13 +254,13 @@ function countPossibleWrites({ writes, relays }: Rehearsal): number {
 
 /** Whether neither the relay nor a read or a check sees any data of a clean request. */
 function hasUnseenWrite({ path, writes, verifyData }: Rehearsal): boolean {
-  if (path === null || writes?.hasRead || (verifyData !== null && path.written.size > 0)) return false;
-  return !path.expectation.writes.some(({ isRequired, example }) => isRequired && !recordsActivity(example));
+  if (path === null || writes?.hasRead) return false;
+  const isSeenByCheck = verifyData !== null && path.written.size > 0;
+  const isSeenByRelay = path.expectation.writes.some((write) => write.isRequired && !recordsActivity(write.example));
+  return !isSeenByCheck && !isSeenByRelay;
 }
 
-/**
- * Lists the tables that a cut or a race may have changed, but that could not be read, as "orders (permission denied)".
- */
+/** Lists the unreadable tables that a cut or a race may have changed, such as "orders (permission denied)". */
 function listUnreadTables({ runs }: Rehearsal): string[] {
   const judged = runs.flatMap(({ requests }) => requests.filter(({ cut, twin }) => cut !== null || twin !== null));
   const texts = judged.flatMap(({ rows, statements }) =>
@@ -283,9 +283,9 @@ function listUnfedQueues({ path }: Rehearsal): string[] {
   if (writes.some(({ action, statement }) => action === 'opaque' && !statement.deliversJob)) return [];
   const deliveries = writes.filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
   const additions = writes.filter(({ action }) => action !== 'remove');
-  return [...Map.groupBy(deliveries, ({ target }) => target)]
-    .filter(([target, { length }]) => length > additions.filter((write) => write.target === target).length)
-    .map(([target]) => target);
+  const countIn = (queue: string, list: typeof writes): number => list.filter(({ target }) => target === queue).length;
+  const queues = [...new Set(deliveries.map(({ target }) => target))];
+  return queues.filter((queue) => countIn(queue, deliveries) > countIn(queue, additions));
 }
 
 export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): RehearsedFault {
@@ -298,7 +298,7 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
 
   return {
     kind: 'rehearsed',
-    trials: reported.toSorted((a, b) => order(a) - order(b)).map((run) => toTrial(rehearsal, run, isRunning)),
+    trials: reported.toSorted((a, b) => order(a) - order(b)).map((run) => toTrial(rehearsal, run, { isRunning })),
     idPrefix: writes?.hasId && requests > 0 ? writes.ledger.idPrefix : null,
     requests,
     hasWrite: writes !== null,

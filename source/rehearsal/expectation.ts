@@ -20,6 +20,8 @@ import type { TracedStatement } from './trace/types.ts';
 
 /** A request counts as finished once it has caused no statement for this long. */
 export const quietMs = 120;
+/** Replaces `quietMs` for a request that has made all its writes, if no statements usually follow the response. */
+const shortQuietMs = 30;
 const maxQuietWaitMs = 2_000;
 const minReachMs = 1_000;
 const intervalMs = 10;
@@ -34,6 +36,9 @@ type Timing = {
   /** For how long after its response a request usually causes statements. */
   readonly windowMs: number;
 };
+
+/** An acknowledged request must have stored all its writes. A failed one may also have stored nothing. */
+type Outcome = { readonly isAcknowledged: boolean };
 
 export async function waitForQuiet(request: TracedRequest, signal: AbortSignal, ms = quietMs): Promise<void> {
   const isQuiet = (): boolean => performance.now() - request.lastActivityAt >= ms;
@@ -56,7 +61,9 @@ const toSample = ({ id, statements, rows }: TracedRequest): ObservedRequest => (
  * that expires. Rows are compared only for a request that was cut.
  */
 function matchesProfile(profile: Profile, { id, statements, rows, cut }: TracedRequest): boolean {
-  const { differences } = compareRequest(profile, cut === null ? { id, statements } : { id, statements, rows }, true);
+  const observed = cut === null ? { id, statements } : { id, statements, rows };
+  const isAcknowledged = true;
+  const { differences } = compareRequest(profile, observed, isAcknowledged);
   return differences.every(({ reason }) => reason === 'same-result' || reason === 'bookkeeping');
 }
 
@@ -93,14 +100,14 @@ export class Expectation {
   addSample(request: TracedRequest): void {
     const { samples, accepted } = this.profile;
     if (this.hasStoredNothing(request) || this.#rows.isBehind(request.statements)) return;
-    if (samples.length >= usualSamples && this.compare(request, true).result === 'all') return;
+    if (samples.length >= usualSamples && this.compare(request, { isAcknowledged: true }).result === 'all') return;
     this.profile = learnProfile([...samples, toSample(request)], accepted);
   }
 
   /**
-   * Whether `request` seems to include the previous request's late retry. `cut` is the statement at which that one was
-   * cut. If it has no id, as in `UPDATE stock SET sold = 8`, its retry is counted for `request`, which then has one run
-   * too many but the usual rows. As a sample, such a request would make the statement look like a loop.
+   * Whether `request` seems to include a late retry of `cut`, the statement at which the previous request was cut. The
+   * retry of a statement without an id, such as `UPDATE stock SET sold = 8`, is counted for `request`, which then has one
+   * run too many but the usual rows. As a sample, `request` would make the statement look like a loop.
    */
   holdsRetry(request: TracedRequest, cut: TracedStatement | null): boolean {
     if (cut === null || cut.carriesId || request.rows.unread.length > 0) return false;
@@ -108,7 +115,7 @@ export class Expectation {
       statements.filter(({ text }) => text === cut.text).length;
     if (this.profile.samples.some((sample) => countRuns(sample) >= countRuns(request))) return false;
     if (this.#rows.isBehind(request.statements)) return false;
-    const { differences } = this.compare(request, true);
+    const { differences } = this.compare(request, { isAcknowledged: true });
     return differences.every(({ rows, weight }) => rows === undefined || weight === 'harmless');
   }
 
@@ -122,13 +129,10 @@ export class Expectation {
     return listDoubledTables({ single: this.profile, pair: this.#pairProfile });
   }
 
-  /**
-   * Compares the request's rows and statements with the profile, or only its statements if its rows have not been read
-   * yet (`isBehind`). Unless `isAcknowledged` is true, the request is allowed to have stored nothing.
-   */
-  compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
+  /** Compares the request's rows and statements with the profile; only its statements if its rows are not read yet. */
+  compare(request: TracedRequest, { isAcknowledged }: Outcome): WriteComparison {
     const { statements, rows } = request;
-    if (this.#rows.isBehind(statements)) return this.compareStatements(request, isAcknowledged);
+    if (this.#rows.isBehind(statements)) return this.compareStatements(request, { isAcknowledged });
     const { profile } = this;
     const ended = statements.filter(({ fate }) => fate !== 'open');
     const state = [isAcknowledged, ended.length, rows.changes.length, rows.unread.length].join();
@@ -141,7 +145,7 @@ export class Expectation {
   }
 
   /** Compares only the statements. That needs no reading of rows, so it can be polled to tell when to stop waiting. */
-  compareStatements({ id, statements }: TracedRequest, isAcknowledged: boolean): WriteComparison {
+  compareStatements({ id, statements }: TracedRequest, { isAcknowledged }: Outcome): WriteComparison {
     return compareRequest(this.profile, { id, statements }, isAcknowledged);
   }
 
@@ -156,7 +160,7 @@ export class Expectation {
 
   /** Judges each failed one of these requests. `hasOtherTraffic`: a health check may make the same writes. */
   compareFailures(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultFinding[] {
-    return compareFailures(this.profile, this.#toFaultRequests(requests, hasOtherTraffic));
+    return compareFailures(this.profile, this.#toFaultRequests(requests, { hasOtherTraffic }));
   }
 
   /** Leaves out the statements that may be those of other traffic. */
@@ -164,14 +168,14 @@ export class Expectation {
     requests: readonly TracedRequest[],
     mayBeOtherTraffic: (statement: TracedStatement) => boolean,
   ): WriteComparison {
-    const own = this.#toFaultRequests(requests, false).map((request) => ({
+    const own = this.#toFaultRequests(requests).map((request) => ({
       ...request,
       statements: request.statements.filter((statement) => !mayBeOtherTraffic(statement)),
     }));
     return compareRepeats(this.profile, own);
   }
 
-  #toFaultRequests(requests: readonly TracedRequest[], hasOtherTraffic: boolean): FaultRequest[] {
+  #toFaultRequests(requests: readonly TracedRequest[], { hasOtherTraffic = false } = {}): FaultRequest[] {
     return requests.map(({ id, statements, rows, isAcknowledged, isOverlapped }) => ({
       id,
       statements,
@@ -182,7 +186,7 @@ export class Expectation {
   }
 
   hasStoredNothing(request: TracedRequest): boolean {
-    return this.isVisible && this.compareStatements(request, false).result === 'nothing';
+    return this.isVisible && this.compareStatements(request, { isAcknowledged: false }).result === 'nothing';
   }
 
   /** Whether the request has no run at all of a write that every clean request has made. */
@@ -190,6 +194,7 @@ export class Expectation {
     return this.listAbsentWrites(request).length > 0 && !this.isComplete(request);
   }
 
+  /** Lists only the writes that can fail a trial (`isJudged`), and those of jobs and locks (`transient`). */
   listAbsentWrites(request: TracedRequest): TracedStatement[] {
     const stored = new Set(listStoredWrites(request).map(({ key }) => key));
     const isAbsent = ({ isRequired, isJudged, purpose, example }: ExpectedWrite): boolean =>
@@ -229,7 +234,7 @@ export class Expectation {
 
   /** Whether the request's statements leave no work undone. */
   isComplete(request: TracedRequest): boolean {
-    return listMissing(this.compareStatements(request, true)).length === 0;
+    return listMissing(this.compareStatements(request, { isAcknowledged: true })).length === 0;
   }
 
   /** Whether fewer jobs were removed than requests acknowledged, so that the queue may deliver one of them again. */
@@ -247,7 +252,7 @@ export class Expectation {
     const { hasWorker, hasTail } = this.timing;
     if (hasWorker) await waitUntil(() => this.isComplete(request), { intervalMs, timeoutMs, signal });
     const mayGoOn = hasTail || !this.isComplete(request);
-    await waitForQuiet(request, signal, mayGoOn ? quietMs : 3 * intervalMs);
+    await waitForQuiet(request, signal, mayGoOn ? quietMs : shortQuietMs);
     await this.#rows.readPending();
   }
 }

@@ -12,7 +12,7 @@ import { type TracedStatement, toStatementKey } from './trace/types.ts';
 
 const maxStatementColumns = 200;
 /** If a request repeats a statement in a loop, only this many of its first runs are cut, and its last. */
-const cutRuns = 3;
+const firstRunsToCut = 3;
 
 export type CleanStatement = Pick<LoggedStatement, 'statement' | 'triggers' | 'commitTriggers' | 'isAfterResponse'>;
 
@@ -97,7 +97,7 @@ function findRedundant(statements: readonly TracedStatement[]): ReadonlySet<Trac
     return `${lastWrite}\0${toStatementKey(statement)}`;
   });
   for (const runs of repetitions.values()) {
-    for (const run of runs.slice(cutRuns, -1)) redundant.add(run);
+    for (const run of runs.slice(firstRunsToCut, -1)) redundant.add(run);
   }
 
   const readSinceWrite = new Set<string>();
@@ -178,8 +178,9 @@ export const isPointNamed = ({ subject, isWrite }: CutPoint, name: string): bool
 export function selectPoints(points: readonly CutPoint[], only: readonly string[]): CutPoint[] {
   const named = points.filter((point) => only.length === 0 || only.some((name) => isPointNamed(point, name)));
   const selected = named.filter(({ subject, isRedundant }, index) => {
+    if (only.includes(subject.id)) return true;
     const isSecondCutOfRead = subject.statement?.isRead && named[index - 1]?.subject.statement === subject.statement;
-    return only.includes(subject.id) || !(isRedundant || isSecondCutOfRead);
+    return !isRedundant && !isSecondCutOfRead;
   });
   return selected.toSorted((a, b) => Number(b.isWrite) - Number(a.isWrite));
 }

@@ -41,7 +41,7 @@ export type LoggedStatement = {
   /** The statement or its answer has the current request's id. COPY data does not count: it follows the trigger. */
   mentionsId: boolean;
   /** A part of the answer had data that ties the statement to the request. See `#onData`. */
-  hasData: boolean;
+  isTiedByData: boolean;
   /** False for a blocking command that is still waiting for the next job. */
   isComplete: boolean;
   isAfterResponse: boolean;
@@ -258,13 +258,16 @@ export class RequestLog implements TraceListener {
     }
 
     const hasResponse = request.respondedAt !== null;
-    const isCaused =
-      transaction.causedBy !== undefined || logged.mentionsId || !this.background.includes(statement, hasResponse);
-    // Only its timing tells a request's BEGIN from a poller's, so a BEGIN does not tie its transaction to the request.
-    const isBegin = statement.role === 'begin';
-    if (isCaused && !isBegin) transaction.causedBy = request;
-    // Background work is ignored. A BEGIN before the response is kept, as it may turn out to be the request's.
-    if (!isCaused && (!isBegin || hasResponse)) return false;
+    const isBackground =
+      transaction.causedBy === undefined && !logged.mentionsId && this.background.includes(statement, hasResponse);
+    if (statement.role === 'begin') {
+      // Only its timing tells a request's BEGIN from a poller's. So a BEGIN before the response is always kept, but it
+      // does not tie its transaction to the request.
+      if (isBackground && hasResponse) return false;
+    } else {
+      if (isBackground) return false;
+      transaction.causedBy = request;
+    }
     return this.#reachTrigger(logged, request, 'request');
   }
 
@@ -288,15 +291,14 @@ export class RequestLog implements TraceListener {
     const isFirstPart = !logged.isComplete;
     logged.isComplete = true;
 
+    // A statement has a `cut-before` trigger if `onRequest` found that its request had caused it.
     const isCaused = request !== null && logged.request === request && logged.triggers['cut-before'] !== undefined;
     if (isCaused && isFirstPart && this.#reachTrigger(logged, request, 'answer')) return true;
-    if (!hasData || logged.hasData || statement.carriesId) return false;
+    if (!hasData || logged.isTiedByData || statement.carriesId) return false;
     return this.#onData(logged, bytes, isCaused);
   }
 
-  /**
-   * Lists the requests for which a statement writes: its own and, for a batch, the earlier ones whose ids it carries.
-   */
+  /** Lists the statement's own request and, for a batch, the earlier requests whose ids it carries. */
   #listOwners(statement: TracedStatement): TracedRequest[] {
     const owner = this.#logged.get(statement)?.request;
     const isBatch = statement.carriesId && (statement.rows ?? 0) > 1;
@@ -325,15 +327,15 @@ export class RequestLog implements TraceListener {
     const { statement, transaction } = logged;
     const request = this.#current;
     const mentioned = this.#byId.get(this.#findIds(bytes)[0]);
-    if (mentioned !== undefined && mentioned !== request && !isCaused && statement.role === 'write')
-      this.#claimTransaction(logged, mentioned);
+    const mentionsEarlierRequest = mentioned !== undefined && mentioned !== request;
+    if (mentionsEarlierRequest && !isCaused && statement.role === 'write') this.#claimTransaction(logged, mentioned);
     const owner = mentioned ?? transaction.idOwner ?? request;
     if (request === null || owner !== request) return false;
     // Without an id, data proves nothing if the idle application gets data from this statement too.
     if (mentioned === undefined && this.background.findsData(statement)) return false;
 
     logged.mentionsId = mentioned !== undefined;
-    logged.hasData = true;
+    logged.isTiedByData = true;
     if (!isCaused) statement.deliversJob = true;
     transaction.causedBy = request;
     if (mentioned !== undefined) this.#claimTransaction(logged, mentioned);
@@ -349,7 +351,7 @@ export class RequestLog implements TraceListener {
       triggers: {},
       commitTriggers: {},
       mentionsId: false,
-      hasData: false,
+      isTiedByData: false,
       isComplete: relayed.isQueued,
       isAfterResponse: false,
       isLate: false,
@@ -360,10 +362,12 @@ export class RequestLog implements TraceListener {
     return logged;
   }
 
-  /** Gives the transaction, with its earlier writes, to the request whose id it carries. The current request's id wins. */
+  /** Gives the transaction, with its earlier writes, to the request whose id it carries. */
   #claimTransaction({ statement, transaction }: LoggedStatement, request: TracedRequest): void {
     statement.carriesId = true;
-    if (transaction.idOwner === request || (transaction.idOwner !== undefined && request !== this.#current)) return;
+    if (transaction.idOwner === request) return;
+    // Only the current request may take a transaction from another request.
+    if (transaction.idOwner !== undefined && request !== this.#current) return;
     transaction.idOwner = request;
     for (const write of transaction.writes) {
       if (write.statement === statement || !write.statement.carriesId) this.#assign(write, request);

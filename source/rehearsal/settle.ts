@@ -48,8 +48,8 @@ function awaitsLateWrite(rehearsal: Rehearsal, run: TrialRun): boolean {
   const { planned, endedAt, wait } = run;
   const isInTime = wait === 'pending' && performance.now() < endedAt + findLateWaitMs(rehearsal);
   if (!isInTime || isDecided(rehearsal, run)) return false;
-  const isFault = planned.point === undefined;
-  if (!isFault) return mayWriteLate(rehearsal, run);
+  const isCut = planned.point !== undefined;
+  if (isCut) return mayWriteLate(rehearsal, run);
   return isIncomplete(rehearsal, run) || rehearsal.path?.expectation.mayHaveLeftJob(run.requests) === true;
 }
 
@@ -115,8 +115,8 @@ export async function recordOwedWork(rehearsal: Rehearsal): Promise<void> {
     if (run.owed !== null || isDecided(rehearsal, run)) continue;
     const lostIds = listLostIds(rehearsal, run);
     const owesWork = isIncomplete(rehearsal, run);
-    // An id that counts as lost may have arrived since: only `settle` reads it again, and the time for that may run out
-    // while the application hangs.
+    // An id that counts as lost may have been stored since. Only `settle` reads it again, and the time for settling may
+    // have run out while the application was hanging.
     const isUnclear = lostIds.length > 0 || (owesWork && mayWriteLate(rehearsal, run));
     if (run.wait === 'pending') run.wait = isUnclear || awaitsLateWrite(rehearsal, run) ? 'interrupted' : 'over';
     if (owesWork) run.owed = copyOwedWork(rehearsal, run, 'restart');

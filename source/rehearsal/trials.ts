@@ -120,12 +120,12 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const last = requests.at(-1);
   if (path === null || writes === null || last === undefined || isFault(planned)) return;
   // The last request checked the recovery and met no cut, so it should have made the usual writes.
-  const { result } = path.expectation.compareStatements(last, true);
+  const { result } = path.expectation.compareStatements(last, { isAcknowledged: true });
   if (result === 'dropped' || result === 'repeated') {
     // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
     await settle(rehearsal, [run]);
     run.observation = { ...observation, ...application.preferExit(observation), isRestarted: true };
-    if (!isDecided(rehearsal, run)) await verify(rehearsal, run, false);
+    if (!isDecided(rehearsal, run)) await verify(rehearsal, run);
     if (await learnAfterRestart(rehearsal)) return;
     run.observation = {
       ...observation,
@@ -134,10 +134,11 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
     };
     throw lastingDamageError();
   }
-  // That request can be a clean sample if it is the only one after the cut, and had no damage to repair.
-  const isClean = requests.length === 2 && !showsDamage(rehearsal, run);
-  const isUsable = isClean && !path.expectation.holdsRetry(last, findCutRequest(run)?.cut ?? null);
-  if (isUsable && path.expectation.isComplete(last)) path.expectation.addSample(last);
+  // The last request can be a clean sample if it is the only one after the cut, and had no damage to repair.
+  const isOnlyOneAfterCut = requests.length === 2;
+  if (!isOnlyOneAfterCut || showsDamage(rehearsal, run)) return;
+  if (path.expectation.holdsRetry(last, findCutRequest(run)?.cut ?? null)) return;
+  if (path.expectation.isComplete(last)) path.expectation.addSample(last);
 }
 
 /**
@@ -145,7 +146,7 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
  * lock in a table does. A request that lacks a write therefore counts as clean only between two that have it, or if the
  * application may have stopped making that write by itself.
  */
-async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): Promise<boolean> {
+async function learnFromCleanWrites(rehearsal: Rehearsal, { isRestarted = false } = {}): Promise<boolean> {
   const { path, writes, limitMs, signal } = rehearsal;
   if (path === null || writes === null) return false;
   const { expectation } = path;
@@ -170,8 +171,9 @@ async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): 
   // The write has stopped for good, but a lock file that a trial left would look the same. So the write is reported if
   // it stopped at a trial. The trials go on, since they may still prove other damage.
   for (const write of new Set(incomplete.flatMap((request) => expectation.listAbsentWrites(request)))) {
-    const last = requests.findLastIndex((request) => !expectation.listAbsentWrites(request).includes(write));
-    const isAtTrial = requests.slice(last, last + 2).some((request) => isDisturbed(rehearsal, request));
+    const lastWithWrite = requests.findLastIndex((request) => !expectation.listAbsentWrites(request).includes(write));
+    const aroundStop = requests.slice(lastWithWrite, lastWithWrite + 2);
+    const isAtTrial = aroundStop.some((request) => isDisturbed(rehearsal, request));
     if (isAtTrial) rehearsal.endedWrites.push(write);
   }
   for (const sample of incomplete) expectation.addSample(sample);
@@ -187,7 +189,7 @@ function isDisturbed({ runs, replacedRuns }: Rehearsal, request: TracedRequest):
 
 async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {
   await restart(rehearsal);
-  return learnFromCleanWrites(rehearsal, true);
+  return learnFromCleanWrites(rehearsal, { isRestarted: true });
 }
 
 const findWriteId = (run: TrialRun): string => (findCutRequest(run) ?? run.requests.at(-1))?.id ?? '';
@@ -196,7 +198,7 @@ const findWriteId = (run: TrialRun): string => (findCutRequest(run) ?? run.reque
  * Runs the user's checks for a trial. With `mayBeLate`, a failing check is repeated while late writes may still arrive.
  * A new result replaces only a pass, so that a failure is never forgotten.
  */
-async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
+async function verify(rehearsal: Rehearsal, run: TrialRun, { mayBeLate = false } = {}): Promise<void> {
   const waitMs = mayBeLate ? findLateWaitMs(rehearsal) : 0;
   const check = (await rehearsal.verifyData?.(findWriteId(run), waitMs)) ?? null;
   if (run.check === null || (run.check.result === 'passed' && check?.result !== 'skipped')) run.check = check;
@@ -221,7 +223,7 @@ async function runAlone(rehearsal: Rehearsal, previous: TrialRun): Promise<Trial
   isolated.add(planned);
   const run = await replaceRun(rehearsal, previous);
   await concludeTrial(rehearsal, run);
-  // A restart has emptied that list, so there is no late work left to wait for.
+  // If `concludeTrial` has restarted the application, there is no late work left to wait for.
   if (!runsSinceStart.includes(run)) return run;
 
   await settle(rehearsal, [run]);
@@ -263,8 +265,8 @@ export async function recordLateExit(rehearsal: Rehearsal): Promise<boolean> {
   if (runs.length === 0 || !application.hasExited()) return false;
   const exit = application.preferExit({ health: 'working', why: null });
   const runsInProcess = [...rehearsal.runsSinceStart];
-  const cause =
-    runsInProcess.length === 1 ? runs.find(({ planned }) => planned === runsInProcess[0]?.planned) : undefined;
+  const onlyTrial = runsInProcess.length === 1 ? runsInProcess[0]?.planned : undefined;
+  const cause = runs.find(({ planned }) => planned === onlyTrial);
   if (cause !== undefined) cause.observation = { ...cause.observation, ...exit };
   await restart(rehearsal);
   if (cause === undefined) await explainExit(rehearsal, exit, runsInProcess);
@@ -275,13 +277,15 @@ export async function recordLateExit(rehearsal: Rehearsal): Promise<boolean> {
 async function verifyAgain(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
   const suspects = runs.filter((run) => mayWriteLate(rehearsal, run));
   const last = suspects.at(-1);
-  if (last === undefined || suspects.length === 1 || hasIdPlaceholder({ command: rehearsal.verify ?? '' })) {
-    for (const run of suspects) await verify(rehearsal, run, false);
+  if (last === undefined) return;
+  if (suspects.length === 1 || hasIdPlaceholder({ command: rehearsal.verify ?? '' })) {
+    for (const run of suspects) await verify(rehearsal, run);
     return;
   }
 
   // A check of all data cannot tell whose write has broken it.
-  const check = await rehearsal.verifyData?.(findWriteId(last), 0);
+  const waitMs = 0;
+  const check = await rehearsal.verifyData?.(findWriteId(last), waitMs);
   if (check?.result !== 'failed' && check?.result !== 'unknown') return;
   const result = check.result === 'failed' ? 'shared' : 'unknown';
   for (const run of suspects) if (run.check?.result !== 'failed') run.check = { ...check, result };
@@ -349,7 +353,8 @@ async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
   repetitions.push(...(await repeatUnconfirmed(rehearsal, groups)));
   await settleRepetitions(rehearsal, repetitions.slice(groups.length));
   // The checks must know of this damage, or they would blame it on the next trial.
-  for (const repetition of repetitions.slice(-1)) await verify(rehearsal, repetition, false);
+  const last = repetitions.at(-1);
+  if (last !== undefined) await verify(rehearsal, last);
 }
 
 /** `trials` are all cuts, all faults or all races. `done` of them have run since `startedAt`. */
@@ -377,19 +382,19 @@ function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], do
 function needsApplication(rehearsal: Rehearsal): boolean {
   const { runs, plannedCount, writes, verifyData } = rehearsal;
   const faults = runs.filter(({ planned }) => isFault(planned));
-  if (runs.length < plannedCount || faults.length === 0 || writes?.hasRead || verifyData !== null) return true;
-  return needsClosingRestart(rehearsal) || faults.some((run) => isDamaged(compareRun(rehearsal, run)));
+  const isAfterLastFault = runs.length >= plannedCount && faults.length > 0;
+  if (!isAfterLastFault || writes?.hasRead || verifyData !== null) return true;
+  return needsClosingRestart(rehearsal) || faults.some((run) => showsDamage(rehearsal, run));
 }
 
 /** Gets the application working again, reads the trial's writes back, and runs the user's checks. */
 async function concludeTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
-  const { writes, path } = rehearsal;
   await recover(rehearsal, run);
   if (run.planned.subject.kind === 'race') return rehearsal.onTrialEnded();
   // If the application has survived a fault, `settle` has read that fault's requests back already.
   const isRead = isFault(run.planned) && run.wait === 'over';
-  if (!isRead) await writes?.readBack(listIds(run.requests));
-  await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
+  if (!isRead) await rehearsal.writes?.readBack(listIds(run.requests));
+  await verify(rehearsal, run, { mayBeLate: mayWriteLate(rehearsal, run) });
   rehearsal.onTrialEnded();
 }
 
@@ -451,8 +456,7 @@ export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTr
   await settleTrials(rehearsal, first);
   const runs = rehearsal.runs.slice(first);
   await verifyAgain(rehearsal, runs);
-  // At its start, an application may repeat work that is done. Test that now, and not only when a trial causes a
-  // restart.
+  // At its start, an application may repeat finished work. Test that even if no trial has caused a restart.
   if (needsClosingRestart(rehearsal)) {
     await restart(rehearsal);
     await verifyAgain(rehearsal, runs);

@@ -5,6 +5,8 @@
  *
  * The `Profile` has what clean requests store. Each request carries a unique id, and a write is *traceable* if its
  * transaction contains that id. A *call* of a function or a script has an unknown effect, and the action `opaque`.
+ * A write is *judged* if it can fail a trial, *required* if every clean request makes it, and *regular* if they all make
+ * it equally often.
  */
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { compareTotals, decideResult, toDifference } from '../trace/compare.ts';
@@ -93,7 +95,8 @@ export function compareFailures(profile: Profile, requests: readonly FaultReques
   }));
   if (failed.every(({ isAlone }) => isAlone)) return findings;
   const differences = listUnattributed(profile, requests);
-  return [...findings, { data: { result: decideResult(differences, false, false), committed: [], differences } }];
+  const result = decideResult(differences, { isAcknowledged: false });
+  return [...findings, { data: { result, committed: [], differences } }];
 }
 
 /** Keeps the statements that contain the request's id, which cannot be those of another request. */
@@ -112,20 +115,20 @@ function findUnprovenRepeat(
   const usualCount = profile.writes.filter((write) => write.example.key === example.key).length;
   const listRuns = (request: RequestTrace) => listStoredWrites(request).filter(({ key }) => key === example.key);
   const hasOwnRepeat = requests.some((request) => listRuns(selectOwnStatements(request)).length > usualCount);
-  if (!hasOwnRepeat && requests.flatMap(listRuns).length <= requests.length * usualCount) return null;
+  const hasSurplusInSum = requests.flatMap(listRuns).length > requests.length * usualCount;
+  if (!hasOwnRepeat && !hasSurplusInSum) return null;
   const doubt = toDifference(example, 'repeated', { weight: 'unknown', reason: 'opaque' });
   if (example.action === 'opaque') return doubt;
 
   const repeats = requests.flatMap((request) => listRuns(request).slice(usualCount));
   if (mayFireTrigger(profile, repeats)) return { ...doubt, mayFireTrigger: true };
-  const areSame = requests.every((request) => {
+  function repeatsSameValues(request: RequestTrace): boolean {
     const runs = listRuns(request);
-    const usual = runs.slice(0, usualCount);
-    return runs
-      .slice(usualCount)
-      .every((run) => usual.some((first) => judgeRewrite(first, run, expected, request) === 'same'));
-  });
-  return areSame ? null : doubt;
+    const usualRuns = runs.slice(0, usualCount);
+    const extraRuns = runs.slice(usualCount);
+    return extraRuns.every((extra) => usualRuns.some((run) => judgeRewrite(run, extra, expected, request) === 'same'));
+  }
+  return requests.every(repeatsSameValues) ? null : doubt;
 }
 
 /**
@@ -137,7 +140,8 @@ function mayBelongToQueue({ writes }: Profile, write: Write): boolean {
     .map(({ example }) => example)
     .filter(({ statement }) => statement.deliversJob && statement.server === write.statement.server);
   if (deliveries.length === 0) return false;
-  if (write.exactKey !== undefined) return true;
+  const isRedisWrite = write.exactKey !== undefined;
+  if (isRedisWrite) return true;
   const isQueueTable = (tableId: string): boolean => deliveries.some((delivery) => reaches(delivery, tableId));
   return write.action === 'opaque' && listTables(write).every(isQueueTable);
 }
@@ -157,7 +161,10 @@ function listUnprovenRepeats(profile: Profile, requests: readonly RequestTrace[]
 
 /** Lists the repeated writes that add or adjust. */
 function listSurplus(profile: Profile, requests: readonly FaultRequest[]): WriteDifference[] {
-  const findSurplus = (traces: readonly RequestTrace[]) => compareTotals(profile.writes, traces, 0).differences;
+  // Without acknowledgements no write can be missing, so `compareTotals` reports only the repeated ones.
+  const acknowledged = 0;
+  const findSurplus = (traces: readonly RequestTrace[]) =>
+    compareTotals(profile.writes, traces, acknowledged).differences;
   const repeating = requests.filter(
     (request) => request.isAcknowledged && findSurplus([selectOwnStatements(request)]).length > 0,
   );
@@ -173,7 +180,8 @@ function listSurplus(profile: Profile, requests: readonly FaultRequest[]): Write
 
 /**
  * Lists the requests that are known to account for one copy of each write: those that were acknowledged, or have stored
- * a usual write with their id. The statements of the others may be anyone's, and so are added to the first.
+ * a usual write with their id. The statements of the other requests may belong to any request. They are added to the
+ * first listed one, so that they count in the sum without allowing a further copy.
  */
 function listAccountable(profile: Profile, requests: readonly FaultRequest[]): FaultRequest[] {
   const isUsual = ({ key }: Write): boolean => profile.writes.some(({ example }) => example.key === key);
@@ -194,7 +202,7 @@ function listAccountable(profile: Profile, requests: readonly FaultRequest[]): F
 export function compareRepeats(profile: Profile, requests: readonly FaultRequest[]): WriteComparison {
   const counted = listAccountable(profile, requests);
   const differences = [...listSurplus(profile, counted), ...listUnprovenRepeats(profile, counted)];
-  return { result: decideResult(differences, true, false), committed: [], differences };
+  return { result: decideResult(differences, { isAcknowledged: true }), committed: [], differences };
 }
 
 const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial'];
@@ -205,9 +213,10 @@ const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dro
  */
 export function selectWorstFinding(findings: readonly FaultFinding[]): FaultFinding | undefined {
   const [damage] = damageWorstFirst.flatMap((result) => findings.filter(({ data }) => data.result === result));
+  if (damage !== undefined) return damage;
   const doubts = findings.filter(({ data }) => data.result === 'unknown');
   const [first] = doubts;
-  if (damage !== undefined || first === undefined) return damage;
+  if (first === undefined) return undefined;
   const differences = doubts.flatMap(({ data }) => data.differences);
   const distinct = new Map(differences.map((difference) => [JSON.stringify(difference), difference]));
   return { ...first, data: { ...first.data, differences: [...distinct.values()] } };

@@ -14,7 +14,8 @@
  *
  * A *run* is one execution of a write, and a *reading* is one query for the rows that have changed. A *cell* is a
  * column, or a field of a JSON column. A *step* is the amount by which a cell's value moves. A table is *exact* if
- * clean requests agree on its changes, so that a second effect of a write would show.
+ * clean requests agree on its changes, so that a second effect of a write would show. A write is *judged* if it can fail
+ * a trial, *required* if every clean request makes it, and *transient* if it is a job or a lock, which is removed again.
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
@@ -140,10 +141,9 @@ class Comparison {
         ({ write, difference }) => write.target === target && ['unexpected', 'repeated'].includes(difference.kind),
       );
     if (unseen.some(({ example }) => !isCall(example) && !mayBeTakenBack(example))) return 'some';
-    // What is left may have stored nothing. That is certain only if the readings cover it, and it reaches no table.
-    return unseen.some(({ example }) => !this.#areTablesRead(example) || listTables(example).length > 0)
-      ? 'unknown'
-      : 'none';
+    // Each unseen write is now a call, or may have been taken back, so it need not have stored anything.
+    const hasNoEffect = (write: Write): boolean => this.#areTablesRead(write) && listTables(write).length === 0;
+    return unseen.every(({ example }) => hasNoEffect(example)) ? 'none' : 'unknown';
   }
 
   /** Whether the table has a change that every clean request makes or, unless it is a queue, a value with the id. */
@@ -151,9 +151,9 @@ class Comparison {
     const table = this.#profile.tables.get(tableId);
     if (table === undefined || this.#change.findExcuse(tableId) !== null) return false;
     const isQueue = this.#listWriters(tableId).some(({ purpose }) => purpose === 'transient');
-    return [...measures].some(
-      ([id, { value }]) => (table.measures.get(id)?.min ?? 0) > 0 || (!isQueue && value?.includes(idValue)),
-    );
+    const hasUsualChange = [...measures.keys()].some((id) => (table.measures.get(id)?.min ?? 0) > 0);
+    const hasRequestId = [...measures.values()].some(({ value }) => value?.includes(idValue));
+    return hasUsualChange || (hasRequestId && !isQueue);
   }
 
   #listWriters(tableId: string): ExpectedWrite[] {
@@ -213,16 +213,16 @@ class Comparison {
    */
   #judgeAmount(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
     const { amount, min, max, quantity } = deviation;
-    const [cause] = (['missing', 'repeated'] as const).filter((kind) =>
-      findings.some(({ difference, isReplaced }) => difference.kind === kind && !isReplaced),
-    );
+    const foundKinds = findings.filter(({ isReplaced }) => !isReplaced).map(({ difference }) => difference.kind);
+    const cause = (['missing', 'repeated'] as const).find((kind) => foundKinds.includes(kind));
     const kind = amount > max ? 'repeated' : 'missing';
     // The number of different values in the added rows is judged only in a race.
     if (quantity === 'distinct') return null;
     // Clean requests vary here, so it is damage only if no row has changed at all, or if the statements agree.
     if (!isConstant(deviation)) {
       const isAbsent = amount === 0 && countsRows(deviation);
-      return isAbsent || (cause === kind && min > 0) ? { kind, weight: 'damage' } : null;
+      const isConfirmedByStatements = cause === kind && min > 0;
+      return isAbsent || isConfirmedByStatements ? { kind, weight: 'damage' } : null;
     }
     if (isAboutValues(deviation)) return this.#judgeValue(deviation, cause, findings);
 
@@ -267,10 +267,11 @@ class Comparison {
     const { server } = write.statement;
     const seesServer = [...this.#profile.tables.keys()].some((tableId) => tableId.startsWith(`${server} `));
     const known = [...this.#profile.tables.keys()].filter((tableId) => reaches(write, tableId));
-    const reached = [toTableId({ server, table: allTables }), ...listTables(write), ...known];
-    // The first entry stands for the server. Without a further one, it is unknown where a plain write went.
-    const isLocated = reached.length > 1 || isCall(write);
-    return seesServer && isLocated && reached.every((tableId) => this.#change.isReadable(tableId));
+    const reached = [...listTables(write), ...known];
+    // If a plain write reaches no known table, it is unknown where it went.
+    const isLocated = reached.length > 0 || isCall(write);
+    const wholeServer = toTableId({ server, table: allTables });
+    return seesServer && isLocated && [wholeServer, ...reached].every((tableId) => this.#change.isReadable(tableId));
   }
 
   /** Whether the rows would show that this write is stored, or that it is missing. */
@@ -282,7 +283,8 @@ class Comparison {
     if (measures.some((measure) => !isAboutValues(measure) && example.columns.includes(measure.column ?? '')))
       return true;
 
-    // An UPDATE of a row that the request has added itself shows in that new row.
+    // An UPDATE of a row that the request has added itself shows in that new row. The values that select such a row
+    // either contain the id, or vary between clean requests, which `constants` marks with null.
     const selector = constants.slice(0, example.selector.length);
     const isOwnRow = selector.some((value) => value === null || value.includes(idValue));
     return isOwnRow && measures.some(({ quantity }) => quantity === 'added');
@@ -296,30 +298,19 @@ class Comparison {
 
   /** Gathers what the rows can tell about a finding. review.ts explains each fact. */
   #collectFacts(finding: StatementFinding): ReviewFacts {
-    const { difference, write, expected } = finding;
-    const { kind, weight } = difference;
+    const { write, expected } = finding;
     const runs = (expected && this.#matching.runs.get(expected)) ?? [];
     const isRead =
       this.#areTablesRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
-    const shown = [...this.#rowDifferences]
+    const rowDifferences = [...this.#rowDifferences]
       .filter(([tableId]) => reaches(write, tableId))
       .flatMap(([, found]) => found);
     const isExact = (tableId: string): boolean =>
       this.#change.findExcuse(tableId) !== null || this.#profile.tables.get(tableId)?.isExact !== false;
-    const explainsRepetition = (other: WriteDifference): boolean =>
-      kind === 'repeated' &&
-      other.weight === 'unknown' &&
-      ['changed', 'unexpected'].includes(other.kind) &&
-      // Only a difference that has weighed this repetition may replace its damage.
-      (weight !== 'damage' || other.reason !== undefined) &&
-      (other.reason === 'opaque' || !repeatsEffect(finding, this.#matching));
 
     return {
       ...finding,
-      isShownByRows: shown.some(
-        (other) =>
-          other.weight === 'damage' || (other.weight === weight && other.kind === kind) || explainsRepetition(other),
-      ),
+      isShownByRows: rowDifferences.some((inRows) => this.#showsFinding(inRows, finding)),
       mayHideEffect: this.#mayHideEffect(finding, runs, isRead),
       isRead,
       isExact: listTables(write).every(isExact),
@@ -330,6 +321,20 @@ class Comparison {
       adjustsAttempts: adjustsAttempts(write),
       hasSimilarRun: this.listStored().some(({ example }) => example.key === write.key),
     };
+  }
+
+  /** Whether a difference in the rows already reports what the statements' finding says. */
+  #showsFinding(inRows: WriteDifference, finding: StatementFinding): boolean {
+    const { kind, weight } = finding.difference;
+    if (inRows.weight === 'damage') return true;
+    if (inRows.weight === weight && inRows.kind === kind) return true;
+
+    // A repeated statement may also show as an unclear change in the rows.
+    const isUnclearChange = inRows.weight === 'unknown' && ['changed', 'unexpected'].includes(inRows.kind);
+    if (kind !== 'repeated' || !isUnclearChange) return false;
+    // Only a difference that has weighed this repetition, and so has a `reason`, may replace its damage.
+    if (weight === 'damage' && inRows.reason === undefined) return false;
+    return inRows.reason === 'opaque' || !repeatsEffect(finding, this.#matching);
   }
 
   /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
@@ -365,11 +370,12 @@ class Comparison {
       return [keyValueColumn, ...columns].some(hasClock) && runs.some((run) => outrunsClock(runs[0] ?? run, run));
     }
 
-    const ignored = columns.filter((column) =>
+    const clockColumns = columns.filter((column) =>
       listTables(write).some((tableId) => clocks.get(toClockId(tableId, { column, field: '' }))),
     );
-    const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !adjustsAttempts(write);
-    return ignored.length > 0 && (mayAdjustThem || ignored.length === columns.length);
+    if (clockColumns.length === 0) return false;
+    const mayAdjustClockTwice = difference.kind === 'repeated' && write.action === 'adjust' && !adjustsAttempts(write);
+    return mayAdjustClockTwice || clockColumns.length === columns.length;
   }
 }
 
@@ -393,7 +399,7 @@ export function compareRequest(profile: Profile, request: ObservedRequest, isAck
   const committed = comparison.listStored().map(({ example }) => `${example.verb} ${example.target}`);
   const isEmpty = profile.writes.some(({ isJudged }) => isJudged) ? storedWork === 'none' : committed.length === 0;
   return {
-    result: decideResult(differences, isAcknowledged, isEmpty),
+    result: decideResult(differences, { isAcknowledged, isEmpty }),
     committed: [...new Set(committed)],
     differences,
   };

@@ -52,6 +52,7 @@ export type Measure = OnServer & {
   readonly amount: number;
 };
 export type Measures = ReadonlyMap<string, Measure>;
+type Part = Partial<Pick<Measure, 'amount' | 'value'>>;
 
 /** What clean requests have shown about how to measure. */
 export type MeasureRules = {
@@ -94,7 +95,7 @@ class Measurement {
     for (const cell of listCells(change.after).values()) {
       if (countsAttempts(cell.column)) continue;
       const value = cell.value && generalize(cell.value, this.#id, this.#isClock(change, cell));
-      this.#add(change, cell, 'initial', 1, value);
+      this.#add(change, cell, 'initial', { value });
       if (!emptyValues.includes(value)) this.#add(change, cell, 'filled');
       const isNewValue = this.#isFirst(toTableId(change), cell.column, cell.field, cell.value);
       if (isNewValue && !value?.includes('{time}')) this.#add(change, cell, 'distinct');
@@ -129,7 +130,7 @@ class Measurement {
     if (time !== null && earlierTime !== null) {
       const seconds = Math.round(time - earlierTime);
       const isMeasured = isClock ? seconds >= minPostponedSeconds : seconds !== 0;
-      if (isMeasured) this.#add(change, cell, seconds > 0 ? 'postponed' : 'down', Math.abs(seconds));
+      if (isMeasured) this.#add(change, cell, seconds > 0 ? 'postponed' : 'down', { amount: Math.abs(seconds) });
       return;
     }
     // A cell such as `last_seen` has got its first time, which is ignored like its later ones.
@@ -139,22 +140,20 @@ class Measurement {
     // A row that has changed twice counts once. Rows without a primary key cannot be recognised, so each change counts.
     if (change.key === null || this.#isFirst(toRowId(change), cell.column, cell.field)) {
       this.#add(change, cell, 'updated');
-      this.#add(change, cell, 'set', 1, value);
+      this.#add(change, cell, 'set', { value });
       if (this.#addedKeys.has(cell.value)) this.#add(change, cell, 'linked');
     }
-    if (earlier !== null && cell.value !== null)
-      this.#measureSteps(
-        change,
-        cell,
-        generalize(earlier, undefined, isClock),
-        generalize(cell.value, undefined, isClock),
-      );
+    if (earlier === null || cell.value === null) return;
+    const generalizeButKeepId = (text: string): string => generalize(text, undefined, isClock);
+    this.#measureSteps(change, cell, generalizeButKeepId(earlier), generalizeButKeepId(cell.value));
   }
 
   #measureSteps(change: StoredChange, cell: Cell, before: string, after: string): void {
     const steps = listSteps(before, after);
-    if (steps === null && after.length > before.length) this.#add(change, cell, 'grown', after.length - before.length);
-    for (const step of steps ?? []) if (step !== 0) this.#add(change, cell, step > 0 ? 'up' : 'down', Math.abs(step));
+    const growth = after.length - before.length;
+    if (steps === null && growth > 0) this.#add(change, cell, 'grown', { amount: growth });
+    for (const step of steps ?? [])
+      if (step !== 0) this.#add(change, cell, step > 0 ? 'up' : 'down', { amount: Math.abs(step) });
   }
 
   /** Returns true only the first time that it gets these parts. */
@@ -164,7 +163,7 @@ class Measurement {
   }
 
   /** Adds `amount` to a measure. `place` is null for a quantity that counts whole rows. */
-  #add(change: StoredChange, place: Cell | null, quantity: Quantity, amount = 1, value: string | null = null): void {
+  #add(change: StoredChange, place: Cell | null, quantity: Quantity, { amount = 1, value = null }: Part = {}): void {
     const { server, system, table } = change;
     const row = place !== null && this.#rules.fixedRows.has(toRowId(change)) ? toRowId(change) : toTableId(change);
     const field = generalizeField(place?.field ?? '', this.#id);

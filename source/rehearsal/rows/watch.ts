@@ -84,9 +84,12 @@ class ServerWatch {
       const isFirst = this.#reader === null;
       this.#reader ??= this.#source.open();
       const reading = await this.#reader.read(async () => this.#listWriters());
-      if (isFirst && this.#failures === 0) this.#lastFailure = 'the application was starting';
-      if (!isFirst) this.#failures = 0;
-      return isFirst ? null : reading;
+      if (isFirst) {
+        if (this.#failures === 0) this.#lastFailure = 'the application was starting';
+        return null;
+      }
+      this.#failures = 0;
+      return reading;
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       this.close();
@@ -107,7 +110,8 @@ class ServerWatch {
 
     for (const [table, rows] of Map.groupBy(changes, (change) => change.table)) {
       const writers = this.#linkWriters(statements, table);
-      const owners = this.#listOwners(writers.length > 0 ? writers : statements);
+      const suspects = writers.length > 0 ? writers : statements;
+      const owners = this.#listOwners(suspects);
       if (isIdle && this.#listOwners(writers).length === 0) this.#busyTables.add(table);
       // Background work counts as a writer only if its answer has a row count (`isCounted`). A poller's function or
       // script has none and may reach any table, but `#busyTables` has those that it changed during the idle time.
@@ -116,7 +120,7 @@ class ServerWatch {
       );
       const isShared = owners.length > 1 || hasOtherWriter || this.#busyTables.has(table);
       const unowned = rows.filter((row) => !this.#giveToOwner({ ...row, ...place }, owners, isShared));
-      if (unowned.length > 0) this.#markUnread(writers.length > 0 ? writers : statements, table, sharedTableReason);
+      if (unowned.length > 0) this.#markUnread(suspects, table, sharedTableReason);
     }
   }
 
@@ -159,6 +163,7 @@ export class RowWatch {
   #lastReading: Promise<unknown> = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
   #state: 'paused' | 'watching' | 'closed' = 'paused';
+  /** True during `learnIdle`, when no request is in progress. */
   #isIdle = false;
 
   constructor(sources: readonly RowSource[], findOwners: FindOwners) {

@@ -1,7 +1,8 @@
 /**
  * Compares a request's writes with those of clean requests, by their statements alone; rows/judge.ts adds the rows. A
  * *run* is one execution of a write. Each difference has a `kind`, such as `missing` or `repeated`, and a `weight`:
- * `damage`, `unknown` or `harmless`. The code is pure.
+ * `damage`, `unknown` or `harmless`. A write is *judged* if it can fail a trial, *required* if every clean request makes
+ * it, and *regular* if they all make it equally often. The code is pure.
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
@@ -31,17 +32,17 @@ export function toDifference({ statement, target }: Write, kind: Kind, weight: W
 }
 
 /** A difference in a write that is not judged, such as one to a cache, is harmless. */
-function weigh({ purpose, isJudged }: ExpectedWrite, isCertain: boolean): Weight {
+function weigh({ purpose, isJudged }: ExpectedWrite, { isCertain }: { readonly isCertain: boolean }): Weight {
   if (!isJudged && purpose !== 'data') return { weight: 'harmless', reason: purpose };
   return isCertain ? { weight: 'damage' } : { weight: 'unknown', reason: 'opaque' };
 }
 
 /** A missing write is certain damage, except for a call without a row count, which may have written nothing anyway. */
-const toMissing = (expected: ExpectedWrite, isCertain = true): WriteDifference => {
+function toMissing(expected: ExpectedWrite): WriteDifference {
   const { example } = expected;
   const hasKnownEffect = example.action !== 'opaque' || example.isCounted;
-  return toDifference(example, 'missing', weigh(expected, isCertain && hasKnownEffect));
-};
+  return toDifference(example, 'missing', weigh(expected, { isCertain: hasKnownEffect }));
+}
 
 const haveEqualValues = (runs: readonly Write[]): boolean =>
   runs.every((run) => areEqual(listAllValues(run), listAllValues(runs[0] ?? run)));
@@ -53,13 +54,14 @@ function toRepeated(expected: ExpectedWrite, areEqualRuns: boolean): WriteDiffer
   // A second adjustment with another step may take the first one back, so only equal steps are certain damage.
   const isCertain =
     example.action === 'adjust' ? areEqualRuns : example.action === 'add' || example.action === 'remove';
-  return toDifference(example, 'repeated', weigh(expected, isCertain));
+  return toDifference(example, 'repeated', weigh(expected, { isCertain }));
 }
 
 function judgeRepetition(expected: ExpectedWrite, first: Write, others: readonly Write[], trace: RequestTrace) {
   if (expected.example.action !== 'set') return toRepeated(expected, haveEqualValues([first, ...others]));
   const effects = others.map((run) => judgeRewrite(first, run, expected, trace));
-  if (effects.includes('applied-again')) return toDifference(expected.example, 'repeated', weigh(expected, true));
+  if (effects.includes('applied-again'))
+    return toDifference(expected.example, 'repeated', weigh(expected, { isCertain: true }));
   return toRepeated(expected, !effects.includes('unknown'));
 }
 
@@ -72,15 +74,15 @@ function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly
   return runs.reduce((sum, run) => sum + (run.rows ?? rows), 0) / rows;
 }
 
-/** Judges a write whose number of runs varies between clean requests, which is what `isRegular: false` means. */
+/** Judges a write whose number of runs varies between clean requests. */
 function findLoopDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace) {
   const found = judgeLoop(expected.loop, runs, trace);
   if (found === null) return null;
-  if (!found.isCertain) return toDifference(expected.example, found.kind, weigh(expected, false));
-  // An atomic loop may count as repeated without a comparison of its values, so a repeated `set` need not be harmless.
-  return found.kind === 'missing'
-    ? toMissing(expected)
-    : toRepeated(expected, !expected.loop.isAtomic || expected.example.action !== 'set');
+  if (!found.isCertain) return toDifference(expected.example, found.kind, weigh(expected, { isCertain: false }));
+  if (found.kind === 'missing') return toMissing(expected);
+  // A loop within one transaction (`isAtomic`) counts as repeated whatever its values, so a `set` may have set new ones.
+  const maySetOtherValues = expected.loop.isAtomic && expected.example.action === 'set';
+  return toRepeated(expected, !maySetOtherValues);
 }
 
 /** Compares the stored `runs` of one write with what clean requests do. Returns null if they agree. */
@@ -103,13 +105,15 @@ function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: 
 
 /** A write that no clean request makes may be a wrong compensation. */
 function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accepted: readonly string[]): Weight {
+  if (recordsActivity(write)) return { weight: 'harmless' };
   const related = expected.filter(({ example }) => example.target === write.target);
+  if (related.length > 0) return { weight: related.some(({ isJudged }) => isJudged) ? 'unknown' : 'harmless' };
+
+  // No clean request writes to this target, so only its name can tell what it is for.
+  if (isErrorLog(write.target)) return { weight: 'harmless' };
   const traits = { isExpiringCopy: write.expires === true, isCounter: false };
-  const isData =
-    related.length > 0
-      ? related.some(({ isJudged }) => isJudged)
-      : !isErrorLog(write.target) && findPurposeByName({ ...write, name: write.target }, accepted, traits) === 'data';
-  return { weight: isData && !recordsActivity(write) ? 'unknown' : 'harmless' };
+  const purpose = findPurposeByName({ ...write, name: write.target }, accepted, traits);
+  return { weight: purpose === 'data' ? 'unknown' : 'harmless' };
 }
 
 /** The verb is checked too, because a DELETE within WITH has the action `opaque`. */
@@ -163,11 +167,12 @@ export function listFindings(matching: Matching, trace: RequestTrace, accepted: 
     let difference = findDifference(expected, runs, trace);
     if (isLeftOver(expected, matching)) difference = toDifference(write, 'left', { weight: 'unknown' });
     else if (inDoubt.get(expected)?.length && difference?.kind !== 'repeated')
-      difference = toDifference(write, 'unobserved', weigh(expected, false));
+      difference = toDifference(write, 'unobserved', weigh(expected, { isCertain: false }));
     if (difference === null) continue;
 
     const mayBeReplaced = isReplaced(expected, difference.kind, matching);
-    if (mayBeReplaced && difference.weight === 'damage') difference = { ...difference, ...weigh(expected, false) };
+    if (mayBeReplaced && difference.weight === 'damage')
+      difference = { ...difference, ...weigh(expected, { isCertain: false }) };
     findings.push({ difference, write, expected, isReplaced: mayBeReplaced });
   }
   for (const write of matching.unexpected) {
@@ -178,7 +183,10 @@ export function listFindings(matching: Matching, trace: RequestTrace, accepted: 
 }
 
 /** Sums the differences up in one result. `isEmpty`: none of the work of the request is stored. */
-export function decideResult(differences: readonly WriteDifference[], isAcknowledged: boolean, isEmpty: boolean) {
+export function decideResult(
+  differences: readonly WriteDifference[],
+  { isAcknowledged, isEmpty = false }: { readonly isAcknowledged: boolean; readonly isEmpty?: boolean },
+) {
   const damage = differences.filter(({ weight }) => weight === 'damage');
   if (damage.some(({ kind }) => kind === 'repeated')) return 'repeated';
   if (damage.length > 0) return isAcknowledged ? 'dropped' : 'partial';
@@ -215,10 +223,11 @@ export function compareTotals(
     const stored = runs.filter(isStored);
     const atLeast = Math.min(stored.length, countCopies(first, stored));
     const perRequest = expected.filter(({ example }) => example.key === key).length;
-    if (atMost < acknowledged * writes.length && (action !== 'remove' || atMost === 0))
-      differences.push(toMissing(first));
-    else if ((action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest)
-      differences.push(toDifference(first.example, 'repeated', weigh(first, true)));
+    const isAnyRunEnough = action === 'remove' && atMost > 0;
+    const isMissing = atMost < acknowledged * writes.length && !isAnyRunEnough;
+    const isRepeated = (action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest;
+    if (isMissing) differences.push(toMissing(first));
+    else if (isRepeated) differences.push(toDifference(first.example, 'repeated', weigh(first, { isCertain: true })));
   }
-  return { result: decideResult(differences, true, false), committed: [], differences };
+  return { result: decideResult(differences, { isAcknowledged: true }), committed: [], differences };
 }

@@ -47,9 +47,7 @@ export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   columns.every(isActivityColumn) &&
   values.every((value) => value === timeValue);
 
-/**
- * Whether the write only records when something was used. An ORM may write a session's or a token's whole row for that.
- */
+/** Whether the write only records a time of use. An ORM may write a session's or a token's whole row for that. */
 function isBookkeeping(write: Write, isConstant: boolean): boolean {
   if (recordsActivity(write)) return true;
   if (!holdsLogins(write.target)) return false;
@@ -62,13 +60,14 @@ function isTransient(writes: readonly Write[]): boolean {
   const added = writes.find(({ action, columns }) => action === 'add' || (action === 'set' && columns.length === 0));
   const removed = writes.findLast(({ action }) => action === 'remove');
   if (added === undefined || removed === undefined) return false;
-  // A worker's blocking Redis command is sent before the job that it receives, so the order does not count there.
+  const isRedis = removed.exactKey !== undefined;
   const isByWorker = removed.statement.connection !== added.statement.connection;
-  if (isByWorker && removed.exactKey !== undefined) return true;
+  // A worker's blocking Redis command is sent before the job that it receives, so the order does not count there.
+  if (isRedis && isByWorker) return true;
   const countRows = (wanted: Write['action']): number =>
     writes.filter(({ action }) => action === wanted).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
   // A table that gains more rows than it loses holds data.
-  if (removed.exactKey === undefined && countRows('add') > countRows('remove')) return false;
+  if (!isRedis && countRows('add') > countRows('remove')) return false;
   // A request that adds its own row and removes another one, such as the oldest, leaves data.
   const isSameField =
     added.selector.length > 1 &&
@@ -83,7 +82,8 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
   if (expiry === undefined || writes.some(({ action }) => action === 'add')) return false;
   if (!writes.some(({ action }) => action === 'adjust')) return true;
   // The key is a counter (INCR and EXPIRE), which is a rate limit only if it expires soon.
-  return Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000) <= maxRateWindowMs;
+  const ttlMs = Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000);
+  return ttlMs <= maxRateWindowMs;
 }
 
 /**
@@ -92,9 +92,7 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
  */
 type PurposeContext = { readonly accepted: readonly string[]; readonly ofTables: ReadonlyMap<string, WritePurpose> };
 
-/**
- * Tells what a write is for, from its target's name, the rows that it changed, and the other writes of its `request`.
- */
+/** Tells what a write is for, from its target's name, its changed rows, and the other writes of its `request`. */
 function findPurpose(
   write: Write,
   request: readonly Write[],
@@ -187,6 +185,7 @@ export function learnWrites(
   const learned: LearnedWrite[] = [];
 
   for (const key of new Set(requests.flat().map((write) => write.key))) {
+    // Each clean request has one list, with its runs of this write.
     const lists = requestsByKey.map((byKey) => byKey.get(key) ?? []);
     const isRegular = lists.every(({ length }) => length === lists[0]?.length);
     const isRequired = lists.every(({ length }) => length > 0);
