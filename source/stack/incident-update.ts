@@ -7,7 +7,8 @@ import type { IncidentSignal } from './incident-signals.ts';
 
 // An incident lasts from `from` to `to`, and its `phases` are offsets from `from`. It may contain several outages, in
 // which writes fail. `outageSince` is the start of the ongoing one, or null. `outageMs` is the length of the longest
-// that has ended: 0 if there was none, and null for a system that never accepts writes.
+// that has ended: 0 if there was none, and null for a system that never accepts writes. An event's `signal` says
+// whether it can be a `cause`, and whether the system has `detected` the loss of its leader or `elected` a new one.
 
 /** An event that is reported late can move the start of an incident back by at most this much, in ms. */
 export const incidentLookbackMs = 5_000;
@@ -37,7 +38,8 @@ export function addIncidentEvent(
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
 
-  const replacesCause = signal.cause && isBetterCause(incident, event, start < incident.from);
+  const hasMovedStart = start < incident.from;
+  const replacesCause = signal.cause && isBetterCause(incident, event, hasMovedStart);
   const cause = replacesCause ? toIncidentCause(event) : updated.cause;
   const withPhases = withElectionPhases({ ...updated, cause }, event.at, signal);
   const next = updateOutage(withPhases, event.at, signal);
@@ -117,6 +119,7 @@ function updateOutage(incident: Incident, at: number, signal: IncidentSignal): I
   const { outageSince, outageMs, from } = incident;
   if (signal.acceptsWrites === null || outageMs === null) return incident;
   if (signal.acceptsWrites) {
+    // Once one of paws-top's test writes has failed, only a successful one ends the outage, and no member's own report.
     const awaitsTestWrite = incident.hasFailedWrite && !signal.isTestWrite;
     return outageSince === null || awaitsTestWrite ? incident : endOutage(incident, outageSince, at);
   }

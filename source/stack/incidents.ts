@@ -78,13 +78,16 @@ function followVerdict(incidents: Incidents, event: StackEvent, log: Log): Incid
   if (signal.level === 'unknown' && signal.component !== 'engine' && indexOfOpen(incidents, 'engine') >= 0)
     return incidents;
 
+  if (current === undefined) return openIncident(incidents, event, signal.component, log);
+
   // A supporting component, such as Sentinel, joins the incident of its database unless it has a cause of its own. Once
   // it has joined, it must stay there, or that incident would never close.
-  const isOtherSystem =
-    current !== undefined && current.system !== signal.component && !current.open.includes(signal.component);
-  const preceding = isOtherSystem ? precedingEvents(incidents, event, signal.component, log) : [];
-  const hasOwnCause = preceding.some((earlier) => toIncidentSignal(earlier).cause);
-  if (current === undefined || hasOwnCause) return openIncident(incidents, event, signal.component, log);
+  const isAboutToJoin = current.system !== signal.component && !current.open.includes(signal.component);
+  if (isAboutToJoin) {
+    const preceding = precedingEvents(incidents, event, signal.component, log);
+    const hasOwnCause = preceding.some((earlier) => toIncidentSignal(earlier).cause);
+    if (hasOwnCause) return openIncident(incidents, event, signal.component, log);
+  }
 
   const updated = addIncidentEvent(current, event, signal, event.at, log);
   const open = [...new Set([...current.open, signal.component])];
@@ -124,10 +127,12 @@ function indexOfOpenOrSupported(incidents: Incidents, component: StackComponent)
   return index >= 0 || supported === null ? index : indexOfOpen(incidents, supported);
 }
 
-/** Replaces an incident, or adds it if `index` is -1. The list stays sorted by start; over the limit, the oldest closed one is dropped. */
+const notListed = -1;
+
+/** Replaces or adds an incident. The list stays sorted by start; over the limit, the oldest closed one is dropped. */
 function upsertIncident(incidents: Incidents, index: number, next: Incident): Incidents {
   const hasStartMoved = incidents[index]?.from !== next.from;
-  const all = index < 0 ? [...incidents, next] : incidents.with(index, next);
+  const all = index === notListed ? [...incidents, next] : incidents.with(index, next);
   const sorted = hasStartMoved ? all.sort((a, b) => a.from - b.from || a.id - b.id) : all;
   if (sorted.length <= maxIncidents) return sorted;
   const oldest = sorted.findIndex(({ to }) => to !== null);
@@ -191,7 +196,7 @@ function openIncident(incidents: Incidents, event: StackEvent, component: StackC
   if (beganInGap) incident = { ...incident, hasGap: true };
   incident = withStackWideCause(incident, event, log);
   incident = withDependencyCause(incident, incidents);
-  return upsertIncident(incidents, -1, incident);
+  return upsertIncident(incidents, notListed, incident);
 }
 
 /** Returns the component's recent events from the first symptom on, without announcements of finished actions. */
@@ -215,6 +220,7 @@ function precedingEvents(incidents: Incidents, event: StackEvent, component: Sta
       continue;
 
     newestFirst.push(earlier);
+    // A cause counts throughout `causeWindowMs`, but any other problem only if it happened shortly before the event.
     const isSymptom = signal.cause || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
     if (isSymptom) countToFirstSymptom = newestFirst.length;
   }

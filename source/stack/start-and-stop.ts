@@ -47,16 +47,17 @@ export class StartAndStopTracker {
     const unhealthy = new Set(problemsOf(report.verdict).map(({ system }) => system));
     const overdue: ChangeEvent[] = [];
     for (const component of new Set([...this.#excused, ...unhealthy])) {
-      if (!unhealthy.has(component)) this.#excused.delete(component);
-      else if (this.#isExpected(component, report, at)) this.#excused.add(component);
-      else if (this.#excused.delete(component)) overdue.push(restateVerdict(report, component));
-    }
+      if (unhealthy.has(component) && this.#isExpected(component, report, at)) {
+        this.#excused.add(component);
+        continue;
+      }
 
-    // A component that is no longer excused needs a verdict event to open its incident, unless it has one already.
-    const unreported = overdue.filter(
-      ({ system }) => !marked.some((event) => isVerdictChange(event) && event.system === system),
-    );
-    return [...marked, ...unreported, ...this.#listProjectEvents(previous, report, at)];
+      // A component that is no longer excused needs a verdict event to open its incident, unless it has one already.
+      const wasExcused = this.#excused.delete(component);
+      const hasEvent = marked.some((event) => isVerdictChange(event) && event.system === component);
+      if (wasExcused && unhealthy.has(component) && !hasEvent) overdue.push(restateVerdict(report, component));
+    }
+    return [...marked, ...overdue, ...this.#listProjectEvents(previous, report, at)];
   }
 
   /** Updates `#progressAt`, `#applicationStopSince` and `#isComingUp` from the containers that have changed. */
@@ -68,8 +69,8 @@ export class StartAndStopTracker {
     });
     if (changed.length > 0) this.#progressAt = at;
 
-    const stopping = report.containers.filter((row) => row.state === 'running' || changed.includes(row));
-    if (stopping.some((row) => !isServer(row) && this.#stops.wasSignalled(row.id)))
+    const runningOrChanged = report.containers.filter((row) => row.state === 'running' || changed.includes(row));
+    if (runningOrChanged.some((row) => !isServer(row) && this.#stops.wasSignalled(row.id)))
       this.#applicationStopSince = this.#stops.stoppingSince(report.stack, at);
 
     const isNewStart = previous?.project === undefined && report.project?.state === 'starting';
@@ -77,8 +78,12 @@ export class StartAndStopTracker {
     const hasNewServer = changed.some((row) => isServer(row) && row.id !== '' && before.get(row.name)?.isNotStarted);
     const hasLoss = changed.some((row) => hasFailed(row) || (isServer(row) && row.state === 'exited'));
     if (isStopped(report) || isNewStart) this.#isComingUp = true;
-    else if (hasLoss || report.verdict.level === 'ok' || at - this.#progressAt > maxStallMs) this.#isComingUp = false;
+    else if (hasLoss || report.verdict.level === 'ok' || this.#hasStalled(at)) this.#isComingUp = false;
     else if (hasNewServer) this.#isComingUp = true;
+  }
+
+  #hasStalled(at: number): boolean {
+    return at - this.#progressAt > maxStallMs;
   }
 
   /** Whether a start or a stop explains why this component is not ok. */
@@ -86,7 +91,7 @@ export class StartAndStopTracker {
     if (component === 'engine' || report.project === undefined) return false;
     if (this.#isComingUp || report.project.state === 'stopping' || this.#isGoingDown(report, at)) return true;
     // In a running project, a server that stops or starts is an outage or a loss of redundancy.
-    if (component !== 'containers' || at - this.#progressAt > maxStallMs) return false;
+    if (component !== 'containers' || this.#hasStalled(at)) return false;
 
     // Applications may come and go, as long as every problem is about one that is starting or was asked to stop.
     const inTransition = report.containers.filter((row) => this.#isInTransition(row)).map(formatContainerLabel);
@@ -105,9 +110,9 @@ export class StartAndStopTracker {
     if (since === null || since !== this.#applicationStopSince) return false;
 
     const servers = containers.filter(isServer);
-    const unasked = servers.filter(({ id }) => !this.#stops.wasSignalled(id));
-    const hasBegun = unasked.length < servers.length || servers.some(({ state }) => state === 'missing');
-    return hasBegun && !unasked.some(hasFailed);
+    const wasAskedToStop = ({ id }: ContainerRow): boolean => this.#stops.wasSignalled(id);
+    const hasBegun = servers.some((row) => wasAskedToStop(row) || row.state === 'missing');
+    return hasBegun && !servers.some((row) => hasFailed(row) && !wasAskedToStop(row));
   }
 
   #isInTransition({ id, state, health }: ContainerRow): boolean {

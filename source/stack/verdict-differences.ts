@@ -128,6 +128,7 @@ function computeLevels(report: Report): KnownLevels {
   return levels;
 }
 
+/** Returns how many members the component's clusters can lose in total; 0 for a component that is not a system. */
 function sumTolerance(report: Report, component: StackComponent): number {
   const clusters = systemNames.filter((name) => name === component).flatMap((name) => clustersIn(report, name));
   return clusters.reduce((sum, cluster) => sum + (systemByName(component)?.canLose?.(cluster.report as never) ?? 0), 0);
@@ -137,9 +138,7 @@ function sumTolerance(report: Report, component: StackComponent): number {
 const redundancyCodes =
   /\.(member-|network-lost|no-sync-standby|not-streaming|stream-dropped|link-down|replica-lagging)/;
 
-/**
- * Words what has improved when a database becomes ok; null if it had no known problem, and tolerates no more losses.
- */
+/** Says what has improved when a database becomes ok; null if no known problem has ended and its tolerance is no higher. */
 function describeRecovery(previous: Report, next: Report, component: StackComponent): string | null {
   const ended = previous.verdict.reasons.find(({ system, level }) => system === component && level !== 'ok');
   const tolerance = sumTolerance(next, component);

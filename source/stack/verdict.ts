@@ -20,22 +20,22 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Finding[]):
   const engine = engineReason(snapshot, hasTargets);
   if (engine !== null && (!hasTargets || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
   const untrusted = (snapshot.untrustedFiles ?? []).map(createUntrustedReason);
-  if (!hasTargets && untrusted.length > 0) return { level: 'unknown', reasons: untrusted };
-  if (!hasTargets && snapshot.project !== undefined) {
-    const notes = listProjectNotes({ ...snapshot, containers: [] });
-    return { level: 'unknown', reasons: [createStoppedReason(snapshot), ...notes] };
-  }
-  if (!hasTargets) {
-    const namespace = namespaceOf(snapshot);
-    const where = namespace === null ? '' : ` in namespace ${namespace}`;
-    const text = `nothing to watch: no container of a supported system was found${where}`;
-    return { level: 'unknown', reasons: [createReason('engine.nothing-to-watch', 'unknown', null, text)] };
-  }
+  if (!hasTargets) return { level: 'unknown', reasons: untrusted.length > 0 ? untrusted : explainNoTargets(snapshot) };
 
   const allReasons = [...(engine === null ? [] : [engine]), ...untrusted, ...reasons];
   const causes = snapshot.evidence?.causes ?? [];
   const sorted = causes.reduce(addCause, sortReasons(acceptFindings(allReasons, snapshot)));
   return { level: findWorstLevel(sorted), reasons: sorted };
+}
+
+function explainNoTargets(snapshot: Snapshot): readonly Finding[] {
+  if (snapshot.project !== undefined)
+    return [createStoppedReason(snapshot), ...listProjectNotes({ ...snapshot, containers: [] })];
+
+  const namespace = namespaceOf(snapshot);
+  const where = namespace === null ? '' : ` in namespace ${namespace}`;
+  const text = `nothing to watch: no container of a supported system was found${where}`;
+  return [createReason('engine.nothing-to-watch', 'unknown', null, text)];
 }
 
 function createUntrustedReason(path: string): Finding {

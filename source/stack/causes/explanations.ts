@@ -27,6 +27,7 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
 export function findExplanation(finding: Finding, snapshot: Snapshot): Explanation | undefined {
   return snapshot.evidence?.explanations?.find((candidate) => {
     if (candidate.code === finding.code && finding.members?.includes(candidate.member ?? '')) return true;
+    // Only a quote that explains a container's exit has an `exitCode`.
     if (candidate.exitCode === undefined) return isSameFinding(candidate, finding);
 
     const isAboutMember = candidate.member === finding.member && candidate.code.startsWith(`${finding.system}.`);
@@ -71,15 +72,18 @@ export function textWithEvidence(finding: Finding): string {
   return quote === undefined ? text : extendFirstClause(text, `: ${quote}`);
 }
 
+const isUnexplainedClientProblem = ({ system, level, cause }: Finding): boolean =>
+  system === 'containers' && level !== 'ok' && cause === undefined;
+
 /** Says that a client's failure began with a restart of its server, which has no finding once it is back. */
 export function withServerRestart(finding: Finding, snapshot: Snapshot): Finding {
-  if (finding.system !== 'containers' || finding.level === 'ok' || finding.cause !== undefined) return finding;
+  if (!isUnexplainedClientProblem(finding)) return finding;
   const restart = snapshot.evidence?.restartEffects?.find(({ client }) => client === finding.member);
   if (restart === undefined) return finding;
 
   // `adviseOnFailure` gives the generic fix for a container that has failed for an unknown reason.
   const hasOwnFix = finding.fix !== undefined && finding.fix !== adviseOnFailure(restart.client);
-  // A link to the restart that is only suspected is mentioned just for failing requests that have no better fix.
+  // If the log does not show when the failure began, the restart is mentioned only for failing requests without a fix.
   if (restart.isUnconfirmed && (hasOwnFix || finding.code !== 'containers.requests-failing')) return finding;
 
   const ago = formatDuration(Math.max(1_000, snapshot.at - restart.at));
@@ -107,7 +111,7 @@ export function withIgnoredSettings(findings: readonly Finding[], snapshot: Snap
 
   const givenFixes = new Set<string | undefined>();
   function explain(finding: Finding): Finding {
-    if (finding.system !== 'containers' || finding.level === 'ok' || finding.cause !== undefined) return finding;
+    if (!isUnexplainedClientProblem(finding)) return finding;
     const words = listMentionedSettings(finding, snapshot);
     const note = ignored.find(({ setting = '' }) => words.includes(setting));
     if (note === undefined) return finding;

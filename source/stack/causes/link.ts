@@ -50,9 +50,7 @@ const coordinatorIsDown: Explains = (cause, effect) => isDown(cause) && overlap(
 const serverIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.servers);
 const serversHaveNoLeader: Explains = (cause, effect) => hasNoLeader(cause) && overlap(cause.cluster, effect.servers);
 const serverIsOut: Explains = (cause, effect) => isOut(cause) && overlap(cause.cluster, effect.servers);
-/**
- * Applies only to an effect that is not down: the loss of a replica, or of one of several proxies, explains no outage.
- */
+/** The loss of a replica, or of one of several proxies, explains no outage, so the effect must not be down. */
 const replicaIsOut: Explains = (cause, effect) => !isDown(effect) && serverIsOut(cause, effect);
 /** These two rules recognise a proxy by its `servers`, which only a proxy or an application has. */
 const proxyIsDown: Explains = (cause, effect) => cause.servers.length > 0 && serverIsDown(cause, effect);
@@ -61,9 +59,7 @@ const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serv
 const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
 
 const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && isSameContainer(cause, effect);
-/**
- * The effect is a failing or waiting service, such as a gateway, that depends on the cause's service or quotes its URL.
- */
+/** The effect is a failing or waiting service, such as a gateway, that depends on the cause or quotes its URL. */
 const upstreamIsOut: Explains = (cause, effect) => {
   const service = cause.container?.service;
   if (!/requests-failing|client-waiting/.test(effect.finding.code) || service == null) return false;
@@ -82,13 +78,15 @@ const hindersClients = (placed: PlacedFinding): boolean =>
   /\.(?:entry-point-failed|limit-reached|connections-\w+|lock-wait|pool-exhausted|clients-waiting|no-server|writes-[\w-]+|stale-\w+|database-disabled|all-servers-disabled|no-leader-connection|certificate-expired|member-error|link-down)$/.test(
     placed.finding.code,
   );
+/** A failing client's `dependsOn` has the systems that could cause its failure, and the member that it uses, if known. */
 const dependencyIsDown: Explains = ({ finding: cause }, { finding: { dependsOn } }) =>
   cause.level === 'down' &&
   dependsOn !== undefined &&
   (cause.code === 'containers.proxy-failed' || dependsOn.systems.some((system) => system === cause.system));
 const dependencyHinders: Explains = (cause, { finding: { dependsOn } }) => {
   if (!dependsOn?.systems.some((system) => system === cause.finding.system) || !hindersClients(cause)) return false;
-  const mayBeUsedMember = dependsOn.member === null || (cause.finding.member ?? dependsOn.member) === dependsOn.member;
+  const { member } = cause.finding;
+  const mayBeUsedMember = dependsOn.member === null || member === undefined || member === dependsOn.member;
   const isRunningProxy = cause.servers.length > 0 && !isOut(cause);
   return mayBeUsedMember || isRunningProxy;
 };
@@ -124,8 +122,8 @@ const isLeftByMaintenance: Explains = (cause, effect) => {
   const stopped = cause.cluster.filter(({ name }) => members.includes(name));
   if (stopped.some(({ container }) => container === effect.container?.name)) return true;
   if (!isSameCluster(cause, effect)) return false;
-  const needsLeader = effect.kind === 'leaderless' || effect.kind === 'detached';
-  return effect.kind === 'short' ? stopped.length > 0 : needsLeader && isDown(cause);
+  if (effect.kind === 'short') return stopped.length > 0;
+  return isDown(cause) && (effect.kind === 'leaderless' || effect.kind === 'detached');
 };
 
 /** What can explain each kind of finding, the most direct first. */
@@ -227,13 +225,9 @@ const conditionsByStep: Readonly<Partial<Record<LinkStep, readonly string[]>>> =
 /** If a client fails at the same server and step as paws-top, the client's more detailed finding becomes the cause. */
 function withFailingClientAsCause(finding: Finding, { evidence }: Snapshot): Finding {
   const link = evidence?.links?.find(({ system, member, state, problem }) => {
-    const isSameServer = system === finding.system && member === (finding.member ?? member);
-    return (
-      isSameServer &&
-      state === 'failing' &&
-      problem !== null &&
-      conditionsByStep[problem.step]?.includes(conditionOf(finding.code))
-    );
+    if (state !== 'failing' || problem === null) return false;
+    const isSameServer = system === finding.system && (finding.member === undefined || member === finding.member);
+    return isSameServer && conditionsByStep[problem.step]?.includes(conditionOf(finding.code));
   });
   return link === undefined ? finding : { ...finding, cause: { code: 'containers.link-failed', member: link.client } };
 }

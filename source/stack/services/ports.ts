@@ -3,9 +3,10 @@
  * its published addresses and ports, or if they are closed although they were served before or the program has crashed.
  * A slow start looks the same, so most of this file decides for how long a closed port still counts as starting.
  *
- * A port is "expected" if it is published, and "confined" if it is bound to an address that clients may not reach, such
- * as 127.0.0.1. An "own" port is neither ephemeral nor a development tool's. A "stall" is a port whose connections
- * wait.
+ * A port is "expected" if it is published, "announced" if the log says that the program listens on it, and "confined"
+ * if it is bound to an address that clients may not reach, such as 127.0.0.1. An "own" port is neither ephemeral nor a
+ * development tool's. A "stall" is a port whose connections wait. `closedMs` is the time since the program stopped
+ * serving, or null if it was not seen to stop. `quietMs` is the time since its last new log line.
  */
 import { formatList, plural } from '../../base/format.ts';
 import { firstEphemeralPort, isOwnPort, isServed, listExpectedPorts, toolPorts } from '../../base/topology.ts';
@@ -28,13 +29,15 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
   waiting: 30_000,
   starting: 60_000,
 };
+/** A sign of booting that is logged within this time of the container's start belongs to that start, not to a reload. */
+const firstBootMs = 10_000;
+/** A line that was logged longer than this before the port closed announces no restart. */
+const maxRestartNoticeMs = 10_000;
 /** A program that is this busy still compiles. A watcher that polls files usually stays below it. */
 const busyCpuPercent = 20;
 /** Replaces `patienceMs` while the program is busy. */
 const maxBusyMs = { afterError: 10_000, otherwise: 300_000 };
-/**
- * Ends a start that shows neither a build nor CPU use. A worker that never opens its port may log new lines for ever.
- */
+/** Ends a start that shows neither a build nor CPU use, since a worker without a port may log new lines for ever. */
 const maxUnexplainedStartMs = 90_000;
 const maxStartMs = 600_000;
 
@@ -70,6 +73,8 @@ export const isBusy = ({ cpuPercent }: ServiceInput): boolean => (cpuPercent ?? 
 /** A published port with a debugger's number may be a server's, such as n8n's. Its log then says so. */
 const isServerPort = (port: number, log: LogSigns | null): boolean =>
   !toolPorts.includes(port) || log?.announcedPorts.includes(port) === true;
+const publishesServerPort = ({ container, observed }: Input): boolean =>
+  listExpectedPorts(container).some((port) => isServerPort(port, observed.log));
 
 const toFailure = (text: string, more: Pick<ServiceRemark, 'fix' | 'loggedError'>): ServiceJudgement => ({
   state: 'failing',
@@ -102,13 +107,13 @@ export function judgePorts(input: Input): ServiceJudgement {
   const notes = confined.map((entry) => toNote('containers.port-unused', describeConfinedPort(entry)));
   const mayBeIpv6Only = confined.some(({ scope }) => scope === 'ipv6');
   if (isServed(container, listeners)) return { state: mayBeIpv6Only ? 'running' : 'serving', remarks: notes };
-  // What the user starts by hand in such a container is not its service.
+  // An idle container, such as a dev container, only keeps itself alive. What the user starts in it is not its service.
   if (observed.isIdle && log?.phase !== 'error' && log?.phase !== 'ready') return { state: 'running', remarks: notes };
 
-  const hidden = confined.find(({ port }) => isServerPort(port, log));
-  if (hidden === undefined || container.health === 'starting' || isInitialising(input))
+  const unreachable = confined.find(({ port }) => isServerPort(port, log));
+  if (unreachable === undefined || container.health === 'starting' || isInitialising(input))
     return judgeClosedPorts(input, listeners);
-  return toFailure(describeConfinedPort(hidden), { fix: adviseOnAddress(hidden.port, log) });
+  return toFailure(describeConfinedPort(unreachable), { fix: adviseOnAddress(unreachable.port, log) });
 }
 
 /**
@@ -131,8 +136,7 @@ function judgeStall(input: Input, stall: Stall): ServiceJudgement {
 /** A server may open its port before it loads the application, and keep it open during a build or a reload. */
 function isLoading(input: Input, { hasAccepted }: Stall): boolean {
   const { log, uptimeMs } = input.observed;
-  // A sign of booting means a reload only if it was logged well after the container's start.
-  const isBootingAgain = log?.phase === 'booting' && uptimeMs - log.quietMs > patienceMs.unknown;
+  const isBootingAgain = log?.phase === 'booting' && uptimeMs - log.quietMs > firstBootMs;
   const isReloading = (isBootingAgain || log?.phase === 'starting') && log.quietMs < patienceMs.starting;
   return isReloading || (!hasAccepted && mayBeFirstStart(input));
 }
@@ -153,34 +157,37 @@ function isInitialising(input: Input): boolean {
 /** Judges a container that serves none of its published ports: it is starting, has failed, or does not need them. */
 function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJudgement {
   const { container, observed } = input;
-  const expected = listExpectedPorts(container);
   const subject = describeExpectedPorts(container);
+  const starting = toStart(`is starting, and does not yet listen on ${subject}`);
+  if (isInitialising(input)) return starting;
+
   // UDP sockets are not checked, so a program that publishes a UDP port may work without ever opening a TCP port.
   const mayServeUdp = observed.hasUdpPort && observed.closedMs === null && observed.log?.phase !== 'error';
-  const found = findWrongPort(input, listeners, subject) ?? findEndedServer(input, listeners, subject);
-  const failure = mayServeUdp ? null : found;
-  const mayOpenPort = failure !== null || expected.some((port) => isServerPort(port, observed.log));
-  const isWorking = failure === null && (container.health === 'healthy' || listeners.open.some(isOwnPort));
-  if (isInitialising(input) || (mayOpenPort && !isWorking && isStillStarting(input)))
-    return toStart(`is starting, and does not yet listen on ${subject}`);
-  if (failure !== null) return failure;
+  if (!mayServeUdp) {
+    const failure = findWrongPort(input, listeners, subject) ?? findEndedServer(input, listeners, subject);
+    if (failure !== null) return isStillStarting(input) ? starting : failure;
+  }
+
+  const state = listeners.open.some(isOwnPort) ? 'serving' : 'running';
+  if (!publishesServerPort(input)) return { state, remarks: [] };
+  const worksWithoutPort = state === 'serving' || container.health === 'healthy';
+  if (!worksWithoutPort && isStillStarting(input)) return starting;
 
   const text = `does not listen on ${subject}${mayServeUdp ? ' over TCP; UDP is not checked' : ''}`;
-  const notes = mayOpenPort && !observed.isIdle ? [toNote('containers.port-unused', text)] : [];
-  return { state: listeners.open.some(isOwnPort) ? 'serving' : 'running', remarks: notes };
+  return { state, remarks: observed.isIdle ? [] : [toNote('containers.port-unused', text)] };
 }
 
 /** Returns a failure if the program listens on another port than the published one. `subject` names the latter. */
 function findWrongPort(input: Input, { open, loopback }: WatchedListeners, subject: string): ServiceJudgement | null {
+  const { container } = input;
   const { log } = input.observed;
-  const expected = listExpectedPorts(input.container);
   const announced = log?.announcedPorts ?? [];
-  const meantPort = expected.find((port) => !toolPorts.includes(port));
-  // A debugger or a build tool talks to its own processes on a loopback port that Linux has assigned.
-  const others = [...open, ...loopback].filter((port) => !input.container.ports?.some((entry) => entry.port === port));
-  const otherPort =
-    others.find((port) => announced.includes(port)) ??
-    others.find((port) => (open.includes(port) ? !toolPorts.includes(port) : isOwnPort(port)));
+  const meantPort = listExpectedPorts(container).find((port) => !toolPorts.includes(port));
+  const unpublished = [...open, ...loopback].filter((port) => !container.ports?.some((entry) => entry.port === port));
+  // A debugger or a build tool talks to its own processes on an ephemeral loopback port, so those ports do not count.
+  const mayServeClients = (port: number): boolean =>
+    open.includes(port) ? !toolPorts.includes(port) : isOwnPort(port);
+  const otherPort = unpublished.find((port) => announced.includes(port)) ?? unpublished.find(mayServeClients);
   if (meantPort === undefined || otherPort === undefined) return null;
 
   const text = `listens on port ${otherPort}, but not on ${subject}`;
@@ -202,12 +209,11 @@ function findEndedServer(input: Input, { open }: WatchedListeners, subject: stri
   // With another port open, the closed one may belong to a program that was started on demand.
   if (open.some(isOwnPort) && !isAnnounced) return null;
 
-  const isPublished = expected.some((port) => isServerPort(port, log));
-  const isWanted = isPublished || dependents.length > 0;
+  const isPublished = publishesServerPort(input);
   const wasServed = closedMs !== null || isAnnounced || (expected.length > 0 && log?.hasAnswered === true);
   const hasError = log?.error != null && container.health !== 'healthy';
   const loggedError = log?.error;
-  if (wasServed && (isWanted || hasError)) {
+  if (wasServed && (isPublished || dependents.length > 0 || hasError)) {
     const text =
       closedMs === null
         ? `does not listen on ${subject}, although its log suggests that it did`
@@ -245,9 +251,8 @@ function findPatienceMs(observed: ServiceObservation): number {
   const { log, closedMs, listeners, uptimeMs } = observed;
   const { phase = 'unknown', quietMs = uptimeMs } = log ?? {};
   if (closedMs !== null) {
-    // A line from long before the port closed announces no restart.
-    const isSilent = phase === 'unknown' || quietMs > closedMs + patienceMs.unknown;
-    return isSilent ? patienceMs.ready : patienceMs[phase];
+    const mayAnnounceRestart = phase !== 'unknown' && quietMs <= closedMs + maxRestartNoticeMs;
+    return mayAnnounceRestart ? patienceMs[phase] : patienceMs.ready;
   }
   const ports = [...(listeners?.open ?? []), ...(listeners?.loopback ?? [])];
   const isListening = ports.some((port) => isOwnPort(port) || log?.announcedPorts.includes(port));

@@ -13,6 +13,8 @@ import type { ServiceInput, ServiceJudgement, ServiceRemark } from './types.ts';
 const stopExitCodes: readonly (number | null)[] = [130, 143];
 /** The engine, too, takes a run of this length for a successful start (moby restartmanager). */
 const stableMs = 10_000;
+/** A run without a log is taken to have done some work if it has lasted this long. */
+const minWorkMs = 1_000;
 /** Crashes that are further apart are no loop. */
 const maxLoopMs = 300_000;
 /** A crash is mentioned for this long after the container has started again. */
@@ -45,7 +47,7 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   if (hasEndedWell && state === 'exited') return judgeCleanExit(input);
   if (hasEndedWell && state === 'restarting' && endsByDesign(input)) return { state: 'running', remarks: [] };
 
-  // A crash loop keeps one text, also between two crashes.
+  // A crash loop names no dependents, so that its text is the same as that of `describeCrash` between two crashes.
   const text = describeContainerProblem(container) + (state === 'restarting' ? '' : describeDependents(input));
   return { ...toProblem(classifyNotRunning(input), text), problem: state };
 }
@@ -65,8 +67,8 @@ function findWatchWork({ container, watch, at }: ServiceInput): 'replaced' | 're
 
   const { endedAt } = watch.restart;
   const isRestarting = endedAt === null || at - endedAt < monitorLagMs;
-  const hasNotCrashed = isRunning && container.restarts === 0;
-  return isRestarting || hasNotCrashed ? 'restarted' : null;
+  const isStartingWithoutCrash = isRunning && container.restarts === 0;
+  return isRestarting || isStartingWithoutCrash ? 'restarted' : null;
 }
 
 function classifyNotRunning({ container, isProjectStopped }: ServiceInput): ServiceState {
@@ -84,8 +86,8 @@ function endsByDesign({ container, observed }: ServiceInput): boolean {
   const ranMs = observed?.exits.at(-1)?.ranMs ?? null;
   if (ranMs === null) return container.ports === undefined;
   if (ranMs >= stableMs) return true;
-  // A short run has done its work if its log ends without an error or, without a log, if it lasted a second.
-  const hasWorked = observed?.lastWords == null ? ranMs >= 1_000 : observed.lastWords.error === null;
+  // `lastWords` is how the log ended before the exit.
+  const hasWorked = observed?.lastWords == null ? ranMs >= minWorkMs : observed.lastWords.error === null;
   return !observed?.isPublished && hasWorked;
 }
 
@@ -139,16 +141,20 @@ function judgeRunning(input: ServiceInput): ServiceJudgement {
   return crash === null ? byPorts : { ...byPorts, remarks: [...byPorts.remarks, crash] };
 }
 
-/**
- * Returns a problem if a running container is in a crash loop, a note if it has crashed recently, and otherwise null. A
- * container in a loop also runs between two crashes, so it has recovered only once it clearly outlasts its last run.
- */
+/** A container in a crash loop also runs between two crashes. It has recovered once it clearly outlasts its last run. */
+const hasOutlastedLastRun = (uptimeMs: number, ranMs: number): boolean => uptimeMs >= 1.5 * ranMs + 2_000;
+
+/** Returns a problem if a running container is in a crash loop, a note if it has crashed recently, and otherwise null. */
 function describeCrash(input: ServiceInput, observed: ServiceObservation): ServiceRemark | null {
   const { restarts } = input.container;
   const { exits, lastWords, uptimeMs } = observed;
   const loggedError = lastWords?.error ?? null;
-  const isCrash = ({ code, wasRequested }: ServiceExit): boolean =>
-    !wasRequested && (code === null ? loggedError !== null : code !== 0 || !endsByDesign(input));
+  function isCrash({ code, wasRequested }: ServiceExit): boolean {
+    if (wasRequested) return false;
+    if (code === null) return loggedError !== null; // the engine has forgotten the exit, so only the log can tell
+    return code !== 0 || !endsByDesign(input);
+  }
+
   const last = exits.at(-1);
   if (restarts === 0 || last === undefined || !isCrash(last) || uptimeMs > recentExitMs) return null;
 
@@ -156,8 +162,7 @@ function describeCrash(input: ServiceInput, observed: ServiceObservation): Servi
   const exit = last.code === null ? '' : ` (exit ${last.code}${cause})`;
   const ranMs = last.ranMs ?? stableMs;
   const isLoop = restarts >= 2 && exits.slice(-2).every(isCrash) && ranMs < maxLoopMs;
-  const mayCrashAgain = uptimeMs < 1.5 * ranMs + 2_000;
-  if (isLoop && mayCrashAgain)
+  if (isLoop && !hasOutlastedLastRun(uptimeMs, ranMs))
     return { code: 'containers.not-running', level: 'degraded', text: `keeps restarting${exit}`, loggedError };
 
   const text = `crashed recently${exit}, and runs again after ${plural(restarts, 'restart')}`;

@@ -23,7 +23,12 @@ const maxProxyWidth = 40;
 const minSideWidth = 23;
 const maxSideWidth = 34;
 /** Links attach where a node's name starts. */
-const linkColumnOf = ({ left }: Slot): number => left + 2;
+const nameIndent = 2;
+const linkColumnOf = ({ left }: Slot): number => left + nameIndent;
+/** A link's label extends from the link's column to the gap before the next slot. */
+const labelWidthOf = ({ width }: Slot): number => width - nameIndent - 1;
+/** The columns at a card's right edge that a cascading replica needs for its outgoing link. */
+const outletWidth = 3;
 
 /** Allows for a client's indent or a proxy's brackets, and for a gap. */
 const minWidthOf = (node: TopologyNode): number => spansWidth(nameCells(node)) + (node.kind === 'client' ? 3 : 5);
@@ -37,7 +42,8 @@ export function drawDiagram(group: TopologyGroup, columns: number, isBoxed: bool
   const spare = columns - count * preferredSlotWidth;
   const sideWidth = group.coordinators.length === 0 ? 0 : Math.max(minSideWidth, Math.min(maxSideWidth, spare));
   const mainWidth = columns - sideWidth;
-  const width = Math.min(count === 1 ? 2 * maxSlotWidth : maxSlotWidth, Math.floor(mainWidth / count));
+  const maxWidth = count === 1 ? 2 * maxSlotWidth : maxSlotWidth; // a single member may take two slots
+  const width = Math.min(maxWidth, Math.floor(mainWidth / count));
   if (width < minSlotWidth) return null;
 
   const members = group.members.map((node, index): Slot => ({ node, left: index * width, width }));
@@ -124,7 +130,7 @@ function drawRoutes(sources: readonly Slot[], targets: readonly Slot[], group: T
     // A source in a higher tier gets no wire, so the label names it.
     const unwired = group.tiers.flat().filter(({ key }) => !findSlot(sources, key) && link.sources.includes(key));
     const facts = [...link.facts, ...unwired.map(({ name }) => `from ${name}`)];
-    return [linkColumnOf(slot), linkCells({ ...link, facts }, '↓', slot.width - 3)];
+    return [linkColumnOf(slot), linkCells({ ...link, facts }, '↓', labelWidthOf(slot))];
   });
   return [...wires.map((text) => [span(text)]), placeCells(labels)];
 }
@@ -142,7 +148,6 @@ function summarizeLinks(links: readonly TopologyLink[]) {
 const findSlot = (slots: readonly Slot[], key: string | null): Slot | undefined =>
   slots.find(({ node }) => node.key === key);
 
-/** Draws the members' cards side by side. */
 function drawCards(members: readonly Slot[], isBoxed: boolean): readonly DiagramLine[] {
   const showsHost = members.some(({ node }) => node.host !== null);
   const cards = members.map((slot) => ({ left: slot.left, lines: drawCard(slot, isBoxed, showsHost) }));
@@ -153,7 +158,7 @@ function drawCards(members: readonly Slot[], isBoxed: boolean): readonly Diagram
 }
 
 function drawCard({ node, width }: Slot, isBoxed: boolean, showsHost: boolean): readonly DiagramLine[] {
-  const innerWidth = width - (isBoxed ? 5 : 3);
+  const innerWidth = width - (isBoxed ? '│  │ ' : '   ').length; // the borders or the indent, and a gap
   const content = [nameCells(node, innerWidth), [factCell(node, innerWidth)]];
   const host = truncateEnd(node.host === null ? '' : `on ${node.host}`, innerWidth);
   if (!isBoxed) {
@@ -189,7 +194,7 @@ function drawReplication(members: readonly Slot[], { replication, tiers }: Topol
 
   const incoming = ({ node }: Slot) => replication.find(({ to }) => to === node.key);
   // A cascading replica sends from its right edge, because its own upstream's link takes the usual place.
-  const outletOf = (slot: Slot): number => (incoming(slot) ? slot.left + slot.width - 3 : linkColumnOf(slot));
+  const outletOf = (slot: Slot): number => (incoming(slot) ? slot.left + slot.width - outletWidth : linkColumnOf(slot));
 
   const ends: LinkEnds[] = [];
   for (const { from, to, state } of replication) {
@@ -202,7 +207,7 @@ function drawReplication(members: readonly Slot[], { replication, tiers }: Topol
     const link = incoming(slot);
     const isSending = ends.some(({ from }) => from === outletOf(slot));
     return [
-      [linkColumnOf(slot), link ? linkCells(link, '↑', slot.width - (isSending ? 6 : 3)) : []],
+      [linkColumnOf(slot), link ? linkCells(link, '↑', labelWidthOf(slot) - (isSending ? outletWidth : 0)) : []],
       [outletOf(slot), isSending ? [span('│')] : []],
     ];
   });
