@@ -143,7 +143,10 @@ function simpleCommands(script: string, given: Readonly<Record<string, string>>)
     if (separator !== undefined) {
       for (const [, name = '', value = ''] of assignmentsIn(current)) env[name] = value;
       commands.push([]);
-    } else if (arg !== undefined && !(current.length === 0 && keywords.has(arg))) current.push(unquote(arg, env));
+    } else if (arg !== undefined) {
+      const isLeadingKeyword = current.length === 0 && keywords.has(arg);
+      if (!isLeadingKeyword) current.push(unquote(arg, env));
+    }
   }
   return commands.filter((tokens) => tokens.length > 0);
 }

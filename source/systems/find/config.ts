@@ -11,6 +11,7 @@ import { cachePerContainerStart } from './start-cache.ts';
 // A member's configuration is put together from its container's arguments and variables, the secret files that they
 // name, and its configuration file. If that leaves the port or the login open, the running process is examined too.
 // `own` means the member's own port, and `postgres` that of a PostgreSQL server that it manages, as Patroni does.
+// A container's `pid` is null unless it runs, and `isShipped` marks the stack that is included with paws-top.
 
 type Configs = ReturnType<typeof cachePerContainerStart<MemberConfig, [DiscoveryRules]>>;
 /** One cache per system, because a container may run several systems. */
@@ -192,12 +193,13 @@ function canSkipProcessEnv(config: MemberConfig, details: ContainerDetails, disc
 
   // Otherwise, the process is read only if the port or the login is still unknown.
   const listenConfig = discovery.listenConfig(config);
-  // Skip it if an operator keeps the login in a Secret, or if a user name or a password is already known.
-  if (discovery.isPostgresServer)
-    return origin.manager !== undefined || Object.values(listenConfig?.credentials ?? {}).some(Boolean);
+  if (discovery.isPostgresServer) {
+    const isLoginKeptByOperator = origin.manager !== undefined;
+    const hasUserOrPassword = Object.values(listenConfig?.credentials ?? {}).some(Boolean);
+    return isLoginKeptByOperator || hasUserOrPassword;
+  }
 
-  const isPortUnknown = listenConfig?.port === null;
-  if (isPortUnknown) return false;
+  if (listenConfig?.port === null) return false;
   if (discovery.postgres === undefined) return true;
   return discovery.postgres(config).credentials.password !== null;
 }

@@ -161,12 +161,13 @@ export function logMembers(log: DebugLog, { topology, access }: DiscoveredStack)
 export const describeMember = ({ member }: MemberAccess): string => `${member.system} member ${member.name}`;
 
 function describeAccess({ endpoint, credentials, postgres, tls }: MemberAccess): string {
-  const database = postgres && `${describeEndpoint(postgres.endpoint)}, database ${postgres.database}`;
-  const postgresText = postgres && `${database}, ${describeLogin(postgres.credentials)}`;
-  if (postgresText !== null && postgres?.endpoint === endpoint && endpoint !== null) return postgresText;
-
   const mainPort = `${describeEndpoint(endpoint)}, ${tls ? 'with' : 'without'} TLS, ${describeLogin(credentials)}`;
-  return postgresText === null ? mainPort : `${mainPort}; its PostgreSQL: ${postgresText}`;
+  if (postgres === null) return mainPort;
+
+  const database = `${describeEndpoint(postgres.endpoint)}, database ${postgres.database}`;
+  const postgresText = `${database}, ${describeLogin(postgres.credentials)}`;
+  const isPlainPostgres = endpoint !== null && postgres.endpoint === endpoint;
+  return isPlainPostgres ? postgresText : `${mainPort}; its PostgreSQL: ${postgresText}`;
 }
 
 function describeEndpoint(endpoint: Endpoint | null): string {

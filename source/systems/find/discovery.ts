@@ -106,8 +106,8 @@ export async function discoverTopology(
       }
 
       const { access, isDecided } = choice;
-      if ((!isDecided || resolved.isPortGuessed) && isRecentlyStarted(details.container, startupMs))
-        isAnyUnconfirmed = true;
+      const isUnconfirmed = !isDecided || resolved.isPortGuessed;
+      if (isUnconfirmed && isRecentlyStarted(details.container, startupMs)) isAnyUnconfirmed = true;
       if (hasUnreadRemoteFiles) unreadRemote.add(memberKey(access.member));
       discovered.push({ details, access });
       placements.set(memberKey(access.member), placement);
@@ -252,6 +252,7 @@ async function resolveAccess(
     containerListenConfig === null ? null : applyListenOverrides(containerListenConfig, overrides.own);
   if (debug !== null) logContainerSettings(debug, member, { details, config, own: containerListenConfig });
   if (listenConfig === null && !isConfigUnread) return null;
+
   const configuredPostgres = discovery.postgres?.(config);
   const postgres = configuredPostgres && applyListenOverrides(configuredPostgres, overrides.postgres);
 
@@ -298,13 +299,13 @@ async function resolveAccess(
   const hasLoginOverride = (port: 'own' | 'postgres'): boolean =>
     Object.keys(overrides[port]?.credentials ?? {}).length > 0;
   // A login in the project file is the user's choice, so no other login or route is tried.
-  const mayTryLogins = !isConfigUnread && !hasLoginOverride('own');
+  const mayTryLogins = !isConfigUnread && !hasLoginOverride('own') && !details.origin.isShipped;
   const hasConfiguredLogin = hasLoginOverride('own') || hasLoginOverride('postgres');
   const peerEndpoint = hasConfiguredLogin ? null : await findPeerEndpoint(platform, details, completed);
 
   return {
     access: peerEndpoint === null ? completed : { ...completed, peerEndpoint },
-    logins: mayTryLogins && !details.origin.isShipped ? (discovery.logins?.candidates(config) ?? []) : [],
+    logins: mayTryLogins ? (discovery.logins?.candidates(config) ?? []) : [],
     isPortGuessed: (expectsCustomPort || access.endpoint === null) && config.listening?.length === 0,
     placement,
     hasUnreadRemoteFiles: isConfigUnread && !local && !details.origin.isShipped,
@@ -337,14 +338,15 @@ async function buildAccess(
 ): Promise<MemberAccess> {
   const { discovery }: System = systems[member.system];
   const isSecured = usesTls(policies.own, Boolean(listenConfig?.tls));
-  const tlsPort = isSecured && settings?.port === undefined ? listenConfig?.tlsPort : undefined;
+  const isPortInProjectFile = settings?.port !== undefined;
+  const tlsPort = isSecured && !isPortInProjectFile ? listenConfig?.tlsPort : undefined;
   const port = tlsPort ?? listenConfig?.port;
   const protocol = isSecured ? undefined : discovery.protocol;
   const { details } = networked;
 
   async function findEndpoint(ownPort: number): Promise<Endpoint | null> {
     // A port that is bound to the container's loopback address can be reached only from inside the container.
-    if (listenConfig?.isLoopback && details.container.network !== 'host' && settings?.port === undefined)
+    if (listenConfig?.isLoopback && details.container.network !== 'host' && !isPortInProjectFile)
       return (await openInnerEndpoint(platform, details, ownPort)) ?? platform.endpoint(details, ownPort, protocol);
 
     const inner = await findInnerEndpoint(platform, networked, ownPort, discovery.socket?.(config, ownPort));
@@ -393,7 +395,6 @@ function slotOf({ container, origin }: ContainerDetails): string {
   return origin.isReplaceable ? container.name : container.id;
 }
 
-/** Returns placeholders for the expected services that have no container. */
 function createMissingPlaceholders(group: ContainerGroup, expectedServices: ExpectedServices | null) {
   const present = new Set(group.containers.map(({ details }) => details.container.service));
   const absent = (expectedServices?.expected ?? []).filter(({ service }) => !present.has(service));
@@ -484,6 +485,6 @@ async function findPeerEndpoint(
   if (postgres === null || platform.peerEndpoint === undefined) return null;
 
   const { username, password } = postgres.credentials;
-  const isSuperuser = (username ?? 'postgres') === 'postgres' && password !== null;
-  return isSuperuser ? null : platform.peerEndpoint(details);
+  const hasSuperuserPassword = (username ?? 'postgres') === 'postgres' && password !== null;
+  return hasSuperuserPassword ? null : platform.peerEndpoint(details);
 }

@@ -95,9 +95,10 @@ async function readContext(all: Containers, env: NodeJS.ProcessEnv, folder: stri
 }
 
 /** The folder is ignored for containers in a namespace, and by our own `npm start`, which shows the stack it started. */
-const ignoresFolder = (all: Containers, env: NodeJS.ProcessEnv): boolean =>
-  (env.npm_package_name === 'paws-top' && env.npm_lifecycle_event === 'start' && !hasFileFlags(env)) ||
-  all.some(({ origin }) => origin.isNamespaced);
+function ignoresFolder(all: Containers, env: NodeJS.ProcessEnv): boolean {
+  const isOwnNpmStart = env.npm_package_name === 'paws-top' && env.npm_lifecycle_event === 'start';
+  return (isOwnNpmStart && !hasFileFlags(env)) || all.some(({ origin }) => origin.isNamespaced);
+}
 
 function logIntent(intent: Intent | null): string | null {
   if (intent !== null) debug?.writeIfNew('discovery', `${intent.source} selects the project "${intent.project}"`);
@@ -106,18 +107,20 @@ function logIntent(intent: Intent | null): string | null {
 
 /** Returns the project that a flag, a variable or a project file names, or else the folder's own if it has containers. */
 async function findNamedOrStarted({ all, env, folder, selection }: Context): Promise<Intent | null> {
-  // A start that is only `remembered` has left no containers.
-  const start = selection?.start?.state === 'remembered' ? undefined : selection?.start;
   if (selection !== null && hasFileFlags(env)) return { project: selection.name, source: 'a flag' };
-  // If the variable's project has no containers, it is chosen only if the largest stack is another of the user's.
-  if (env.COMPOSE_PROJECT_NAME && (start !== undefined || listLargestUserProject(all).length > 0))
+
+  // `start` describes the project's containers. If it is only `remembered`, they no longer exist.
+  const start = selection?.start?.state === 'remembered' ? undefined : selection?.start;
+  const hasContainers = start !== undefined;
+  // Without containers, the variable's project is chosen only to keep another of the user's from being shown instead.
+  if (env.COMPOSE_PROJECT_NAME && (hasContainers || listLargestUserProject(all).length > 0))
     return { project: env.COMPOSE_PROJECT_NAME, source: 'COMPOSE_PROJECT_NAME' };
 
   for (const parent of listAncestors(folder, start?.folder)) {
     const file = await readProjectFileIn(parent, env);
     if (file?.project) return { project: file.project, source: file.path };
   }
-  if (selection === null || start === undefined) return null;
+  if (selection === null || !hasContainers) return null;
   return { project: chooseAmongRivals(selection, all), source: `the folder ${folder}` };
 }
 
@@ -137,7 +140,7 @@ function chooseAmongRivals({ name, rivals }: Selection, all: Containers): string
  * running included stack takes precedence.
  */
 async function findWithoutContainers({ all, env, folder, selection }: Context): Promise<Intent | null> {
-  // `docker stack deploy` records no folder, so containers that it started may come from this folder's files.
+  // Swarm's containers (`isReplaceable`) record no folder, so they may come from this folder's files.
   if (all.some(({ origin }) => origin.isReplaceable)) return null;
 
   const source = `the folder ${folder}`;

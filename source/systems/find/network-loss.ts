@@ -1,4 +1,7 @@
-/** Finds the containers that are no longer on their network as they were declared. Pure. */
+/**
+ * Finds the containers that are no longer on their network as they were declared. Pure. A container's network "mode"
+ * names the first network, on which it was created. Its `pid` is null unless it is running or paused.
+ */
 
 import { sanitizeLine } from '../../base/format.ts';
 import { quoteForShell } from '../../base/shell.ts';
@@ -117,8 +120,8 @@ export function findNetworkLoss(details: ContainerDetails, stack = unknownSurrou
   // Podman does not tell which network was the first, so it may be any that the container is on.
   const keepsFirstNetwork = isAttached(details, mode) || (mode === 'bridge' && missing.length < expected.length);
   // If the first network is still there, a missing one may only come from an edit that has not been applied.
-  const lost = keepsFirstNetwork && !stack.isAsDeclared ? [] : missing;
-  const needed = lost.find(({ name }) => isCutOffWithout(name, details, stack));
+  const mayBeUnappliedEdit = keepsFirstNetwork && !stack.isAsDeclared;
+  const needed = mayBeUnappliedEdit ? undefined : missing.find(({ name }) => isCutOffWithout(name, details, stack));
   if (needed !== undefined) return describeLoss('network', needed, adviseToConnect(details, missing, stack.upCommand));
 
   for (const network of expected) {
@@ -131,12 +134,12 @@ export function findNetworkLoss(details: ContainerDetails, stack = unknownSurrou
 
   const attached = expected.find(({ name }) => isAttached(details, name));
   if (attached === undefined || details.networks.some(({ name }) => hasNameOn(name, details))) return null;
-  return describeLoss('name', attached, adviseToConnect(details, [attached], null));
+  return describeLoss('name', attached, adviseToConnect(details, [attached]));
 }
 
 /**
- * Lists the networks that a container should be on. `mode` names the one that it was created on. If the files do not
- * declare that one, they do not describe this container, and only that network is expected.
+ * Lists the networks that a container should be on. If the files do not declare its first network (`mode`), they do
+ * not describe this container, and only that network is expected.
  */
 function listExpectedNetworks(mode: string, declared: readonly ExpectedNetwork[]): readonly ExpectedNetwork[] {
   // Podman reports `bridge` for all of its networks.
@@ -181,7 +184,7 @@ function describeLoss(kind: NetworkLoss['kind'], { name, ipv4 }: ExpectedNetwork
 function adviseToConnect(
   details: ContainerDetails,
   networks: readonly ExpectedNetwork[],
-  upCommand: string | null,
+  upCommand: string | null = null,
 ): string {
   if (upCommand !== null) return `Connect it again, as its files declare:\n${upCommand}`;
 

@@ -42,7 +42,7 @@ export async function loadStackProjectFile(
   uses: readonly FileUse[] = [],
 ): Promise<ProjectFile | null> {
   const hostsFile = process.env[startupEnvVarNames.hostsFile];
-  // Compose files on other hosts can't be read from here.
+  // For remote hosts or a cluster, the project file is named at startup, as their folders cannot be read from here.
   const paths = hostsFile === undefined ? await findProjectFiles(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
 
@@ -52,8 +52,10 @@ export async function loadStackProjectFile(
     import('../../trust/found-file.ts'),
   ]);
   const files: ProjectFile[] = [];
-  for (const path of paths)
-    files.push(await restrictFoundFile(parseProjectFile(await readText(path), path, process.env), uses, process.env));
+  for (const path of paths) {
+    const parsed = parseProjectFile(await readText(path), path, process.env);
+    files.push(await restrictFoundFile(parsed, uses, process.env));
+  }
   const file = files.reduce(mergeProjectFiles);
   return { ...file, isInCurrentFolder: folder !== null && isSamePath(dirname(file.path), folder) };
 }

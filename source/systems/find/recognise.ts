@@ -28,7 +28,8 @@ export const recogniseContainerRole = (details: Recognisable): ContainerRole => 
 
 export function recogniseContainer(details: Recognisable): Recognition {
   const other = recogniseExceptPostgres(details);
-  if (other.role !== null || details.origin.system !== undefined) return other;
+  const hasLabel = details.origin.system !== undefined;
+  if (other.role !== null || hasLabel) return other;
 
   const role = recognisePostgresServer(details);
   return role === null ? other : { role, reason: 'its command, processes or image are those of a PostgreSQL server' };
@@ -51,10 +52,7 @@ function recognisePostgresServer(details: Recognisable): Name | null {
   return postgresSystems.find((name) => isRecognised(systems[name].discovery)) ?? null;
 }
 
-/**
- * Whether the image is a tool for the system: a helper's keyword follows its name. Matches `redis-exporter`, not
- * `test-redis`.
- */
+/** Whether a helper's keyword follows the system's name in the image, as in `redis-exporter` but not `test-redis`. */
 function isHelperImage(rules: DiscoveryRules, { imageKeywords }: DiscoveryClues): boolean {
   const systemKeywordIndex = imageKeywords.findLastIndex((keyword) => rules.imageKeywords.includes(keyword));
   return imageKeywords.slice(systemKeywordIndex + 1).some((keyword) => helperKeywords.has(keyword));
@@ -66,19 +64,22 @@ function recogniseExceptPostgres(details: Recognisable): Recognition {
 
   const imageKeywords = splitIntoKeywords(details.container.image, details.container.project);
   const clues = { argv: details.argv, env: details.env, ports: details.ports, imageKeywords };
-  const byClues = findLastSystem((rules) => !isHelperImage(rules, clues) && rules.matchesClues?.(clues) === true);
+  const findUnlessHelper = (matches: (rules: DiscoveryRules) => boolean): Name | undefined =>
+    findLastSystem((rules) => !isHelperImage(rules, clues) && matches(rules));
+
+  const byClues = findUnlessHelper((rules) => rules.matchesClues?.(clues) === true);
   if (byClues !== undefined) return { role: byClues, reason: 'its variables or arguments are typical of that system' };
   // Ignore the image and ports once the container is known to run something else.
   if (runsOtherProgram(details)) return { role: null, reason: 'none of its processes is a supported server' };
 
-  const byImage = findLastSystem((rules) => !isHelperImage(rules, clues) && hasKeyword(rules, imageKeywords));
+  const byImage = findUnlessHelper((rules) => hasKeyword(rules, imageKeywords));
   if (byImage !== undefined) return { role: byImage, reason: 'its image is named after that system' };
 
   // A command that is only options starts the image's default server. Its other ports then mean nothing: the
   // timescaledb-ha image, for example, always exposes Patroni's.
   const takesOptions = extractCommands(details.argv, details.env).at(-1)?.args[0]?.startsWith('-') === true;
   if (takesOptions && recognisePostgresServer(details) !== null) return unrecognised;
-  const byPorts = findLastSystem((rules) => !isHelperImage(rules, clues) && hasPorts(rules, details.ports));
+  const byPorts = findUnlessHelper((rules) => hasPorts(rules, details.ports));
   return byPorts === undefined ? unrecognised : { role: byPorts, reason: 'it exposes the ports of that system' };
 }
 

@@ -1,7 +1,4 @@
-/**
- * Works out the sslmode and the trusted CAs of one port, from flags, the project file, libpq's variables and the
- * member.
- */
+/** Works out one port's sslmode and trusted CAs from flags, the project file, libpq's variables and the member. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -81,9 +78,8 @@ async function resolveModeAndCa(
   // A CA in the member's configuration enables verification, unless the user chose sslmode `prefer` or `allow`.
   const memberCa = chosenMode === undefined || requiresTls(chosenMode) ? listener.ca : undefined;
   // If libpq's default file exists, even `require` verifies the CA (PostgreSQL manual, "SSL Support").
-  const defaultFile =
-    folder !== null && requiresTls(chosenMode) && memberCa === undefined ? join(folder, 'root.crt') : '';
-  const file = rootCert ?? (existsSync(defaultFile) ? defaultFile : undefined);
+  const usesDefaultFile = folder !== null && requiresTls(chosenMode) && memberCa === undefined;
+  const file = rootCert ?? (usesDefaultFile ? findDefaultRootCert(folder) : undefined);
   const ca = file === undefined ? memberCa : [await readRootCert(file)];
   if (ca === undefined) {
     if (chosenMode === undefined) return undefined;
@@ -92,10 +88,17 @@ async function resolveModeAndCa(
   }
 
   debug?.writeIfNew('tls', `${nameOf(listener)}: the trusted CA is ${file ?? "that of the member's configuration"}`);
+  if (rootCert === 'system') return { mode: chooseModeForSystemCas(chosenMode), ca, hostNames };
+
   // A CA that is set for this member implies that it uses TLS. A CA that is set for the whole stack does not.
   const expectsTls = hasTls || settings.some((layer) => layer?.sslrootcert !== undefined);
-  const defaultMode = expectsTls ? 'require' : 'prefer';
-  return { mode: modeWithCa(chosenMode ?? defaultMode, rootCert, chosenMode), ca, hostNames };
+  const mode = chosenMode ?? (expectsTls ? 'require' : 'prefer');
+  return { mode: mode === 'require' ? 'verify-ca' : mode, ca, hostNames };
+}
+
+function findDefaultRootCert(folder: string): string | undefined {
+  const path = join(folder, 'root.crt');
+  return existsSync(path) ? path : undefined;
 }
 
 const nameOf = ({ hostNames }: PortTlsConfig): string => hostNames[0] ?? 'all servers';
@@ -113,10 +116,8 @@ function logLayers(log: DebugLog, listener: PortTlsConfig, layers: readonly (Ssl
   }
 }
 
-/** Returns the mode to use once a CA is known. `chosenMode` is the user's choice, and `mode` is that or the default. */
-function modeWithCa(mode: SslMode, rootCert: string | undefined, chosenMode: SslMode | undefined): SslMode {
-  if (rootCert !== 'system') return mode === 'require' ? 'verify-ca' : mode;
-  // Anyone can get a certificate from a public CA, so the host name must be checked (libpq manual, "sslrootcert").
+/** Anyone can get a certificate from a public CA, so the host name must be checked (libpq manual, "sslrootcert"). */
+function chooseModeForSystemCas(chosenMode: SslMode | undefined): SslMode {
   if (chosenMode === undefined || chosenMode === 'verify-full') return 'verify-full';
   const message = `sslmode "${chosenMode}" is too weak for sslrootcert "system": use "verify-full"`;
   throw new StackError('usage.weak-sslmode', message);

@@ -91,7 +91,7 @@ async function discoverStack(
   const inspected = await attachProcessLists(platform, listed, requestedProject);
   const { intended, uninspected } = await selectStack(platform, [...inspected, ...(query.uninspected ?? [])], query);
   const { projectFile, project, ...configured } = await applyProjectFile(platform, inspected, intended, query);
-  const details = keepPlainMembers(configured.details, plainContainers);
+  const allContainers = keepPlainMembers(configured.allContainers, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
 
   // Only a watch follows a Compose project that is down, and so has no container to take the name from.
@@ -110,13 +110,14 @@ async function discoverStack(
           skipSlowCompose,
           uninspected,
         });
-  // `serviceNames` is null while Compose is still reading the files. A warning could then be wrong.
-  if (projectFile !== null && containers.length > 0 && compose?.serviceNames !== null)
+  // Until Compose has read the files, a service that only they declare would be taken for unknown.
+  const isReadingFiles = compose?.serviceNames === null;
+  if (projectFile !== null && containers.length > 0 && !isReadingFiles)
     warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
   const expectedServices = compose?.expectedServices ?? null;
 
   const options = { project, projectFile, expectedServices, triesLogins: true };
-  const discovered = await discoverTopology(platform, details, options);
+  const discovered = await discoverTopology(platform, allContainers, options);
   // The members found so far may reveal more, as etcd lists Patroni's. If they do, discovery runs a second time.
   const labeled = await identifyRegisteredContainers(containers, discovered.access);
   const withRegistered = labeled === null ? discovered : await discoverTopology(platform, labeled, options);
@@ -203,7 +204,7 @@ type ConfiguredStack = {
   readonly projectFile: ProjectFile | null;
   readonly project: string | null;
   /** All containers, with the labels that the project file gives them. */
-  readonly details: readonly ContainerDetails[];
+  readonly allContainers: readonly ContainerDetails[];
   /** The containers of the chosen stack. */
   readonly containers: readonly ContainerDetails[];
 };
@@ -223,13 +224,13 @@ async function applyProjectFile(
   const projectFile = await loadStackProjectFile(candidates, inspected, folder, uses);
   debug?.writeIfNew('discovery', `project file: ${projectFile?.path ?? 'none'}`);
   if (projectFile === null)
-    return { projectFile, project: requestedProject, details: inspected, containers: monitored };
+    return { projectFile, project: requestedProject, allContainers: inspected, containers: monitored };
 
-  const details = labelConfiguredMembers(projectFile, inspected);
+  const allContainers = labelConfiguredMembers(projectFile, inspected);
   // Labels from the project file must not change which stack is chosen.
   const project = chosen.name === '' ? requestedProject : chosen.name;
-  const containers = chooseStack(details, project).containers.map((entry) => entry.details);
-  return { projectFile, project, details, containers };
+  const containers = chooseStack(allContainers, project).containers.map((entry) => entry.details);
+  return { projectFile, project, allContainers, containers };
 }
 
 const pickUntrustedFiles = (file: ProjectFile | null): Pick<Topology, 'untrustedFiles'> =>

@@ -58,9 +58,10 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   if (!selection?.files) return null;
 
   const load = loadDefinition(selection.files, query.name, process.env);
-  if (!query.skipSlowCompose || query.containers.length === 0) await load.result;
-  else if (!load.isDone)
-    await Promise.race([load.result, sleep(Math.max(0, load.startedAt + quickLoadMs - performance.now()))]);
+  const mustWait = !query.skipSlowCompose || query.containers.length === 0;
+  const remainingMs = Math.max(0, load.startedAt + quickLoadMs - performance.now());
+  if (mustWait) await load.result;
+  else if (!load.isDone) await Promise.race([load.result, sleep(remainingMs)]);
 
   const { latest, isDone } = load;
   const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query, load.startedAt);
@@ -141,9 +142,11 @@ async function applyDefinition(
     containers.length > 0 && lastStart?.services.every(({ name }) => name !== service) === true;
   const differs = (container: Container): boolean =>
     container.state === 'missing' ? isAdded(container) : watch?.comparison.changedIds.has(container.id) === true;
+
   const jobs = project.isShipped ? [] : listPossibleFinishedJobs(project.file, facts.profiles, containers);
   const jobSubject = { platform, jobs, containers };
   const outdated = (await watch?.jobImages.read(jobSubject)) ?? { ids: [] };
+  // A finished job's image is old if a newer one has its name (`outdated`), or if the files now name another (retagged).
   const hasOldImage = ({ id }: Container): boolean =>
     jobs.some(({ container }) => container.id === id) &&
     (outdated.ids.includes(id) || watch?.comparison.retaggedIds.has(id) === true);

@@ -4,8 +4,7 @@ import { readClientSettings } from '../../../config/clients/variables.ts';
 import type { ComposeFile, ComposeService, ServiceDependency } from '../../../platform/compose/compose-file.ts';
 import { isAwaitedJob } from '../../../platform/compose/jobs.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import type { System } from '../../system.ts';
-import { systems } from '../../systems.ts';
+import { systemByName } from '../../systems.ts';
 
 export type DeclaredService = {
   readonly declared: ComposeService;
@@ -27,7 +26,8 @@ export function isNeeded(absent: DeclaredService, existing: readonly DeclaredSer
   const isDependency = users
     .flatMap(({ declared }) => declared.dependsOn)
     .some(({ service, isRequired }) => service === absent.declared.name && (isRequired || isMember));
-  if (isDependency || !isMember) return isDependency;
+  if (isDependency) return true;
+  if (!isMember) return false;
 
   const alternatives = existing.filter(({ role }) => role === absent.role);
   return (
@@ -37,8 +37,10 @@ export function isNeeded(absent: DeclaredService, existing: readonly DeclaredSer
 }
 
 /** A container that failed still counts, as it may have lacked the service. Exit codes from 128 on are signals. */
-const isMeantToRun = ({ container: { state, exitCode } }: ContainerDetails): boolean =>
-  state !== 'removing' && (state !== 'exited' || (exitCode !== null && exitCode > 0 && exitCode < 128));
+function isMeantToRun({ container: { state, exitCode } }: ContainerDetails): boolean {
+  if (state === 'exited') return exitCode !== null && exitCode > 0 && exitCode < 128;
+  return state !== 'removing';
+}
 
 /** Whether the client's settings name `server`, and no existing alternative. A second server may be only for tests. */
 function isOnlyServerOf(
@@ -56,20 +58,19 @@ function isOnlyServerOf(
   return isNamed(server) && !alternatives.some(isNamed);
 }
 
-/**
- * Whether the existing service `other` forms one cluster with the absent one, so that the cluster is incomplete without
- * it.
- */
+/** Whether a single server is a complete setup, as for PostgreSQL or Redis. Only such a system has `replicationSets`. */
+const canStandAlone = (name: SystemName): boolean => systemByName(name)?.replicationSets !== undefined;
+const dependsOnSystem = (name: SystemName, dependency: SystemName): boolean =>
+  systemByName(name)?.dependsOn?.includes(dependency) === true;
+
+/** Whether the existing service `other` belongs to a cluster that is incomplete without the absent service. */
 function isSameCluster(absent: DeclaredService, other: DeclaredService): boolean {
   if (!isMemberRole(absent.role) || !isMemberRole(other.role)) return false;
-
-  const system: System = systems[absent.role];
-  const canStandAlone = system.replicationSets !== undefined;
-  if (absent.role === other.role) return !canStandAlone || isMissedBy(absent, other.declared);
-  // The two belong to different systems. Sentinels exist for their Redis, and Patroni cannot do without its etcd.
-  if (canStandAlone) return system.dependsOn?.includes(other.role) === true;
-  const otherSystem: System = systems[other.role];
-  return otherSystem.replicationSets === undefined && otherSystem.dependsOn?.includes(absent.role) === true;
+  if (absent.role === other.role) return !canStandAlone(absent.role) || isMissedBy(absent, other.declared);
+  // Sentinels exist for their Redis, so they miss it, although Redis is the one that depends on them.
+  if (canStandAlone(absent.role)) return dependsOnSystem(absent.role, other.role);
+  // Patroni cannot do without its etcd, whereas Redis can do without its Sentinels.
+  return !canStandAlone(other.role) && dependsOnSystem(other.role, absent.role);
 }
 
 const replicationWords = /replica|standby|slave|primary|master|secondary|basebackup|repmgr|pg_autoctl|cluster/i;
@@ -85,7 +86,8 @@ function isMissedBy({ declared: absent, wasStarted }: DeclaredService, other: Co
   const words = [...other.argv, ...Object.values(other.environment)].flatMap((text) => text.split(/[^\w.-]+/));
   // Judge by the dependency and the name, because a primary's settings have such words too: wal_level=replica.
   const isStandby = waitsForOther || /replica|standby|slave|secondary/i.test(absent.name);
-  if (!isStandby && mentionsReplication(other) && words.includes(absent.name)) return true;
+  const isPrimaryOfOther = !isStandby && mentionsReplication(other) && words.includes(absent.name);
+  if (isPrimaryOfOther) return true;
   if (!wasStarted && absent.profiles.length === 0) return false;
 
   const nameWithoutNumber = ({ name }: ComposeService): string => name.replace(/[-_]?\d+$/, '');
