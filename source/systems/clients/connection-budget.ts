@@ -22,8 +22,8 @@ export type ConnectionPurpose = 'probe' | 'heartbeat' | 'ledger' | 'recovery';
 
 /**
  * An endpoint's budget is split into shares, so that hanging test writes delay neither a probe nor an undo. As a proxy
- * may hold connections to a lost server for ever, one more than `limit` is allowed after `firstPauseMs`, which then
- * doubles.
+ * may hold connections to a lost server for ever, a full share still admits one more connection after a "pause". The
+ * pause begins at `firstPauseMs`, and doubles with each connection beyond `limit`.
  */
 const shares = {
   writes: { limit: 6, firstPauseMs: 1_000, checkIntervalMs: 20 },
@@ -33,16 +33,13 @@ const shares = {
 type ShareName = keyof typeof shares;
 
 /**
- * A probe's pause has a maximum, because no undo ends it as in a drill. The longer maximum applies from
- * `crowdedConnections` waiting connections on, when more might use up the server's connections.
+ * In a drill, the undo of the fault ends the pause. Nothing does that for a probe, so its pause has a maximum. Once
+ * `crowdedConnections` are waiting, the longer maximum applies, because more might use up the server's connections.
  */
 const maxProbePauseMs = { usual: 30_000, crowded: 300_000 };
 const crowdedConnections = 32;
 
-/**
- * Returns how long a full share waits before it admits one more connection, given how many are `waiting` for the
- * server.
- */
+/** Returns the pause of a full share in which `waiting` connections wait for the server. */
 function computePauseMs(name: ShareName, waiting: number): number {
   const { limit, firstPauseMs } = shares[name];
   const doubledMs = firstPauseMs * 2 ** (waiting - limit);
@@ -87,6 +84,9 @@ type Request = { readonly kind: string; readonly sentAt: number; readonly reject
 /** A slot in the queue. `addresses` are those that the endpoint's host name resolves to now; empty if unknown. */
 type Waiter = { readonly admit: () => void; addresses: readonly string[] };
 
+/** In place of a list of addresses: the waiting connections count wherever they lead. */
+const anyAddress: readonly string[] = [];
+
 const activeShares = new Map<string, Share>();
 
 /** Ends the present pause of each share. Call it after an undo, which a proxy's old connections may not notice for long. */
@@ -119,9 +119,9 @@ class Share {
   }
 
   enter(slot: ConnectionSlot, admit: () => void): void {
-    const waiter: Waiter = { admit, addresses: [] };
+    const waiter: Waiter = { admit, addresses: anyAddress };
     this.#admitWaiters();
-    if (this.#hasRoom(slot, [])) {
+    if (this.#hasRoom(slot, anyAddress)) {
       this.#admit(slot, waiter);
       return;
     }
@@ -177,8 +177,9 @@ class Share {
     if (this.#slots.size < limit || this.skipsPause) return true;
 
     const waiting = [...this.#slots].filter((slot) => slot.isWaitingAt(addresses));
-    // One blocked database must not hide the others, nor the console of a paused pooler.
-    if (waiting.length < limit || waiting.every((slot) => slot.login !== login)) return true;
+    if (waiting.length < limit) return true;
+    // Each login gets one connection, so that a blocked database hides neither the others nor a paused pooler's console.
+    if (waiting.every((slot) => slot.login !== login)) return true;
     return performance.now() - this.#lastAdmittedAt >= computePauseMs(this.#name, waiting.length);
   }
 
@@ -197,7 +198,7 @@ class Share {
 
       const now = performance.now();
       // If there is room only because the name now leads to another server, the budget has delayed nothing.
-      const hasNameMoved = !this.#hasRoom(slot, []);
+      const hasNameMoved = !this.#hasRoom(slot, anyAddress);
       const start = Math.max(this.#lastAdmittedAt, this.#lastAnswerAt);
       if (!hasNameMoved && now - start > negligibleWaitMs) this.heldBack = { start, end: now };
       this.#admit(slot, waiter);
@@ -366,7 +367,9 @@ export class ConnectionSlot {
   /** Stops counting this connection if its request has that kind, and was sent well before one that has succeeded. */
   overtake(kind: string, sentAt: number): void {
     const [request] = this.#requests;
-    if (request?.kind !== kind || Math.max(request.sentAt, this.admittedAt) > sentAt - negligibleWaitMs) return;
+    if (request?.kind !== kind) return;
+    const waitingSince = Math.max(request.sentAt, this.admittedAt);
+    if (waitingSince > sentAt - negligibleWaitMs) return;
     this.#isOvertaken = true;
     if (this.isClosed()) this.#destroy();
   }

@@ -9,7 +9,7 @@ import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
 import { majorityOf, spareVotes } from '../../base/tolerance.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
-import type { Finding, FindingCode } from '../../model/finding.ts';
+import type { Advice, Finding, FindingCode } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../model/member-reasons.ts';
 import {
   addMemberAvailability,
@@ -52,7 +52,8 @@ export function assessEtcd(
   const voters = nodes.filter((node) => isVoter(node, peers));
   const unmonitoredPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
   const unmonitoredVoters = unmonitoredPeers.filter((peer) => !peer.learner);
-  // An unmonitored voter on a monitored member's host lowers the tolerance, but must not look like a lost quorum.
+  // An unmonitored voter on a monitored member's host must not look like a lost quorum, so `size` leaves it out. It
+  // does lower the tolerance, so `spare` below counts it.
   const votersElsewhere = unmonitoredVoters.filter((peer) => !mayRunOnMonitoredHost(peer, nodes));
   const size = voters.length + votersElsewhere.length;
   const needed = majorityOf(size);
@@ -61,7 +62,7 @@ export function assessEtcd(
   const reportedLeader = agreed === null ? null : nameOf(agreed.leaderId, nodes, peers);
   const healthy =
     agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed) && !clones.includes(node)).length;
-  const state = quorumState(voters, size, needed, agreed !== null);
+  const state = quorumState(voters, size, needed, agreed);
   const alarms = raisedAlarms(nodes);
   // A voter in which an inspection found a problem, such as an expired certificate, does not count as a spare.
   const impaired = voters.filter(({ name }) => hasFailoverObstacle(snapshot, 'etcd', name)).length;
@@ -125,19 +126,20 @@ function isMonitored(peer: EtcdPeer, nodes: readonly EtcdNode[], peers: MemberLi
   return !isOtherMember || findOriginal(node, nodes, peers) !== null;
 }
 
-/** Whether an unmonitored peer may be running on a monitored member's host. One without a name has never started. */
+/** etcd lists a peer without a name until its first start. */
+const hasEverStarted = ({ name }: EtcdPeer): boolean => name !== '';
+
 const mayRunOnMonitoredHost = (peer: EtcdPeer, nodes: readonly EtcdNode[]): boolean =>
-  peer.name !== '' && findMemberForEtcdPeer(peer, nodes) !== null;
+  hasEverStarted(peer) && findMemberForEtcdPeer(peer, nodes) !== null;
 
 /** Whether the members have no containers. paws-top then cannot tell whether an unmonitored peer runs. */
 const areGivenByAddress = (nodes: readonly EtcdNode[]): boolean => nodes.every(({ container }) => container === '');
 
 /** Blames a lost quorum on a voter without a container, if every monitored voter answers. */
 function blameAbsentVoter(reason: Finding, unmonitored: readonly EtcdPeer[], voters: readonly EtcdNode[]): Finding {
-  const isByAddress = areGivenByAddress(voters);
-  // A peer is certainly absent if it has never started, and so has no name, or if no container can be running it.
+  const hasContainers = !areGivenByAddress(voters);
   const isAbsent = (peer: EtcdPeer): boolean =>
-    peer.name === '' || !(isByAddress || mayRunOnMonitoredHost(peer, voters));
+    !hasEverStarted(peer) || (hasContainers && !mayRunOnMonitoredHost(peer, voters));
   const isExplained = unmonitored.some(isAbsent) && voters.every(({ presence }) => presence === 'current');
   return isExplained && reason.code === 'etcd.no-quorum'
     ? { ...reason, cause: { code: 'etcd.unknown-voter' } }
@@ -156,25 +158,22 @@ function unmonitoredPeerReasons(
   const reported = peers.filter(({ learner }) => isByAddress || !learner);
   return reported.map((peer) => {
     const { name, memberId, learner } = peer;
+    const role = learner ? 'learner' : 'voter';
     // A healthy setup may leave out a learner, or list only one of the members on a host.
     const isNote = learner || mayRunOnMonitoredHost(peer, nodes);
-    const role = learner ? 'learner' : 'voter';
-    const hasStarted = name !== '';
+    const report = (label: string, why: string, fix: Advice | string): Finding => {
+      const text = `etcd lists ${label} as a ${role}, but ${why}`;
+      return createReason(`etcd.unknown-${role}`, isNote ? 'ok' : 'degraded', null, text, fix);
+    };
+
+    const hasStarted = hasEverStarted(peer);
     const address = sanitizeLine(peer.peerUrls.join());
-    const label = hasStarted ? sanitizeLine(name) : `${memberId} (${address})`;
-    const ifStarted = isNote ? 'it is not checked' : problem;
-    const text = `etcd lists ${label} as a ${role}, but ${hasStarted ? ifStarted : 'it has never started'}`;
-    const mayRun = (isByAddress || isNote) && hasStarted;
-    const fix = mayRun
-      ? `If it runs at ${sanitizeLine(peer.clientUrls.join()) || address}, restart paws-top, or add it to the members in .paws-top.yaml.`
-      : etcdRiskyFixes.removeVoter.advise({ memberId, address, hasStarted, needed, answering: healthy });
-    return createReason(
-      learner ? 'etcd.unknown-learner' : 'etcd.unknown-voter',
-      isNote ? 'ok' : 'degraded',
-      null,
-      text,
-      fix,
-    );
+    const removal = etcdRiskyFixes.removeVoter.advise({ memberId, address, hasStarted, needed, answering: healthy });
+    if (!hasStarted) return report(`${memberId} (${address})`, 'it has never started', removal);
+
+    const monitoring = `If it runs at ${sanitizeLine(peer.clientUrls.join()) || address}, restart paws-top, or add it to the members in .paws-top.yaml.`;
+    if (isNote) return report(sanitizeLine(name), 'it is not checked', monitoring);
+    return report(sanitizeLine(name), problem, isByAddress ? monitoring : removal);
   });
 }
 
@@ -271,12 +270,17 @@ function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[],
  * Returns `lost` only if too many voters are down, or if a minority responds and has no leader. An unreachable member
  * may still be voting, so the quorum counts as held while the responding members report a leader.
  */
-function quorumState(voters: readonly EtcdNode[], size: number, needed: number, hasLeader: boolean): EtcdQuorumState {
+function quorumState(
+  voters: readonly EtcdNode[],
+  size: number,
+  needed: number,
+  leader: AgreedLeader | null,
+): EtcdQuorumState {
   const downCount = voters.filter(isKnownDown).length;
   const answering = voters.filter((node) => node.presence === 'current').length;
   if (size - downCount < needed) return 'lost';
   if (answering === 0) return 'unknown';
-  if (hasLeader) return 'held';
+  if (leader !== null) return 'held';
   return answering < needed ? 'lost' : 'leaderless';
 }
 

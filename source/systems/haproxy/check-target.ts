@@ -101,11 +101,12 @@ function listFailures(
     if (server === undefined || result === undefined || /OK|L7STS/.test(result)) continue;
 
     const access = context.access.find(({ member }) => findMemberByAddress([member], server.address) !== null);
+    if (access === undefined) continue;
+
     const target = parseCheckTarget(section, configured);
-    const listener = access === undefined ? null : findRoleListener(access, context);
+    const listener = findRoleListener(access, context);
     const mismatch = target && listener && compareCheck(target, listener, result);
-    if (access !== undefined && mismatch !== null)
-      failures.push({ backend: backend.name, member: access.member.name, result, mismatch });
+    if (mismatch !== null) failures.push({ backend: backend.name, member: access.member.name, result, mismatch });
   }
   return failures;
 }
@@ -130,25 +131,28 @@ function findRoleListener(access: MemberAccess, { containers, hasKnownProblem }:
   };
 }
 
-/**
- * A check inherits `ssl` from its server only if it has no `port` or `addr` of its own (configuration manual, "check-ssl").
- * Returns null for a check that goes to another host, or whose TLS is not certain.
- */
+/** A check inherits `ssl` from its server line only if it has no `port` of its own (configuration manual, "check-ssl"). */
+function checksWithTls(options: ConfiguredServer['options']): boolean {
+  const isOn = (option: string): boolean => options.lastIndexOf(option) > options.lastIndexOf(`no-${option}`);
+  const inheritsTls = isOn('ssl') && !options.includes('port') && !options.includes('no-check-ssl');
+  return isOn('check-ssl') || inheritsTls;
+}
+
+/** Returns null for a check that goes to another host, or whose TLS is not certain. */
 export function parseCheckTarget({ lines }: HaproxySection, server: ConfiguredServer): CheckTarget | null {
   const { address, options } = server;
   const [kind] = findCheckOption(lines) ?? [];
   const family = kind === 'httpchk' ? 'http-check' : 'tcp-check';
   // A `connect` rule, such as `http-check connect port 8008 ssl`, may override the options of the server line.
   const [rule, secondRule] = directiveArguments(lines, family, 'connect');
-  if (kind === undefined || secondRule !== undefined || [...options, ...(rule ?? [])].includes('addr')) return null;
+  const goesToOtherHost = [...options, ...(rule ?? [])].includes('addr');
+  if (kind === undefined || secondRule !== undefined || goesToOtherHost) return null;
 
-  const isOn = (option: string): boolean => options.lastIndexOf(option) > options.lastIndexOf(`no-${option}`);
-  const inheritsTls = isOn('ssl') && !options.includes('port') && !options.includes('no-check-ssl');
-  const serverUsesTls = isOn('check-ssl') || inheritsTls;
+  const serverUsesTls = checksWithTls(options);
   const ruleUsesTls = rule?.includes('ssl') === true;
   // With the keyword `default`, a rule takes over the server's options.
-  const ruleDecidesTls = ruleUsesTls || (rule !== undefined && !rule.includes('default'));
-  if (ruleDecidesTls && serverUsesTls && !ruleUsesTls) return null;
+  const ruleIgnoresServer = rule !== undefined && !rule.includes('default');
+  if (serverUsesTls && ruleIgnoresServer && !ruleUsesTls) return null;
 
   const ownPort = lastOptionValue(rule ?? [], 'port') ?? lastOptionValue(options, 'port');
   const port = Number(ownPort ?? parseAddressPort(address));
@@ -156,8 +160,8 @@ export function parseCheckTarget({ lines }: HaproxySection, server: ConfiguredSe
   return {
     protocol: kind === 'httpchk' ? 'http' : 'other',
     port,
-    usesTls: ruleDecidesTls ? ruleUsesTls : serverUsesTls,
-    connectRule: ruleDecidesTls || rule?.includes('port') ? `${family} connect` : null,
+    usesTls: ruleUsesTls || serverUsesTls,
+    connectRule: ruleUsesTls || ruleIgnoresServer || rule?.includes('port') ? `${family} connect` : null,
     hasVerification: options.includes('verify') || options.includes('ca-file'),
   };
 }
@@ -182,17 +186,18 @@ export function compareCheck(check: CheckTarget, listener: RoleListener, result:
   }
   if (check.usesTls === listener.usesTls) return null;
 
-  const option = check.connectRule === null ? 'check-ssl' : 'ssl';
   if (check.usesTls) {
     const change = check.connectRule === null ? `add \`no-check-ssl\` to ${place}` : `remove \`ssl\` from ${place}`;
     return { mistake: 'uses TLS', fact: `${listenerName} has TLS off`, change };
   }
 
+  return { mistake: 'does not use TLS', fact: `${listenerName} requires it`, change: adviseToAddTls(check, place) };
+}
+
+function adviseToAddTls({ connectRule, hasVerification }: CheckTarget, place: string): string {
+  if (hasVerification) return `add \`${connectRule === null ? 'check-ssl' : 'ssl'}\` to ${place}`;
   // By default, HAProxy does not start without a CA for a server that it reaches over TLS (manual, "ssl-server-verify").
-  const verification = check.hasVerification ? '' : ' and `verify none` (or `ca-file` with its CA) to each server line';
-  const change =
-    check.connectRule === null && verification !== ''
-      ? `add \`check-ssl verify none\` to ${place} (or \`check-ssl ca-file\` with the CA's path)`
-      : `add \`${option}\` to ${place}${verification}`;
-  return { mistake: 'does not use TLS', fact: `${listenerName} requires it`, change };
+  return connectRule === null
+    ? `add \`check-ssl verify none\` to ${place} (or \`check-ssl ca-file\` with the CA's path)`
+    : `add \`ssl\` to ${place} and \`verify none\` (or \`ca-file\` with its CA) to each server line`;
 }

@@ -145,7 +145,8 @@ function parseIdleTimeout({ kind, lines }: HaproxySection): Pick<ProxyRoute, 'id
   const read = (name: string): number | null =>
     parseDurationMs(directiveArguments(lines, 'timeout', name).at(-1)?.[0] ?? '0');
   const sides = kind === 'listen' ? ['client', 'server'] : ['server'];
-  const timeouts = (read('tunnel') === 0 ? sides : ['tunnel']).map(read);
+  const hasTunnelTimeout = read('tunnel') !== 0; // 0 stands for a timeout that is not set
+  const timeouts = (hasTunnelTimeout ? ['tunnel'] : sides).map(read);
   // A value that cannot be read, such as an unknown variable, may be the shortest.
   if (!timeouts.every((ms) => ms !== null)) return {};
 

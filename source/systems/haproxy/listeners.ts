@@ -138,10 +138,10 @@ function appliesTo(port: number, [keyword, ...terms]: HaproxyConfigLine, { lines
   const namedTests = terms.length === 1 ? directiveArguments(lines, 'acl', name) : [];
   const tests = isAnonymous ? [terms.slice(1, -1)] : namedTests;
   const isByPort = tests.length > 0 && tests.every((test) => /^dst_port( eq)?( \d+)+$/.test(test.join(' ')));
+  if (isByPort) {
+    const matches = tests.some((test) => test.includes(String(port)));
+    return keyword === 'if' ? matches : !matches;
+  }
   // `TRUE` is a predefined ACL that matches every connection.
-  const isAlwaysTrue = !isByPort && terms.join() === 'TRUE';
-  if (!isByPort && !isAlwaysTrue) return null;
-
-  const holds = isAlwaysTrue || tests.some((test) => test.includes(String(port)));
-  return holds === (keyword === 'if');
+  return terms.join() === 'TRUE' ? keyword === 'if' : null;
 }

@@ -143,26 +143,28 @@ function adviseHealthCheck({ servers, leader, nameOf }: ResolvedRoute): string |
   return `${leader} is the leader, but does not give the reply that the check expects (${result}).\n${advice}`;
 }
 
+function noServerReason(name: string, route: ResolvedRoute): Finding {
+  const areAllDisabled = areAllServersDisabled(route);
+  const code = areAllDisabled ? 'haproxy.all-servers-disabled' : 'haproxy.no-server';
+  const why = areAllDisabled
+    ? 'all servers are drained or in maintenance'
+    : 'no enabled server passes its health check';
+  const purpose = route.wants === null ? '' : ` for ${route.wants}`;
+  const text = `${name} has no available server${purpose} in backend ${sanitizeLine(route.name)}: ${why}`;
+  const reason =
+    route.wants === 'reads'
+      ? createReason(code, 'degraded', name, text)
+      : createReason(code, 'down', name, text, adviseHealthCheck(route));
+  return areAllDisabled && isDisabledByOperator(route) ? { ...reason, isLasting: true } : reason;
+}
+
 /** Reports a backend of the proxy `name` that has no server, or that sends writes to a member other than the leader. */
 function routeReasons(name: string, route: ResolvedRoute): readonly Finding[] {
   const { leader, to } = route;
-  const backend = sanitizeLine(route.name);
-  if (to.length === 0) {
-    const areAllDisabled = areAllServersDisabled(route);
-    const code = areAllDisabled ? 'haproxy.all-servers-disabled' : 'haproxy.no-server';
-    const why = areAllDisabled
-      ? 'all servers are drained or in maintenance'
-      : 'no enabled server passes its health check';
-    const purpose = route.wants === null ? '' : ` for ${route.wants}`;
-    const text = `${name} has no available server${purpose} in backend ${backend}: ${why}`;
-    const reason =
-      route.wants === 'reads'
-        ? createReason(code, 'degraded', name, text)
-        : createReason(code, 'down', name, text, adviseHealthCheck(route));
-    return areAllDisabled && isDisabledByOperator(route) ? [{ ...reason, isLasting: true }] : [reason];
-  }
+  if (to.length === 0) return [noServerReason(name, route)];
   if (leader === null || route.wants !== 'writes') return [];
 
+  const backend = sanitizeLine(route.name);
   const misrouted = (code: `haproxy.${string}`, text: string) => [
     createReason(code, 'degraded', name, `${name} ${text}, but the leader is ${leader}`),
   ];

@@ -54,6 +54,7 @@ function findPromotionObstacle(
   if (!status?.name || leaderView == null) return null;
 
   const fix = "Read the member's log, and check its DCS addresses, credentials and permissions";
+  // Each member reports when it last reached the DCS, so the replica's silence is measured against the leader's time.
   const unseenMs = (leader?.status?.dcsLastSeen ?? 0) - (status.dcsLastSeen ?? 0);
   if (isCutOffFromDcs(status) && unseenMs >= minDcsSilenceMs) return { why: 'it cannot reach the DCS', fix };
 
@@ -72,7 +73,7 @@ export function promotionReasons(
   isDcsLost: boolean,
 ): readonly Finding[] {
   // The check that all replicas are tagged runs only while the leader answers.
-  const replicas = members.filter(({ name }) => leader?.presence === 'current' && name !== leader.name);
+  const replicas = leader?.presence === 'current' ? members.filter(({ name }) => name !== leader.name) : [];
   return [...taggedReplicaReasons(replicas), ...replicaPromotionReasons(nodes, members, leader, isDcsLost)];
 }
 
@@ -113,12 +114,8 @@ function replicaPromotionReasons(
     const obstacle = findPromotionObstacle(node, canCompareWithLeader ? leader : null);
     if (obstacle === null) return notes;
 
-    const reason = createReason(
-      'patroni.failover-obstacle',
-      'degraded',
-      name,
-      `${name} cannot be promoted: ${obstacle.why}`,
-    );
+    const text = `${name} cannot be promoted: ${obstacle.why}`;
+    const reason = createReason('patroni.failover-obstacle', 'degraded', name, text);
     return [...notes, { ...reason, fix: obstacle.fix }];
   });
 }
@@ -209,7 +206,7 @@ const isUninitialised = ({ presence, status }: PatroniNode): boolean =>
 function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): Advice {
   const [best] = replicas
     .filter(({ node, row }) => !hasNofailoverTag(row) && !node.status?.isWatchdogFailed)
-    .toSorted((a, b) => (a.row?.lagBytes ?? Infinity) - (b.row?.lagBytes ?? Infinity));
+    .toSorted((a, b) => (a.row.lagBytes ?? Infinity) - (b.row.lagBytes ?? Infinity));
   const others = nodes.filter((node) => !replicas.some((replica) => replica.node === node));
   return patroniRiskyFixes.failOver.advise({
     candidate: best && sanitizeLine(best.node.status?.name || best.node.name),
@@ -239,11 +236,11 @@ export function failureTolerance(
   { syncMode: mode, maximumLagBytes, strict }: FailoverRules & { readonly strict: boolean },
   hasObstacle: (member: string) => boolean,
 ): number {
-  const candidates = members.filter((entry, index) => {
-    const node = nodes[index];
-    if (node === undefined || !isStreamingReplica(node, leader)) return false;
-    return isFailoverCandidate(node, entry, leader, maximumLagBytes);
-  });
+  const candidates = pairWithRows(nodes, members)
+    .filter(
+      ({ node, row }) => isStreamingReplica(node, leader) && isFailoverCandidate(node, row, leader, maximumLagBytes),
+    )
+    .map(({ row }) => row);
   const syncStandbys = candidates.filter((entry) => isSyncRole(entry.role));
   const promotable = mode === 'on' || mode === 'quorum' ? syncStandbys : candidates;
   // Patroni may promote a candidate in which paws-top has found a problem, so assume that the failover fails.

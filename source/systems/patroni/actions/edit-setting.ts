@@ -175,15 +175,16 @@ function waitUntilApplied(
   before: MemberBaseline,
   settleSeconds: number,
 ): Promise<string> {
-  // `pending_restart` does not name the parameter, so it may be left from an earlier change.
+  // `pending_restart` may be left from an earlier change. Only a parameter of the context `postmaster` needs a restart.
   const mayNeedRestart = before.parameter === null || before.parameter.context === 'postmaster';
   const check = async (): Promise<string | null> => {
     signal.throwIfAborted();
     const status = await fetchPatroniJson(access, '/patroni');
     // `dcs_last_seen` advances whenever the member reads the store that holds the configuration, once per cycle.
     const elapsedSeconds = Number(status.dcs_last_seen ?? 0) - before.lastSeen;
-    if (name === null) return elapsedSeconds > 0 ? 'applied' : null;
-    if (mayNeedRestart && status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
+    const hasReadStore = elapsedSeconds > 0;
+    if (name === null) return hasReadStore ? 'applied' : null;
+    if (hasReadStore && mayNeedRestart && status.pending_restart === true) return pendingRestartText;
 
     const parameter = await readPostgresParameter(access, name);
     const hasChanged =

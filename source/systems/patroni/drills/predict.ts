@@ -81,6 +81,7 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     waitsForStandby ? 'confirmations from the standby' : 'responses',
   );
   if (network !== null) return network;
+  // `leaderFault` is set if the drill hits etcd's own leader.
   if (dcs.etcd?.leaderFault) {
     const retryTimeout = formatSecondsRange(settings.retryTimeoutMs);
     return predictNoDowntime(`Patroni keeps its leader: it has ${retryTimeout} to switch to another etcd member`);
@@ -143,7 +144,6 @@ function predictLeaderLoss(
 
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
-  // `leaderFault` is set if the drill also hits etcd's own leader.
   const lease = dcs.etcd?.leaderFault
     ? renewedLeaseSteps(settings, dcs.etcd)
     : [leaseExpiryStep(fault, settings, input)];
@@ -189,8 +189,9 @@ function leaseExpiryStep(
  * is not narrowed.
  */
 function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
-  if (leftMs === null || leftMs < from + 1000 || leftMs > to) return [from, to];
-  return [Math.max(from, leftMs - 1000), Math.min(to, leftMs + 1000)];
+  const marginMs = 1000;
+  if (leftMs === null || leftMs < from + marginMs || leftMs > to) return [from, to];
+  return [Math.max(from, leftMs - marginMs), Math.min(to, leftMs + marginMs)];
 }
 
 /** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
@@ -205,7 +206,7 @@ function renewedLeaseSteps(
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
 function predictCrash(settings: PredictionSettings, { stackState }: PredictionInput): DowntimePrediction {
   const { loopWaitMs, primaryStartTimeoutMs, synchronousMode } = settings;
-  const detection = [...assumedDefaultsNote(settings), nextCycleStep(settings, 'the crash')];
+  const detection = [...assumedDefaultsNote(settings), cycleStep(loopWaitMs, 'Patroni detects the crash')];
   const hasReplica = (stackState.report.patroni?.members.length ?? 0) > 1;
   if (primaryStartTimeoutMs === 0 && hasReplica)
     return sumPredictionSteps([
@@ -226,9 +227,6 @@ function predictCrash(settings: PredictionSettings, { stackState }: PredictionIn
   if (synchronousMode !== 'off' && hasReplica) steps.push(reconnection);
   return sumPredictionSteps(steps);
 }
-
-const nextCycleStep = ({ loopWaitMs }: PredictionSettings, event: string): PredictionStep =>
-  cycleStep(loopWaitMs, `Patroni detects ${event}`);
 
 const cycleStep = (loopWaitMs: number, what: string): PredictionStep =>
   governedBy(
@@ -263,7 +261,7 @@ function predictDcsOutage(settings: PredictionSettings, input: PredictionInput, 
     note(`without ${dcs.title} the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
     healingPredictionStep(input),
     dcs.etcd?.reelection ?? predictionStep(0, 10_000, `then ${dcs.title} is assumed to have a quorum within 10 s`),
-    nextCycleStep(settings, 'that'), // "Patroni detects that in its next cycle"
+    cycleStep(settings.loopWaitMs, 'Patroni detects that'),
     restartStep,
   ]);
 }
