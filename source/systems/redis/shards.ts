@@ -50,9 +50,10 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   const shards = listShards(view, nodes);
   const masters = shards.map(({ master }) => master).filter((master) => master != null);
   const refusing = responding.filter(({ status }) => status?.cluster?.ok === false);
-  const isSystemUnknown = responding.length === 0 && !nodes.every(isKnownDown);
-  const isClusterDown = !isSystemUnknown && refusing.length > responding.length / 2;
-  const isServing = !isClusterDown && !isSystemUnknown;
+  const areAllDown = nodes.every(isKnownDown);
+  const isSystemUnknown = responding.length === 0 && !areAllDown;
+  const isMajorityRefusing = refusing.length > responding.length / 2;
+  const isServing = !isMajorityRefusing && !isSystemUnknown;
   // A managed service, such as ElastiCache, fails over in a way that cannot be seen, so findings omit the tolerance.
   const provider = providerOf(all);
   const canLose = isServing ? computeTolerance(shards) : 0;
@@ -63,9 +64,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   };
 
   const findings: Finding[] = [];
-  if (isClusterDown || nodes.every(isKnownDown)) {
-    findings.push(...clusterDownReasons(shards, view, nodes));
-  }
+  if (isMajorityRefusing || areAllDown) findings.push(...clusterDownReasons(shards, view, nodes));
   if (isSystemUnknown && !nodes.every(isStartingOrPending)) {
     const text = 'no Redis Cluster node is responding, so the cluster state is unknown';
     findings.push(createReason('redis.state-unknown', 'unknown', null, text));
@@ -114,7 +113,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
 
 /**
  * Reports the failed nodes that the cluster lists, but that are none of the members. All of `nodes` must have answered.
- * Such a node is only a note, unless it ran in a container that still runs another member (its `neighbour`).
+ * The finding's level is `ok`, unless the failed node shared its container with a member (its `neighbour`).
  */
 function vanishedNodeReasons(view: RedisClusterView, nodes: readonly RedisNode[]): readonly Finding[] {
   // Without containers, paws-top cannot tell that no server runs at an address.
@@ -145,7 +144,7 @@ function unreplicatedShardReasons(shards: readonly Shard[]): readonly Finding[] 
   return reasons;
 }
 
-/** Advises on a replica that still uses its master's old address, even after learning the new one (seen with 8.0). */
+/** Advises on a replica that keeps its master's old address, even after learning the new one (seen with Redis 8.0). */
 function adviseReplication(master: RedisNode, replicas: readonly RedisNode[]): string | undefined {
   const id = master.status?.cluster?.nodes.find(({ self }) => self)?.id;
   const stale = replicas.find(

@@ -18,6 +18,8 @@ const defaultLog = 'appendonlydir/appendonly.aof';
 /** Each key costs a search of the append-only file. */
 const maxComparedKeys = 50;
 const maxComparedBytes = 256;
+/** A file's time is rounded down to whole seconds, so the true time may be this much later. */
+const fileTimeErrorMs = 1_000;
 
 /**
  * Whether a snapshot has keys. Redis saves only databases with keys, each after SELECTDB, its number and RESIZEDB
@@ -130,13 +132,14 @@ async function judgeAppendOnlyFile(
 ): Promise<'missing' | 'current' | 'stale' | 'unknown'> {
   if (log.length === 0) return 'missing';
 
-  // A copy gives an old snapshot a new modification time. Both times have whole seconds.
+  // Copying an old snapshot gives it a new modification time, so the time that is stored inside it counts too.
   const savedAt = Math.min(saved.modifiedAt, readSavedAt(saved.head) ?? Infinity);
-  const isOfLastRun = lastRun !== null && lastRun.startedAt < savedAt + 1_000 && savedAt <= lastRun.endedAt;
-  const isNewer = log.some((file) => file !== null && file.modifiedAt >= savedAt);
-  // The last run had appendonly off. A newer log may then be a copy, or come from a run that is not known.
-  if (isOfLastRun && !lastRun.wasAppendOnly) return isNewer ? 'unknown' : 'stale';
-  if (isOfLastRun || isNewer) return 'current';
+  const isSavedByLastRun =
+    lastRun !== null && lastRun.startedAt < savedAt + fileTimeErrorMs && savedAt <= lastRun.endedAt;
+  const isLogNewer = log.some((file) => file !== null && file.modifiedAt >= savedAt);
+  // If the last run had appendonly off, a newer log may be a copy, or come from a run that is not known.
+  if (isSavedByLastRun && !lastRun.wasAppendOnly) return isLogNewer ? 'unknown' : 'stale';
+  if (isSavedByLastRun || isLogNewer) return 'current';
   return (await lacksSampledKeys(saved, log)) ? 'stale' : 'unknown';
 }
 
@@ -146,8 +149,9 @@ export async function findRedisFiles(
   { directory, files = [], loads, snapshot, source, isReplica, isCertain }: DataSetup,
 ): Promise<readonly string[] | null> {
   const isStopped = container.state !== 'running' && container.state !== 'paused';
-  // The disk is consulted only if a file or script decides the setup, or for a stopped server whose setup is certain.
-  if (source === null && !(isStopped && isCertain)) return files;
+  const isSetByFileOrScript = source !== null;
+  const needsDiskCheck = isSetByFileOrScript || (isStopped && isCertain);
+  if (!needsDiskCheck) return files;
   const inspector = await platform.openFiles?.();
   if (!inspector || !directory || !loads || !snapshot) return null;
   // The server saves nothing, or will copy its master when it starts.
@@ -156,16 +160,17 @@ export async function findRedisFiles(
   const toPath = (name: string): string => posix.resolve(workingDirectory || '/', directory, name);
   const read: ReadDataFiles = (names) =>
     Promise.all(names.map((name) => inspector.readEntry(container.id, toPath(name))));
-  const logName = loads === snapshot ? defaultLog : loads;
+  const loadsLog = loads !== snapshot;
+  const logName = loadsLog ? loads : defaultLog;
   const [saved, ...entries] = await read([snapshot, ...listLogNames(logName)]);
   // A server creates its append-only file when it starts, but may write its first snapshot only when it stops.
   const snapshots = isStopped && !hasData(saved) ? [] : [snapshot];
   const hasLog = entries.some(Boolean);
-  if (loads !== snapshot) return hasLog ? files : snapshots;
-  if (!saved && source !== null) return null;
+  if (loadsLog) return hasLog ? files : snapshots;
+  if (!saved && isSetByFileOrScript) return null;
 
-  // CONFIG SET may have turned the append-only file on during the last run. A file's time has whole seconds.
+  // CONFIG SET may have turned the append-only file on during the last run.
   const log = await readLog(logName, entries, read);
-  const isLogInUse = log.some((file) => file !== null && file.modifiedAt + 1_000 > (lastStartAt ?? 0));
+  const isLogInUse = log.some((file) => file !== null && file.modifiedAt + fileTimeErrorMs > (lastStartAt ?? 0));
   return isStopped && isLogInUse ? [snapshot, logName] : snapshots;
 }

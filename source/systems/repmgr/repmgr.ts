@@ -168,9 +168,7 @@ export function toStatus(
     servers: nodes.filter(({ type }) => type !== 'witness').map(toAddress),
     ...(witnesses.length > 0 && { witnesses }),
   };
-  const blocked = (text: string, fix: string) => ({ obstacle: { text, fix } });
-  const stopped = blocked('repmgrd is not running', 'Start repmgrd on this server');
-  if (local === undefined || settings === null) return { ...common, failover: null, ...stopped };
+  if (local === undefined || settings === null) return { ...common, failover: null, obstacle: stoppedDaemon };
 
   const areSettingsKnown = typeof settings !== 'string';
   // A manual failover and a priority of 0 are deliberate (repmgr manual, "repmgrd configuration").
@@ -191,22 +189,29 @@ export function toStatus(
   const nearbyVoters = voters.filter((node) => node.location === location).map(toAddress);
   const votes = { voters: voters.length, ...(nearbyVoters.length < voters.length && { nearbyVoters }) };
   const isPrimaryAlone = local.type === 'standby' && areSettingsKnown && nearbyVoters.length === 0;
+  const obstacle = findLocalObstacle(local) ?? (isPrimaryAlone ? describeLonePrimary(location) : null);
   return {
     ...common,
     ...(areSettingsKnown
       ? { failover: { ...votes, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }
       : { failover: null, unchecked: settings }),
     address: { setting: 'conninfo', host: parseConnectionString(local.conninfo).host },
-    // Each of these spreads sets `obstacle`, so the last one that applies is reported.
-    ...(isPrimaryAlone && {
-      obstacle: {
-        text: `the primary's location ${location} has no standby or witness`,
-        fix: 'For an automatic failover, register a witness in that location',
-        isNote: true,
-      },
-    }),
-    ...(!local.active && blocked('it is registered as inactive', 'Run: repmgr standby register --force')),
-    ...(local.is_paused && blocked('repmgrd is paused', 'Run: repmgr service unpause')),
-    ...(!local.is_running && stopped),
+    ...(obstacle !== null && { obstacle }),
   };
 }
+
+type Obstacle = NonNullable<Status['obstacle']>;
+const stoppedDaemon: Obstacle = { text: 'repmgrd is not running', fix: 'Start repmgrd on this server' };
+
+function findLocalObstacle(local: NodeRow): Obstacle | null {
+  if (!local.is_running) return stoppedDaemon;
+  if (local.is_paused) return { text: 'repmgrd is paused', fix: 'Run: repmgr service unpause' };
+  if (!local.active) return { text: 'it is registered as inactive', fix: 'Run: repmgr standby register --force' };
+  return null;
+}
+
+const describeLonePrimary = (location: string): Obstacle => ({
+  text: `the primary's location ${location} has no standby or witness`,
+  fix: 'For an automatic failover, register a witness in that location',
+  isNote: true,
+});

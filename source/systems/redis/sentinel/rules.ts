@@ -89,6 +89,7 @@ export function assessSentinel(
 
   // Stale peers are Sentinels that no longer exist, but that the others still count towards the majority.
   const staleCount = Math.max(0, ...current.map((view) => countStalePeers(view.master, snapshot)));
+  const sizeWithoutStale = size - staleCount;
   const observed = [
     ...quorumReasons(nodes, current, votes),
     ...memberProblemReasons(nodes, {
@@ -100,10 +101,10 @@ export function assessSentinel(
     }),
     ...disagreementReasons(current),
     ...masterReasons(current, master, redis),
-    ...peerReasons(current, size - staleCount, redis),
+    ...peerReasons(current, sizeWithoutStale, redis),
     ...undiscoveredReplicaReasons(current, redis),
   ];
-  const wouldElectWithoutStale = voters.length >= Math.max(needed, majorityOf(size - staleCount));
+  const wouldElectWithoutStale = voters.length >= Math.max(needed, majorityOf(sizeWithoutStale));
   const stalePeerFinding = findStalePeers(current, snapshot);
   const reasonsWithStalePeers = withStalePeers(observed, stalePeerFinding, wouldElectWithoutStale);
   const reasons = withIdentityProblem(reasonsWithStalePeers, identityProblem);
@@ -116,12 +117,13 @@ export function assessSentinel(
   };
 
   const odown = agreeing.some((view) => view.master?.odown === true);
+  const hasUnheardSentinel = heard.length < agreeing.length;
   const consensus: SentinelConsensus = {
     masterName,
     master,
     canElect: votes.canElect,
     survivor: hasLostQuorum ? voters[0]?.node.name : undefined,
-    obstacle: votes.canElect || heard.length === agreeing.length ? null : identityProblem,
+    obstacle: hasUnheardSentinel && !votes.canElect ? identityProblem : null,
     unusableReplicas: redis
       .map(({ name }) => name)
       .filter((name) => voters.some((view) => !canPromote(view, name, redis))),
@@ -137,12 +139,11 @@ export function assessSentinel(
 /** Adds the finding about stale peers. It is the cause of a lost quorum if the votes would suffice without them. */
 function withStalePeers(reasons: readonly Finding[], stale: Finding | null, wouldElect: boolean): readonly Finding[] {
   if (stale === null) return reasons;
-  const isExplained = ({ code }: Finding): boolean =>
-    wouldElect && stale.level !== 'ok' && (code === 'sentinel.no-quorum' || code === 'sentinel.quorum-check-failed');
-  return [
-    stale,
-    ...reasons.map((reason) => (isExplained(reason) ? { ...reason, cause: { code: stale.code } } : reason)),
-  ];
+  if (!wouldElect || stale.level === 'ok') return [stale, ...reasons];
+
+  const cause = { code: stale.code };
+  const isAboutQuorum = ({ code }: Finding) => code === 'sentinel.no-quorum' || code === 'sentinel.quorum-check-failed';
+  return [stale, ...reasons.map((reason) => (isAboutQuorum(reason) ? { ...reason, cause } : reason))];
 }
 
 type VoteCount = {
@@ -163,15 +164,15 @@ type VoteCount = {
 function countVotes(
   nodes: readonly SentinelNode[],
   trustedViews: readonly MasterView[],
-  agreeing: readonly MasterView[],
+  heard: readonly MasterView[],
   snapshot: Snapshot,
 ): VoteCount {
-  const voterCounts = trustedViews.map((view) => 1 + (view.master?.sentinels.length ?? 0));
-  const size = Math.max(nodes.length, ...voterCounts);
+  const reportedSizes = trustedViews.map((view) => 1 + (view.master?.sentinels.length ?? 0)); // itself and its peers
+  const size = Math.max(nodes.length, ...reportedSizes);
   const majority = majorityOf(size);
   const needed = mostFrequent(trustedViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
   // A Sentinel in TILT mode has stalled or seen its clock jump, and does not act until that mode ends.
-  const voters = agreeing.filter(
+  const voters = heard.filter(
     ({ node }) => !node.status?.tilt && !hasFailoverObstacle(snapshot, 'sentinel', node.name),
   );
   const requiredVotes = Math.max(needed, majority);
@@ -255,9 +256,10 @@ function findHiddenReplicas(master: SentinelMaster | null, redis: readonly Redis
 
 /** Whether the quorum is definitely lost: too many Sentinels are down, or too many responding ones cannot act. */
 function isQuorumLost(nodes: readonly SentinelNode[], voters: number, size: number, requiredVotes: number): boolean {
-  const unable = nodes.filter((node) => isKnownDown(node) || node.status?.tilt === true).length;
-  if (size - unable < requiredVotes) return true;
-  return voters < requiredVotes && nodes.every((node) => node.presence === 'current' || isKnownDown(node));
+  const unableCount = nodes.filter((node) => isKnownDown(node) || node.status?.tilt === true).length;
+  if (size - unableCount < requiredVotes) return true;
+  const isEveryStateKnown = nodes.every((node) => node.presence === 'current' || isKnownDown(node));
+  return isEveryStateKnown && voters < requiredVotes;
 }
 
 const degraded = (code: FindingCode, text: string, member: string | null = null): Finding =>
@@ -287,7 +289,7 @@ function masterReasons(
 ): Finding[] {
   const namesWhere = (test: (view: MasterView) => boolean) => current.filter(test).map(nameOf);
   const tilted = namesWhere((view) => view.node.status?.tilt === true);
-  const idle = namesWhere((view) => view.master === null);
+  const withoutMaster = namesWhere((view) => view.master === null);
   const sdown = namesWhere((view) => view.reportedMaster === master && view.master?.sdown === true);
   const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
   const isMasterReachable = redis.some((member) => member.name === master && member.reading.status === 'ok');
@@ -301,11 +303,12 @@ function masterReasons(
     const text = `${formatList(tilted)} ${tiltText}`;
     reasons.push({ ...degraded('sentinel.tilt', text), members: tilted });
   }
-  if (idle.length > 0) add('sentinel.not-monitoring', `${withVerb(idle, 'monitor')} no master`);
+  if (withoutMaster.length > 0) add('sentinel.not-monitoring', `${withVerb(withoutMaster, 'monitor')} no master`);
   if (odown) add('sentinel.odown', `Sentinels agree that ${master} is down (o_down)${note}`);
   else if (sdown.length > 0) add('sentinel.sdown', `${withVerb(sdown, 'report')} ${master} as down (s_down)${note}`);
   if (failover) add('sentinel.failover-in-progress', `a failover of ${failover.name} is in progress`);
-  if (withoutQuorum?.master?.usable && !odown && sdown.length === 0)
+  const isMasterReportedDown = odown || sdown.length > 0;
+  if (withoutQuorum?.master?.usable && !isMasterReportedDown)
     add(
       'sentinel.quorum-check-failed',
       `${nameOf(withoutQuorum)} cannot fail over: ${withoutQuorum.master.usable.text}`,
@@ -357,7 +360,7 @@ function undiscoveredReplicaReasons(current: readonly MasterView[], redis: reado
       .map(({ name }) => name);
     if (undiscovered.length === 0) return [];
 
-    // An unreachable replica at an address that no member has may be this one, announcing the wrong address.
+    // An undiscovered replica may announce a wrong address. The Sentinel then lists a replica there, as unreachable.
     const stray = master.replicas.find(({ sdown, address }) => sdown && findMemberByAddress(redis, address) === null);
     const hint =
       stray === undefined

@@ -21,7 +21,10 @@ export type StoredData = {
   readonly position: ReplicationPosition | null;
 };
 
-/** What is known about a node before a start. `isStarted` means that the planned change will start it. */
+/**
+ * What is known about a node before a start. `isStarted`: the planned change will start it. `isAwaited`: it runs, but
+ * is not healthy, and the change would wait for it. `run`: its container's last run, or null if there was none.
+ */
 export type NodeFacts = Pick<
   StoredMember,
   'name' | 'container' | 'project' | 'state' | 'isStarted' | 'isAwaited' | 'run' | 'missingVolume'
@@ -34,7 +37,7 @@ export type NodeFacts = Pick<
   readonly history: NodeHistory | null;
   /** The replication offset that a running node has reported, if it was asked. */
   readonly livePosition?: ReplicationPosition | null;
-  /** Its start script waits for the master that it was declared with, so it cannot start before that one. */
+  /** The node cannot start first, because its start script waits for its declared master. */
   readonly needsDeclaredMaster?: boolean;
   /**
    * A note of the included stack's start script. `diverged`: the node refuses to copy its master. `unconfirmed`: it has
@@ -90,7 +93,8 @@ export const isLiveCopy = ({ state, history, run }: NodeFacts): boolean =>
 /** Whether the node may have keys. An append-only file is always up to date, so it decides alone. */
 export const holdsKeys = (node: NodeFacts): boolean => {
   const files = filesOf(node);
-  return files?.isAppendOnly ? files.hasKeys : isLiveCopy(node) || files?.hasKeys === true || node.data === 'unknown';
+  if (files?.isAppendOnly) return files.hasKeys;
+  return isLiveCopy(node) || files?.hasKeys === true || node.data === 'unknown';
 };
 
 /** Whether `node` started empty, and `other` has keys from before that start. */
@@ -115,29 +119,36 @@ export function findNewestData(nodes: readonly NodeFacts[], saved: SavedMaster |
   const candidates = listPossibleMasters(nodes, saved);
   if (candidates === null) return { kind: 'unknown' };
 
-  const lastMaster = candidates.length > 1 ? findSuccessor(candidates, nodes, saved) : (candidates[0] ?? null);
-  if (lastMaster === null) return candidates.length > 1 ? undecided(candidates) : pickNewestCopy(nodes, null);
+  const [firstCandidate] = candidates;
+  if (firstCandidate === undefined) return pickNewestCopy(nodes, null);
+  const lastMaster = candidates.length === 1 ? firstCandidate : findSuccessor(candidates, nodes, saved);
+  if (lastMaster === null) return undecided(candidates);
 
   const others = nodes.filter((node) => node !== lastMaster);
-  if (hasLostData(lastMaster, nodes)) {
-    // The master may have accepted writes after its loss. It then has the later keys, and its copies the earlier ones.
-    const hasNewKeys = lastMaster.state === 'stopped' && filesOf(lastMaster)?.hasKeys === true;
-    if (hasNewKeys) return undecided([lastMaster, ...others.filter(holdsKeys)]);
-    // Beside a master that saves nothing, a snapshot may be only what a full synchronisation has left behind.
-    const isCurrent = (node: NodeFacts): boolean => isLiveCopy(node) || filesOf(node)?.isAppendOnly === true;
-    return pickNewestCopy(lastMaster.data === 'volatile' ? others.filter(isCurrent) : others, lastMaster);
-  }
+  if (hasLostData(lastMaster, nodes)) return findNewestAfterLoss(lastMaster, others);
 
   const copies = others.filter((node) => !candidates.includes(node) && holdsKeys(node));
   // If every Sentinel has saved its state, and the newest names this master, no later failover has happened.
   const isConfirmed = saved?.node === lastMaster && saved.isComplete;
-  const { yes: ahead, maybe: doubtful } = Object.groupBy(copies, (copy) => isAhead(copy, lastMaster, isConfirmed));
+  const { ahead, doubtful } = Object.groupBy(copies, (copy) => compareWithMaster(copy, lastMaster, { isConfirmed }));
   if (ahead !== undefined) return pickNewestCopy(ahead, lastMaster);
   if (doubtful !== undefined) return undecided([lastMaster, ...doubtful]);
   return { kind: 'found', node: lastMaster, lastMaster };
 }
 
-/** Whether `source` would not have the newest data if the last change of the append-only file of `node` was a write. */
+function findNewestAfterLoss(lastMaster: NodeFacts, others: readonly NodeFacts[]): NewestData {
+  // The master may have accepted writes after its loss. It then has the later keys, and its copies the earlier ones.
+  const hasNewKeys = lastMaster.state === 'stopped' && filesOf(lastMaster)?.hasKeys === true;
+  if (hasNewKeys) return undecided([lastMaster, ...others.filter(holdsKeys)]);
+  // If the master saves nothing, a copy's snapshot may be only what a full synchronisation has left behind.
+  const isCurrent = (node: NodeFacts): boolean => isLiveCopy(node) || filesOf(node)?.isAppendOnly === true;
+  return pickNewestCopy(lastMaster.data === 'volatile' ? others.filter(isCurrent) : others, lastMaster);
+}
+
+/**
+ * The last change of an append-only file may have been a write or only a rewrite. Assumes a write for `node`, and
+ * returns whether `source` then is no longer the node with the newest data.
+ */
 export function mayHideNewerData(
   node: NodeFacts,
   source: NodeFacts,
@@ -173,7 +184,8 @@ export function listDisputedNodes(facts: readonly NodeFacts[], mayHaveFailedOver
     const stored = filesOf(master);
     if (stored === null || !stored.hasKeys || copy.data === 'unknown') return true;
     // If the roles are not declared, the node that is further in the stream is simply the master.
-    return masters.length > 1 ? wasWrittenLater(copy, stored) : isAhead(copy, master, false) !== 'no';
+    if (masters.length > 1) return wasWrittenLater(copy, stored);
+    return compareWithMaster(copy, master, { isConfirmed: false }) !== 'not-ahead';
   }
   const isDisputed = masters.some((master) =>
     holders.some((copy) => copy !== master && mayBeOverwritten(copy, master)),
@@ -183,7 +195,7 @@ export function listDisputedNodes(facts: readonly NodeFacts[], mayHaveFailedOver
 
 /**
  * Lists the nodes that may have been the last master: those that are known to have led, or else those that are declared
- * as masters. Returns null if none is known to have led and the data of one is unknown too.
+ * as masters. Returns null if no node is known to have led, and a node with unknown data may have.
  */
 function listPossibleMasters(nodes: readonly NodeFacts[], saved: SavedMaster | null): readonly NodeFacts[] | null {
   // A node whose log ends with copying a master is no master, whatever the Sentinels or its settings say.
@@ -249,23 +261,28 @@ const mayHaveCopiedAfter = (copy: NodeFacts, time: number): boolean =>
   filesOf(copy)?.isAppendOnly ? wasLogChangedAfter(copy, time) : isLiveCopy(copy);
 
 /** Says whether a copy has writes that the last master lacks. `isConfirmed`: the Sentinels rule out a later failover. */
-function isAhead(copy: NodeFacts, master: NodeFacts, isConfirmed: boolean): 'yes' | 'no' | 'maybe' {
+function compareWithMaster(
+  copy: NodeFacts,
+  master: NodeFacts,
+  { isConfirmed }: { readonly isConfirmed: boolean },
+): 'ahead' | 'not-ahead' | 'doubtful' {
   const stored = filesOf(master);
-  if (stored === null || master.state !== 'stopped') return 'no';
-  const lead = comparePositions(copy, master);
-  if (lead !== null) return lead > 0 ? 'yes' : 'no';
+  if (stored === null || master.state !== 'stopped') return 'not-ahead';
+  const leadBytes = comparePositions(copy, master);
+  if (leadBytes !== null) return leadBytes > 0 ? 'ahead' : 'not-ahead';
 
   // A crash costs a master without an append-only file the writes since its last snapshot.
   const copiedAt = copy.history?.kind === 'copied' ? copy.history.at : null;
   if (!stored.isAppendOnly && master.run?.isCleanExit === false) {
     const hasCopiedSince = (copiedAt ?? 0) > stored.modifiedAt + fileTimeErrorMs;
-    if (hasCopiedSince || wasAppendedAfter(copy, stored.modifiedAt)) return 'yes';
-    return mayHaveCopiedAfter(copy, stored.modifiedAt) ? 'maybe' : 'no';
+    if (hasCopiedSince || wasAppendedAfter(copy, stored.modifiedAt)) return 'ahead';
+    return mayHaveCopiedAfter(copy, stored.modifiedAt) ? 'doubtful' : 'not-ahead';
   }
 
   // The copy can now be ahead only if a failover happened after the master had stopped.
   const hasCopiedOnlyThisMaster = copiedAt !== null && copiedAt <= (master.run?.endedAt ?? 0);
-  return !isConfirmed && !hasCopiedOnlyThisMaster && wasWrittenLater(copy, stored) ? 'maybe' : 'no';
+  if (isConfirmed || hasCopiedOnlyThisMaster) return 'not-ahead';
+  return wasWrittenLater(copy, stored) ? 'doubtful' : 'not-ahead';
 }
 
 /** A master stores each write before its replicas do, so a later write suggests a failover that left no other trace. */

@@ -134,7 +134,7 @@ function findSavedMaster({ nodes, sentinels }: GroupFacts): SavedMaster | null {
 const isRunningMaster = ({ state, history, marker }: NodeFacts): boolean =>
   state === 'running' && history?.kind === 'led' && history.isMaster && marker !== 'diverged';
 
-/** Whether a running node refuses to copy another's data, so that waiting for it cannot help. */
+/** Whether the change would wait in vain for a running node (`isAwaited`) that refuses to copy another's data. */
 const awaitsChoice = (nodes: readonly NodeFacts[]): boolean =>
   nodes.some(({ isAwaited, marker }) => isAwaited && marker === 'diverged') && nodes.filter(holdsKeys).length > 1;
 
@@ -153,19 +153,19 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   const { nodes, sentinels, isIncluded } = group;
   const chosen = nodes.find(({ name }) => name === leader);
   if (chosen !== undefined && isIncluded && isActive(chosen)) return orderAfterChoice(chosen, group);
-  if (![...nodes, ...sentinels].some(({ isStarted }) => isStarted) && !awaitsChoice(nodes)) return anyOrder;
+  const startsAnything = [...nodes, ...sentinels].some(({ isStarted }) => isStarted);
+  if (!startsAnything && !awaitsChoice(nodes)) return anyOrder;
   if (chosen !== undefined) {
     const successors = listSuccessors(chosen, group);
-    return successors.length > 0
-      ? refuseChoice(chosen, successors)
-      : orderAfter(chosen, 'you chose it', group, 'chosen');
+    if (successors.length > 0) return refuseChoice(chosen, successors);
+    return orderAfter(chosen, 'you chose it', group, 'chosen');
   }
 
   const order = orderByEvidence(group);
-  // The user may accept the dangers. The included stack's nodes and fenced ones never give up their data by themselves,
-  // so the stages must then appoint a master.
-  const needsAppointment = isIncluded || nodes.some(isFenced);
-  const appointed = needsAppointment && order.dangers.length > 0 ? pickFallbackMaster(group) : undefined;
+  if (order.dangers.length === 0) return order;
+  // `dangers` are the reasons for a refusal, which the user may override. The included stack's nodes and fenced ones
+  // never give up their data by themselves, so the stages must then appoint a master.
+  const appointed = isIncluded || nodes.some(isFenced) ? pickFallbackMaster(group) : undefined;
   return appointed === undefined ? order : { ...order, stages: listStages(appointed, group, 'chosen') };
 }
 
@@ -218,10 +218,9 @@ function pickFallbackMaster(group: GroupFacts): NodeFacts | undefined {
 
 /** Applies `--leader` to the included stack, even if nothing starts: a running node may be waiting for that choice. */
 function orderAfterChoice(chosen: NodeFacts, group: GroupFacts): StartOrder {
-  // The Sentinels would promote a running replica in place of its master.
-  const rivals = group.nodes.filter(
-    (node) => node !== chosen && (isRunningMaster(node) || (mayBePromoted(node) && !isRunningMaster(chosen))),
-  );
+  // Unless the chosen node is the master already, the Sentinels may promote a running replica instead.
+  const isRival = (node: NodeFacts) => isRunningMaster(node) || (mayBePromoted(node) && !isRunningMaster(chosen));
+  const rivals = group.nodes.filter((node) => node !== chosen && isRival(node));
   if (rivals.length > 0) return refuseChoice(chosen, rivals);
   const effects = [`Makes ${chosen.name} the Redis master. The other nodes replace their data with a copy of it.`];
   return { ...anyOrder, stages: listStages(chosen, group, 'chosen'), effects };
@@ -283,24 +282,24 @@ function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis:
   const { nodes, sentinels } = group;
   const others = nodes.filter((node) => node !== source);
   const started = others.filter(({ isStarted }) => isStarted);
-  const rival = others.find(isRunningMaster);
   if (!isActive(source)) {
     // The source stays down, so the others may start only if none of them can become the master.
     const mayAnotherLead = sentinels.some(isActive) || started.some(({ startsAsMaster }) => startsAsMaster !== false);
     return started.length > 0 && mayAnotherLead ? refuseStaleStart(started, source, group) : anyOrder;
   }
-  if (rival !== undefined && source.isStarted) {
+  const rival = others.find(isRunningMaster);
+  if (rival !== undefined) {
+    // If the source and the rival both run already, no order can protect the source's data.
+    if (!source.isStarted) return anyOrder;
     const problem = `${rival.name} is running as the master without the data of ${source.name}, and would overwrite it`;
     return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
   }
-  // The source and the rival both run already, so no order can protect the source's data.
-  if (rival !== undefined) return anyOrder;
   if (source.state === 'stopped' && source.needsDeclaredMaster) return judgeDeclaredOrder(source, others);
 
   const emptied = started.filter((node) => node.data !== 'volatile' && hasLostData(node, nodes));
   const sentinelsWithoutState = sentinels.filter(({ isStarted, missingVolume }) => isStarted && missingVolume !== null);
   const emptyNotes = describeEmptyMembers([...emptied, ...sentinelsWithoutState], `It follows ${source.name}.`);
-  // Only the full stages confirm that every node has copied the chosen one, which ends the conflict.
+  // A conflict ends only when every node has copied the chosen one. The two shortcuts below would not confirm that.
   const endsConflict = basis === 'chosen' && !group.isIncluded && nodes.some(isFenced);
   if (!endsConflict && needsNoOrder(source, group)) {
     const { stages, effects } = orderDemotions(source, group, basis);
@@ -309,10 +308,10 @@ function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis:
 
   const effects = source.isStarted ? [`Starts ${source.name} first, because ${reason}.`] : [];
   const isOnlyMaster = source.startsAsMaster === true && !others.some(mayReturnAsMaster);
-  const isRoutine = !endsConflict && isOnlyMaster && isNamedByAllSentinels(source, group);
-  const stages = listStages(source, group, isRoutine ? 'routine' : basis);
-  if (isRoutine) return { ...anyOrder, stages, effects: [...emptyNotes.losses, ...effects] };
+  if (!endsConflict && isOnlyMaster && isNamedByAllSentinels(source, group))
+    return { ...anyOrder, stages: listStages(source, group, 'routine'), effects: [...emptyNotes.losses, ...effects] };
 
+  const stages = listStages(source, group, basis);
   if (!group.isIncluded) effects.push(describeRoles(source, group));
   return { ...anyOrder, stages, effects: [...emptyNotes.effects, ...effects], losses: emptyNotes.losses };
 }
@@ -354,12 +353,9 @@ function needsNoOrder(source: NodeFacts, group: GroupFacts): boolean {
   const running = sentinels.filter(({ state }) => state === 'running');
   if (running.length > 0) return running.some(({ master }) => master === source.container || master === null);
   // No Sentinel runs, so nothing that starts may claim the role, or name another master from its saved state.
+  if (source.startsAsMaster !== true || nodes.some(mayReturnAsMaster)) return false;
   const mayMislead = (sentinel: SentinelFacts): boolean => sentinel.isStarted && sentinel.master !== source.container;
-  return (
-    source.startsAsMaster === true &&
-    !nodes.some(mayReturnAsMaster) &&
-    (group.isIncluded || !sentinels.some(mayMislead))
-  );
+  return group.isIncluded || !sentinels.some(mayMislead);
 }
 
 /**
@@ -409,7 +405,7 @@ const includedSentinelMajority = 2;
 function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: GroupFacts, basis: Basis): RoleKeeper {
   const informed = sentinels.filter((sentinel) => isActive(sentinel) && sentinel.master !== null);
   const others = nodes.filter((node) => node !== source);
-  // A node that the plan replaces still runs, and its files may change.
+  // A node that the plan will recreate counts as stopped, but its run has not ended, so its files may still change.
   const stopped = others.filter(({ state, run }) => state === 'stopped' && run?.endedAt !== null);
   const declaredMaster = sentinels.length === 0 ? others.find(({ startsAsMaster }) => startsAsMaster) : undefined;
   const isRunningReplica = (node: NodeFacts): boolean =>
@@ -432,7 +428,7 @@ function createRoleKeeper(source: NodeFacts, { nodes, sentinels, isIncluded }: G
 /**
  * The source starts first, then the other nodes, then the Sentinels, when every node has the newest data and every name
  * resolves. If some Sentinels run already, the others start with the source, because their votes may be needed to accept
- * it. So do those of the included stack.
+ * it. The included stack's Sentinels always start with the source.
  */
 function listStages(source: NodeFacts, group: GroupFacts, basis: Basis): readonly StartStage[] {
   const { nodes, sentinels, isIncluded } = group;

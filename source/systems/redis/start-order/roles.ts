@@ -148,7 +148,7 @@ type Step = (view: GroupView, context: StartContext) => Promise<string | null>;
 export class RoleKeeper {
   readonly #group: StartedGroup;
   #leader: string;
-  /** By container: our own commands before the node's start. They are subtracted, as a server counts only those since. */
+  /** By container: our commands before the node's start. The server's counts omit them, so ours must omit them too. */
   readonly #ownCommands = new Map<string, CallsByCommand>();
 
   constructor(group: StartedGroup) {
@@ -190,31 +190,33 @@ export class RoleKeeper {
     node: Node,
     silentSentinels: readonly string[],
   ): Promise<string | null> {
-    const isMaster = statusOf(node)?.role === 'master';
+    const isMaster = isMasterNode(node);
     if (!isMaster && this.#mayPromote(view, node, silentSentinels)) {
       await this.#connectAndSetRole(context, node, ['replicaof', 'no', 'one']);
       context.log(`promoted ${node.name}`);
     }
     const { isChosen, findsOwnRoles } = this.#group;
-    if (isMaster && isChosen && findsOwnRoles && !(await announceChoice(context, node)))
-      return `the start script of ${node.name} has not finished`;
+    if (isMaster && isChosen && findsOwnRoles) {
+      const isAnnounced = await announceChoice(context, node);
+      if (!isAnnounced) return `the start script of ${node.name} has not finished`;
+    }
     if (silentSentinels.length > 0) return `there is no answer from ${formatList(silentSentinels)}`;
     if (isMaster) return this.#findObjection(view, node);
     return view.needsFailover(node) ? describeDispute(view, node) : `${node.name} has not been promoted`;
   }
 
-  /** Returns whether the Sentinels have failed over to a replica that was running. That one is the leader then. */
+  /** If the Sentinels have failed over to a replica that was running, makes that node the leader and returns true. */
   #acceptSuccessor({ opinions }: GroupView): boolean {
     const named = opinions[0]?.named;
-    if (!named || !this.#group.successors.includes(named.container) || statusOf(named)?.role !== 'master') return false;
+    if (!named || !this.#group.successors.includes(named.container) || !isMasterNode(named)) return false;
     this.#leader = named.container;
     return true;
   }
 
   /**
    * Whether paws-top may promote the node itself. Sentinels would undo a promotion that they have not made, so as a
-   * rule none may list the node as a replica. The included stack has exceptions: its start script keeps the Sentinels
-   * from promoting its node, and tells them if something else does.
+   * rule none may list the node as a replica. The included stack has exceptions, because a node's start script there
+   * keeps the Sentinels from promoting the node, and tells them when paws-top has promoted it.
    */
   #mayPromote(view: GroupView, node: Node, silentSentinels: readonly string[]): boolean {
     const { successors, isRoutine, findsOwnRoles, canSentinelsDecide } = this.#group;
@@ -243,7 +245,7 @@ export class RoleKeeper {
     return this.#createTask('the other Redis nodes have copied the master', async (view, context) => {
       const silent = view.listSilent(returned);
       const leader = view.find(this.#leader);
-      if (leader === undefined || statusOf(leader)?.role !== 'master')
+      if (leader === undefined || !isMasterNode(leader))
         return this.#group.isRoutine && silent.length === 0 ? null : `${this.#leader} does not answer as the master`;
 
       const unreadable = view.describeUnreadable(returned);
@@ -303,8 +305,7 @@ export class RoleKeeper {
 
       // Demote nothing unless the leader is a master, and the Sentinels name it too.
       const leader = view.find(this.#leader);
-      if (leader === undefined || statusOf(leader)?.role !== 'master' || view.opinions[0]?.named !== leader)
-        return null;
+      if (leader === undefined || !isMasterNode(leader) || view.opinions[0]?.named !== leader) return null;
 
       for (const container of pending) {
         const node = view.find(container);
@@ -323,9 +324,9 @@ export class RoleKeeper {
   async #makeReplicaSafely(context: StartContext, view: GroupView, node: Node, leader: Node): Promise<void> {
     const { project, isChosen, findsOwnRoles } = this.#group;
     if (findsOwnRoles && !isChosen && (await mustCompareDataItself(context, node, leader))) return;
-    if (findsOwnRoles || statusOf(node)?.role !== 'master') return this.#makeReplica(context, view, node, leader);
+    if (findsOwnRoles || !isMasterNode(node)) return this.#makeReplica(context, view, node, leader);
 
-    // This can fail, so it precedes the fence in `releaseReturnedMaster`, after which the node has no role.
+    // Prepare first, because that can fail, and `releaseReturnedMaster` leaves the node without a role.
     const command = await prepareToFollow(context, view, node, leader);
     const stored = this.#group.stored.get(node.container) ?? { isEmpty: false, logBytes: null };
     const baseline = { ...stored, ownCommands: this.#ownCommands.get(node.container) ?? new Map<string, number>() };
@@ -356,8 +357,8 @@ export class RoleKeeper {
       awaitedOffset ??= statusOf(leader)?.offset ?? null;
       const status = statusOf(heir);
       const isNearlyCaughtUp = status?.link === 'up' && status.offset >= (awaitedOffset ?? Infinity);
-      if (!isNearlyCaughtUp || !(await this.#handOver(context, view, leader, heir)))
-        return `${heir.name} has not caught up with ${leader.name}`;
+      const isHandedOver = isNearlyCaughtUp && (await this.#handOver(context, view, leader, heir));
+      if (!isHandedOver) return `${heir.name} has not caught up with ${leader.name}`;
 
       const others = view.nodes.filter((node) => node !== heir && node !== leader && statusOf(node) !== null);
       for (const node of others) await this.#makeReplica(context, view, node, heir);
@@ -366,18 +367,18 @@ export class RoleKeeper {
   }
 
   /** Addresses, logins and connections are prepared first, so that the pause of writes is short. */
-  async #handOver(context: StartContext, view: GroupView, leader: Node, successor: Node): Promise<boolean> {
-    const command = await prepareToFollow(context, view, leader, successor);
+  async #handOver(context: StartContext, view: GroupView, leader: Node, heir: Node): Promise<boolean> {
+    const command = await prepareToFollow(context, view, leader, heir);
     const { log } = context;
-    return withNode(context, leader, (master) =>
-      withNode(context, successor, (heir) => {
+    return withNode(context, leader, (leaderHandle) =>
+      withNode(context, heir, (heirHandle) => {
         const swap = async (): Promise<void> => {
-          await this.#setRole(heir, ['replicaof', 'no', 'one']);
-          log(`promoted ${successor.name}, which has copied ${leader.name}`);
-          await this.#setRole(master, command);
-          log(`made ${leader.name} a replica of ${successor.name}`);
+          await this.#setRole(heirHandle, ['replicaof', 'no', 'one']);
+          log(`promoted ${heir.name}, which has copied ${leader.name}`);
+          await this.#setRole(leaderHandle, command);
+          log(`made ${leader.name} a replica of ${heir.name}`);
         };
-        return handOver({ master, heir, command, swap });
+        return handOver({ master: leaderHandle, heir: heirHandle, command, swap });
       }),
     );
   }
