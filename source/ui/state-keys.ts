@@ -12,7 +12,8 @@ import { isActivityPane } from './overview/panes.ts';
  */
 export function activeKeyScopes(state: UiState): readonly KeyScope[] {
   const scopes = topLayerScopes(state);
-  return !state.timeTravel || scopes[0] === 'text' || scopes.includes('dialog') ? scopes : ['past', ...scopes];
+  const isInInputOrDialog = scopes[0] === 'text' || scopes.includes('dialog');
+  return state.timeTravel && !isInInputOrDialog ? ['past', ...scopes] : scopes;
 }
 
 function topLayerScopes(state: UiState): readonly KeyScope[] {
@@ -39,11 +40,8 @@ export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
     case 'stopped': // shows or hides the stopped containers
       return !hasLayers && state.pane === 'containers';
     case 'sort':
-      return (
-        top?.kind === 'sort' ||
-        top?.kind === 'sessions' ||
-        (!hasLayers && !['timeline', topologyPane].includes(state.pane))
-      );
+      if (hasLayers) return top?.kind === 'sort' || top?.kind === 'sessions';
+      return state.pane !== 'timeline' && state.pane !== topologyPane;
     case 'open':
     case 'zoom':
       return !hasLayers;

@@ -66,7 +66,7 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
       return openSelection(state, layout);
     case 'show':
       return { ...state, layers: [{ kind: 'detail', pane: intent.pane, key: intent.key, top: 0, filter: '' }] };
-    case 'filter':
+    case 'filter': // with `replace`, the first key overwrites the old filter
       return { ...state, typing: activeFilterText(state) === '' ? true : 'replace' };
     case 'sort':
       return openOrStepSortMenu(state, layout);
@@ -77,7 +77,7 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
       return withGraphsFirst(
         topLayer === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] },
       );
-    case 'hold':
+    case 'hold': // pauses or resumes the live display
       return state.isPaused ? { ...state, isPaused: false } : { ...pauseFollowing(state, layout.log), isPaused: true };
     case 'events':
     case 'help':
@@ -109,7 +109,7 @@ export const insertText = (state: UiState, text: string): UiState =>
 
 /** Edits the top layer's input (`typed`) if it has one, and otherwise the active filter. */
 function editText(before: UiState, change: (text: string) => string): UiState {
-  // `replace` lets the first key overwrite the old filter. After any edit, it becomes ordinary typing.
+  // After any edit, `replace` becomes ordinary typing.
   const state = { ...before, typing: before.typing !== false };
   const layer = state.layers.at(-1);
   if (layer && 'typed' in layer) return replaceTopLayer(state, { ...layer, typed: change(layer.typed), error: null });
@@ -161,10 +161,11 @@ function goBack(state: UiState, layout: ScreenLayout): UiState {
     return replaceTopLayer(state, { ...topLayer, marked: [] });
   if (topLayer !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
-  if (state.pane === topologyPane && !state.zoomed) return focus(state, layout.panes[0], layout);
-  if (isActivityPane(state.pane) && !state.zoomed)
-    return focus(state, layout.otherPanes?.[0] ?? layout.panes[0], layout);
-  return state.zoomed ? { ...state, zoomed: false } : { ...state, hasChosenRow: false };
+  if (state.zoomed) return { ...state, zoomed: false };
+  if (state.pane === topologyPane) return focus(state, layout.panes[0], layout);
+  // A large stack has its activity panes on a page of their own. `otherPanes` are then those of the main page.
+  if (isActivityPane(state.pane)) return focus(state, layout.otherPanes?.[0] ?? layout.panes[0], layout);
+  return { ...state, hasChosenRow: false };
 }
 
 /** Moves the selection by `by` rows, or scrolls by that many lines if the top layer has no selection. */
@@ -190,11 +191,13 @@ function move(state: UiState, by: number, layout: ScreenLayout): UiState {
 
   const maxTop = Math.max(0, layout.lines - layout.page);
   const shownTop = clampIndex(layer.top, maxTop);
+  const scrolled = replaceTopLayer(state, { ...layer, top: clampIndex(shownTop + by, maxTop) });
+  if (layer.kind !== 'events') return scrolled;
+
+  // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
   const index = layout.keys.indexOf(selectedEventKey(state, layout.keys) ?? '');
   const nextIndex = clampIndex(index + by, layout.keys.length - 1);
-  // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
-  if (layer.kind !== 'events' || index < 0 || nextIndex === index)
-    return replaceTopLayer(state, { ...layer, top: clampIndex(shownTop + by, maxTop) });
+  if (index < 0 || nextIndex === index) return scrolled;
 
   const selected = { ...state.selected, timeline: layout.keys[nextIndex] ?? '' };
   const range = layout.linesOf?.(nextIndex) ?? { from: nextIndex, to: nextIndex + 1 };

@@ -30,7 +30,7 @@ type FooterModel = ModelPart<'actions' | 'start'>;
 
 const gap = '  ';
 
-/** Shows the keys that are useful now, and the filter being typed. `rowKeys` identify the focused pane's rows. */
+/** Shows the keys that are useful now, and the filter being typed. `rowKeys` are the IDs of the focused pane's rows. */
 export function Footer({ rowKeys, ...model }: FooterModel & { readonly rowKeys: readonly string[] }) {
   const { state, view, actions } = model;
   const { columns } = useArea();
@@ -87,9 +87,10 @@ function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): rea
     for (const binding of bindingsInScope(scope)) {
       const firstChord = binding.chords[0] ?? '';
       const displayed = toDisplayed(binding);
-      // A key belongs to the first scope that binds it, even if it is disabled there. The history keys (`past`) are the
-      // exception: they come before all other scopes, so a disabled one leaves its key to those.
-      if (takenChords.has(firstChord) || (scope === 'past' && displayed === null)) continue;
+      // A key belongs to the first scope that binds it, even if it is disabled there.
+      if (takenChords.has(firstChord)) continue;
+      // The history scope (`past`) comes before all others, so it leaves its disabled keys to them.
+      if (scope === 'past' && displayed === null) continue;
       for (const chord of binding.chords) takenChords.add(chord);
       if (displayed?.hint !== undefined) hints.push(displayed);
     }
@@ -147,7 +148,7 @@ function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): 
   return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
 }
 
-/** Whether the page "Cause and fix" has anything to show. During the user's own start, problems are expected. */
+/** Whether the page "Cause and fix" has anything to show. During the user's own `start`, problems are expected. */
 function hasCauseToShow({ view, start }: FooterModel): boolean {
   if (start) return false;
   const { level = 'ok', reasons = [] } = view?.report.verdict ?? {};
@@ -200,7 +201,8 @@ function listUsefulKeys(
     if (mainIntents.includes(binding.intent.ui))
       return { ...binding, hint: { ...binding.hint, priority: mainKeyPriority } };
     if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };
-    return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : adaptToRow(binding, row);
+    if (state.isPaused && binding.intent.ui === 'hold') return { ...binding, hint: resumeHint };
+    return adaptToRow(binding, row);
   };
 
   return hintsFor(activeKeyScopes(state), toDisplayed);

@@ -83,22 +83,22 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
   const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
   const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
   const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
-  const right = [...indicators, pending === null ? usageSpans(report) : [], time];
+  const rightWithUsage = [...indicators, pending === null ? usageSpans(report) : [], time];
 
   // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
   const tolerance = pending?.wordings ?? toleranceWordings(report, 'all');
   const [longTolerance = [], shortTolerance = []] = tolerance;
   const fullLeft = joinSpans([verdict, fullLabel, longTolerance], '   ');
-  const fullRight = joinSpans(right, '  ');
+  const fullRight = joinSpans(rightWithUsage, '  ');
   if (spansWidth(fullLeft) + 2 + spansWidth(fullRight) <= width) return line(fullLeft, fullRight);
 
   const wideLayouts = [
-    { label: fullLabel, right },
-    { label: joinSpans([stack, profile], ' · '), right },
-    { label: [], right },
+    { label: fullLabel, right: rightWithUsage },
+    { label: joinSpans([stack, profile], ' · '), right: rightWithUsage },
+    { label: [], right: rightWithUsage },
     { label: stack, right: [...indicators, time] },
   ];
-  const rightSides = [
+  const narrowRightSides = [
     [...indicators, time],
     indicators,
     [...shorterIndicators, time],
@@ -114,7 +114,7 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
   }
   // The narrow candidates omit the stack's name. They show the tolerance of all systems, of unhealthy ones, or of none.
   for (const wordings of [tolerance, pending?.wordings ?? toleranceWordings(report, 'unhealthy'), noTolerance]) {
-    for (const right of rightSides) {
+    for (const right of narrowRightSides) {
       for (const text of wordings) candidates.push({ left: [joinSpans([verdict, text], '  ')], right });
     }
   }
@@ -228,18 +228,21 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
   const shown = reasons.slice(0, Math.max(1, maxLines));
   const hidden = reasons.length - shown.length;
 
+  const width = columns - 2;
+  // The footer also shows the fix key, so the hint may truncate the reason only in a small stack on a wide screen.
+  const mayTruncateForHint = columns >= 100 && isSmallStack(view.report);
   return shown.map((reason, index) => {
     const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
     const line = linkToReasonGraphs(reasonSpans(reason), view, reason);
-    // The footer also shows the fix key, so the hint may truncate the reason only in a small stack on a wide screen.
-    const hasRoom =
-      (columns >= 100 && isSmallStack(view.report)) || spansWidth(line) + fixHint.length + more.length <= columns - 2;
-    const hasFix = shownLevelOf(reason) !== 'ok' || isFailureNote(reason);
-    const hints = index === 0 && hasFix && !isProjectStop(reason) && hasRoom ? fixHint + more : more;
-    const width = columns - 2 - hints.length;
-    return [...fitSpans(line, width), span(hints, 'faint')];
+    const hasRoom = mayTruncateForHint || spansWidth(line) + fixHint.length + more.length <= width;
+    const hints = index === 0 && hasFix(reason) && hasRoom ? fixHint + more : more;
+    return [...fitSpans(line, width - hints.length), span(hints, 'faint')];
   });
 }
+
+/** A *failure note* is about a service that may be failing, such as one that logs errors. */
+const hasFix = (reason: Finding): boolean =>
+  !isProjectStop(reason) && (shownLevelOf(reason) !== 'ok' || isFailureNote(reason));
 
 /** During a start that the user began, the first reason is shown as a step, without a warning and without a fix. */
 export const listStartLines = ({ step }: OwnStart): readonly Spans[] =>

@@ -17,10 +17,9 @@ import type { ScreenModel } from './screen.ts';
 export function activityIndicators(drawn: ScreenModel): readonly Spans[] {
   // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };
+  if (drillRunStatus(model.drills?.progress ?? null) === 'running') return drillHeader(model);
   const action = actionHeader(model);
-  return action.length === 0 || drillRunStatus(model.drills?.progress ?? null) === 'running'
-    ? drillHeader(model)
-    : action;
+  return action.length > 0 ? action : drillHeader(model);
 }
 
 const formatWholeSeconds = (ms: number): string => `${Math.floor(Math.max(0, ms) / 1000)} s`;
@@ -31,10 +30,11 @@ function drillHeader({ drills, now }: Pick<ScreenModel, 'drills' | 'now'>): read
   if (progress === null) return [];
 
   const { stage, injectedAt, report, plan } = progress;
-  if (plan.drill.isHeldByUser)
-    return stage === 'recovering'
-      ? [[span('held '), span(formatWholeSeconds(now - (injectedAt ?? now)), 'strong')]]
-      : [];
+  if (plan.drill.isHeldByUser) {
+    // A held fault lasts until the user releases it. Its stage is `recovering` for as long as it is in place.
+    if (stage !== 'recovering') return [];
+    return [[span('held '), span(formatWholeSeconds(now - (injectedAt ?? now)), 'strong')]];
+  }
 
   const state: Spans =
     stage === 'done'
@@ -121,9 +121,9 @@ export function listNotices(model: ScreenModel): readonly Spans[] {
   const { drills, isExitPending, columns, state } = model;
   // The journal lists the changes that are still to be undone. That is normal while a drill or an action runs.
   const { journal, progress } = drills ?? { journal: [], progress: null };
-  const isIdle =
-    drillRunStatus(progress) !== 'running' && actionRunStatus(model.actions?.progress ?? null) !== 'running';
-  const unhealedCount = isIdle && state.past === null ? journal.length : 0;
+  const isChangingStack =
+    drillRunStatus(progress) === 'running' || actionRunStatus(model.actions?.progress ?? null) === 'running';
+  const unhealedCount = isChangingStack || state.past !== null ? 0 : journal.length;
 
   // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
   const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');

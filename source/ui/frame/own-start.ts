@@ -63,10 +63,10 @@ export function findOwnStart({ view, state, actions }: ModelPart<'actions'>): Ow
   const haveRun = new Set(
     snapshot.containers.filter((current) => hasRunSince(before, current)).map(({ name }) => name),
   );
-  // The containers that this start brings up: they were not alive before it, and have since run or are still to run.
-  const awaited = report.containers.filter(
-    (row) => !row.isNotStarted && !wereAlive.has(row.name) && (haveRun.has(row.name) || isRequested(row, progress)),
-  );
+  // The containers that this start brings up. `isNotStarted` marks a declared service that is not meant to run.
+  const awaited = report.containers
+    .filter((row) => !row.isNotStarted && !wereAlive.has(row.name))
+    .filter((row) => haveRun.has(row.name) || isRequested(row, progress));
   if (awaited.some((row) => haveRun.has(row.name) && hasFailed(row))) return null;
 
   const problems = problemsOf(report.verdict);
@@ -103,12 +103,15 @@ function isRequested({ name, isJob, serviceState }: ContainerRow, { action, targ
 const hasFailed = ({ serviceState, restarts }: ContainerRow): boolean =>
   serviceState === 'failing' || serviceState === 'stopped' || restarts > 0;
 
-const isUnready = ({ serviceState, state, isJob }: ContainerRow): boolean =>
-  serviceState !== 'finished' && (state !== 'running' || serviceState === 'starting' || isJob === true);
+/** A job is ready once it has finished, and any other service once it runs and is no longer starting. */
+function isUnready({ serviceState, state, isJob }: ContainerRow): boolean {
+  if (serviceState === 'finished') return false;
+  return isJob === true || state !== 'running' || serviceState === 'starting';
+}
 
 function isPartOfStart(problem: Finding, awaited: readonly ContainerRow[], { containers }: Report): boolean {
   const { system, code, level, member, isLasting } = problem;
-  if (isLasting) return false;
+  if (isLasting) return false; // the evidence shows that the problem will not pass by itself
   // A container's details may fail to be read, because an engine that starts many containers at once answers late.
   if (isAboutNothingRunning(problem) || code === 'engine.container-not-inspected') return true;
 

@@ -107,8 +107,9 @@ function rankRow(row: Row, report: Report): number {
 }
 
 /**
- * Whether a row's state is a failure. A container that does not run has failed unless something explains that: it was
- * not meant to start, it waits for another, it exited cleanly, a watch is replacing it, or its project starts or stops.
+ * Whether a row's state is a failure. `state` comes from the engine, and `serviceState` is our judgement of the
+ * service. A container that does not run has failed unless something explains that: it was not meant to start, it
+ * waits for another, it exited cleanly, `docker compose watch` is replacing it, or its project starts or stops.
  */
 function hasFailed(row: ContainerRow, { project }: Report): boolean {
   if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
@@ -125,12 +126,16 @@ const isFinishedJob = ({ isJob, state, exitCode }: ContainerRow): boolean =>
  * Whether a row is hidden by default. A Compose project hides only its finished jobs, so that the user can select a
  * stopped service and start it. Other stacks hide every container that has stopped cleanly.
  */
-const isHidden = (row: ContainerRow, { project }: Report): boolean =>
-  project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row) && !row.hasOldImage;
+function isHidden(row: ContainerRow, { project }: Report): boolean {
+  if (project !== undefined) return isFinishedJob(row) && !row.hasOldImage;
+  return isCleanlyStopped(row) && row.waitsFor === undefined;
+}
 
-/** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
-const isCleanlyStopped = ({ role, state, exitCode, serviceState }: ContainerRow): boolean =>
-  role === null && serviceState !== 'failing' && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
+/** Whether a container that is no member (it has no `role`) has exited cleanly or has never started. */
+function isCleanlyStopped({ role, state, exitCode, serviceState }: ContainerRow): boolean {
+  if (role !== null || serviceState === 'failing') return false;
+  return state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0);
+}
 
 /** Names each row by its replica name if it has one, else by its service if that is unique, else by its container. */
 function nameRow(row: ContainerRow, rowsByService: ReadonlyMap<string | null, readonly ContainerRow[]>): string {
@@ -182,9 +187,10 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
   if (row.hasOldImage) return [span('not run with its current image', 'strong'), span('old image', 'strong')];
 
   const ports = row.portsCell.map(({ text }) => text).join('');
+  const showsError = row.exitCode !== null || row.isFailing;
   const notes = [
     drawWatchNote(row, now)?.text ?? '',
-    row.exitCode === null && !row.isFailing ? '' : sanitizeText(row.error ?? '').replace(/^container /, ''),
+    showsError ? sanitizeText(row.error ?? '').replace(/^container /, '') : '',
     row.errorCount > 0 ? plural(row.errorCount, 'error') : '',
     row.differsFromFile ? 'file changed' : '',
     // The message has no column heading, so the ports need a label.
@@ -241,7 +247,8 @@ const notesColumn = leftAlignedColumn<Row>('notes', 'NOTES', 14, 87, {
 });
 
 /** An image without a name is shown by the first 12 digits of its id, as Docker does. */
-const shortenImage = (image: string): string => (image.startsWith('sha256:') ? image.slice(7, 19) : image);
+const shortenImage = (image: string): string =>
+  image.startsWith('sha256:') ? image.slice('sha256:'.length).slice(0, 12) : image;
 
 /** While any row is not ready, the HEALTH column gets a higher priority. */
 const isUnready = ({ health }: Row): boolean => health === 'unhealthy' || health === 'starting';

@@ -34,7 +34,7 @@ export function buildPage(model: ScreenModel, errors: readonly ListedError[]): P
   const has = (pane: PaneId): boolean => shown.some(({ id }) => id === pane);
   const focused = has(state.pane) ? state.pane : (shown[0]?.id ?? 'containers');
   const hasRecentErrors = errors.some((error) => isRecentError(error, now));
-  // A large stack has its errors pane on a second page. Recent errors bring that pane to this page as well.
+  // A large stack has its errors pane on a second page. Recent errors bring it to this page too, before the last pane.
   if (!has('errors') && hasRecentErrors) shown.splice(-1, 0, paneById('errors'));
 
   const panes = new Map<PaneId, PagePane>();
@@ -99,7 +99,8 @@ const buildContentOrStandIn: typeof buildPaneContent = (pane, model, ...rest) =>
 
 function hasLogPane({ view, state, services }: ScreenModel): boolean {
   if (services == null || state.isByAddress) return false;
-  return view === null || (!view.snapshot.engine.lacks?.includes('logs') && view.report.containers.length > 0);
+  if (view === null) return true;
+  return view.report.containers.length > 0 && !view.snapshot.engine.lacks?.includes('logs');
 }
 
 function measureNeed(
@@ -119,12 +120,13 @@ function measureNeed(
   // An empty pane of containers or members needs one line for its explanation.
   const emptyLines = kind === 'other' ? 0 : 1;
   const gapLines = sections.length - 1;
+  const hasOpenIncident = view.incidents.some(({ to }) => to === null);
   return {
     pane: id,
     kind,
     lines: rowCount === 0 ? emptyLines : countTableLines(sections) + gapLines,
     essentialLines: essentialRows + 1, // with the heading
-    hasProblem: id === 'timeline' ? view.incidents.some(({ to }) => to === null) : level !== 'ok',
+    hasProblem: id === 'timeline' ? hasOpenIncident : level !== 'ok',
   };
 }
 

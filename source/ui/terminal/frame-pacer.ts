@@ -51,8 +51,8 @@ const firstReplyTimeoutMs = 1_000;
 const replyTimeoutMs = 5_000;
 /** Number of unanswered queries after which the terminal is assumed never to reply. */
 const maxMissedReplies = 2;
-/** Maximum time to wait for a reply on exit. */
-const exitTimeoutMs = 700;
+/** On exit, a reply is awaited for a multiple of the last round-trip time, within these limits. */
+const exitWait = { roundTrips: 1.5, minMs: 300, maxMs: 700 };
 /** How long to expect more mouse reports after receiving one, because trackpads keep scrolling after a swipe. */
 const unsolicitedWindowMs = 300;
 
@@ -136,8 +136,8 @@ class StatusQueryPacer implements FramePacer {
       this.#smoothedFrameBytes = Math.max(size, this.#smoothedFrameBytes * 0.7 + size * 0.3);
     if (this.#terminal === 'unresponsive') return;
 
-    this.#sendQuery(size ?? 0, isBackground);
-    this.#writtenBytes = this.#bytes() ?? 0;
+    this.#sendQuery({ bytes: size ?? 0, isBackground });
+    this.#writtenBytes = this.#bytes() ?? 0; // so that the query does not count towards the next frame
   };
 
   handleReport(report: string): void {
@@ -160,12 +160,11 @@ class StatusQueryPacer implements FramePacer {
   drain(): Promise<void> | null {
     this.#isSuspended = true;
     this.#cancelTimer();
-    if (this.#clock.now() - this.#unsolicitedAt < unsolicitedWindowMs && this.#terminal !== 'unresponsive')
-      this.#sendQuery(0, false);
+    const expectsMoreReports = this.#clock.now() - this.#unsolicitedAt < unsolicitedWindowMs;
+    if (expectsMoreReports && this.#terminal !== 'unresponsive') this.#sendQuery({ bytes: 0, isBackground: false });
     if (!this.#isExpectingReply) return null;
 
-    // Wait 1.5 times the last round-trip time, but at least 300 ms and at most `exitTimeoutMs`.
-    const ms = Math.min(exitTimeoutMs, Math.max(300, this.#roundTripMs * 1.5));
+    const ms = Math.min(exitWait.maxMs, Math.max(exitWait.minMs, this.#roundTripMs * exitWait.roundTrips));
     return new Promise((resolve) => {
       this.#onDrained = resolve;
       this.#clock.after(ms, resolve);
@@ -197,8 +196,8 @@ class StatusQueryPacer implements FramePacer {
     return this.#inFlight.reduce((sum, frame) => sum + frame.bytes, 0) > maxBytesInFlight;
   }
 
-  #sendQuery(size: number, isBackground: boolean): void {
-    this.#inFlight.push({ at: this.#clock.now(), bytes: size, isBackground });
+  #sendQuery(frame: { readonly bytes: number; readonly isBackground: boolean }): void {
+    this.#inFlight.push({ at: this.#clock.now(), ...frame });
     if (!this.#isExpectingReply) this.#waitingSince = this.#clock.now();
     this.#isExpectingReply = true;
     this.#write(statusQuery);

@@ -203,9 +203,10 @@ class ExitHandler implements TerminalExitHandler {
   /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
   #drainAndEnd(reason: ExitReason): void {
     const { stdout, pacer } = this.#options;
-    if (!this.#hasExited && !reason.isTerminalGone) stdout.write(disableMouseAndFocusReports);
+    const hasTerminal = !this.#hasExited && !reason.isTerminalGone;
+    if (hasTerminal) stdout.write(disableMouseAndFocusReports);
 
-    const drained = this.#hasExited || reason.isTerminalGone ? null : (pacer?.drain() ?? null);
+    const drained = hasTerminal ? (pacer?.drain() ?? null) : null;
     this.#isDraining = drained !== null;
     if (drained === null) this.end(reason);
     else void drained.then(() => this.end(reason));
