@@ -72,9 +72,10 @@ function ServiceTable({ rows }: Pick<PlanTable, 'rows'>) {
   const all = [{ service: 'SERVICE', action: 'ACTION', reason: 'REASON' }, ...rows];
   const measure = (cell: 'service' | 'action') =>
     Math.min(Math.floor(columns / 3), Math.max(...all.map((row) => widthOf(row[cell]))));
-  const widths = { service: measure('service'), action: measure('action'), reason: 0 };
+  const service = measure('service');
+  const action = measure('action');
   const indentAndGaps = 6;
-  widths.reason = columns - widths.service - widths.action - indentAndGaps;
+  const widths = { service, action, reason: columns - service - action - indentAndGaps };
   return (
     <Box flexDirection="column" paddingLeft={2} marginBottom={lines < 16 ? 0 : 1}>
       {all.map((row, index) => (
@@ -149,6 +150,7 @@ function fullName(target: ActionTarget | undefined): string {
   if (target === undefined) return '';
   const { name, container, system, member } = target;
   // `container` is '' for a member known only by address, and null for a whole cluster or stack.
-  if (container !== null) return container === name || container === '' ? name : `${name} (${container})`;
+  if (container === name || container === '') return name;
+  if (container !== null) return `${name} (${container})`;
   return system !== null && member === null ? `${systemTitle(system)} cluster` : name;
 }

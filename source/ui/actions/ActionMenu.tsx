@@ -85,13 +85,15 @@ function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
 const maxLines = 20;
 /** The selected entry's description always has this height, so that the menu does not shift. */
 const detailLineCount = 2;
+/** With fewer lines, the description is left out if it would hide entries. A list of commands always keeps it. */
+const minLinesForDetails = 13;
 
 /** The actions, grouped by scope. Unavailable ones show the reason. */
 export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuModel) {
   const all = listEntries(layer, model);
   useKeyLayout({ menuEntries: all });
   const { columns: innerWidth, lines } = useMenuInside();
-  const hasRoomForDetails = lines >= 13 || layer.of === 'commands' || all.length + detailLineCount <= lines;
+  const showsDetails = lines >= minLinesForDetails || layer.of === 'commands' || all.length + detailLineCount <= lines;
   const selected = all[layer.index];
   const selectedText = selected && 'action' in selected ? describeItem(selected) : (selected?.description ?? '');
   const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
@@ -123,7 +125,7 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
       empty="no action matches"
     >
       {layer.note !== null && <Line style="faint">{layer.note}</Line>}
-      <Box height={hasRoomForDetails ? detailLineCount : 0} overflowY="hidden">
+      <Box height={showsDetails ? detailLineCount : 0} overflowY="hidden">
         <Paragraphs style="faint">{selectedText.trim()}</Paragraphs>
       </Box>
     </Menu>
@@ -133,8 +135,8 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
 /** An unavailable entry shows the reason instead of its description, except for the profile that is running. */
 function summarizeItem(item: ActionMenuItem, model: MenuModel, columns: number): string {
   const summary = profileSummary(item, model);
-  const isDescribed = item.unavailableReason === null || (summary !== null && isRunningProfile(item, model));
-  if (isDescribed) return summary ?? item.action.description;
+  if (item.unavailableReason === null) return summary ?? item.action.description;
+  if (summary !== null && isRunningProfile(item, model)) return summary;
   return `${columns < 72 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
 }
 

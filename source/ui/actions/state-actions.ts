@@ -19,9 +19,8 @@ export function actionRunStatus(progress: ActionProgress | null): ScreenLayout['
 /** Returns the error to show if a running action prevents a drill or another action from starting, or null. */
 export function actionBusyReason(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
-  return progress === null || actionRunStatus(progress) !== 'running'
-    ? null
-    : `the action "${progress.action.label}" is still running; press x to show it, then S to stop it`;
+  if (progress === null || actionRunStatus(progress) !== 'running') return null;
+  return `the action "${progress.action.label}" is still running; press x to show it, then S to stop it`;
 }
 
 /** Returns the message to print on exit if quitting stopped an action. Returns null if there is no action. */
@@ -33,12 +32,14 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
   return `${action.label}: ${result ?? 'done'}`;
 }
 
-/** The layers in which actions can be run on the selected row. `undefined` stands for the overview. */
-const rowLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
+const rowLayers: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'log']);
 
-/** Whether actions can be run on the selected row. The rows of statements and errors are no members or containers. */
-export const canActOnRow = ({ actions, layers, pane }: UiState): boolean =>
-  actions && rowLayers.has(layers.at(-1)?.kind) && (layers.length > 0 || (pane !== 'statements' && pane !== 'errors'));
+/** Whether actions can be run on the selected row, which must stand for a member or a container. */
+export function canActOnRow({ actions, layers, pane }: UiState): boolean {
+  if (!actions) return false;
+  const topLayer = layers.at(-1);
+  return topLayer === undefined ? pane !== 'statements' && pane !== 'errors' : rowLayers.has(topLayer.kind);
+}
 
 const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-input', 'action', 'action-progress'];
 
@@ -64,10 +65,10 @@ export function openActionMenuOrProgress(
   note: string | null = null,
 ): UiState {
   const topKind = state.layers.at(-1)?.kind;
-  if (runStatus !== null && topKind === 'action-progress') return closeTopLayer(state);
-  if (runStatus !== null)
-    return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
-  return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
+  if (runStatus === null)
+    return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
+  if (topKind === 'action-progress') return closeTopLayer(state);
+  return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
 }
 
 /** While this text is shown, the profile menu has no entries, so that an early Enter cannot pick the wrong one. */
@@ -122,6 +123,7 @@ export function needsTypedConfirmation({
 /** Returns the text that the open dialog of a drill or an action asks for; null if there is none. */
 export function findRequiredText({ layers }: UiState): string | null {
   const topLayer = layers.at(-1);
+  // `confirm` is a drill's dialog, which asks for nothing while prerequisites are `missing`.
   if (topLayer?.kind === 'confirm') return topLayer.plan.missing.length === 0 ? topLayer.plan.confirm : null;
   return topLayer?.kind === 'action' && needsTypedConfirmation(topLayer) ? requiredConfirmationText(topLayer) : null;
 }

@@ -69,7 +69,8 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       }
       await handOver(async (terminal) => {
         const message = await runConsoleInTerminal(foundConsole, terminal);
-        if (message !== null || command !== null) showNote(message ?? `${foundConsole.title} finished`);
+        if (message !== null) showNote(message);
+        else if (command !== null) showNote(`${foundConsole.title} finished`);
         // The user may request the next console while the screen is still being redrawn.
         isBusy = false;
       });
@@ -127,9 +128,12 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       if (connections === null) return false;
 
       const topLayer = state().layers.at(-1);
-      // The reducer opens the dialog; this only refreshes its list.
-      if (intent.ui === 'connections' && topLayer?.kind !== 'connections') refreshConnectionStrings(connections);
-      if (topLayer?.kind !== 'connections' || (intent.ui !== 'accept' && intent.ui !== 'copy')) return false;
+      if (topLayer?.kind !== 'connections') {
+        // The reducer opens the dialog; this only refreshes its list.
+        if (intent.ui === 'connections') refreshConnectionStrings(connections);
+        return false;
+      }
+      if (intent.ui !== 'accept' && intent.ui !== 'copy') return false;
 
       const list = connections.list();
       const chosen = list[Math.min(topLayer.index, list.length - 1)];
@@ -150,12 +154,9 @@ async function browse(context: FeatureContext): Promise<string> {
 /** Opens the dialog that confirms a command from the project file, or shows why the command cannot run. */
 function askToRun(state: UiState, { command, target }: Extract<KeyIntent, { of: 'command' }>): UiState {
   if (target.container !== null) return toggleLayer(state, { kind: 'project-command', command, target, top: 0 });
-  const hint = 'start it, or correct the name in the project file';
-  return withStatusMessage(
-    state,
-    `cannot run ${command.name}: the service ${command.service} has no container; ${hint}`,
-    true,
-  );
+  const problem = `cannot run ${command.name}: the service ${command.service} has no container`;
+  const isError = true;
+  return withStatusMessage(state, `${problem}; start it, or correct the name in the project file`, isError);
 }
 
 /** Identifies the keyboard focus. If it changes while a console is being prepared, the console is not opened. */

@@ -33,14 +33,13 @@ export function DetailPage({ layer, ...model }: LayerProps<'detail'> & ModelPart
   const drawGraphs = (targets: readonly GraphTarget[]): readonly Spans[] =>
     view === null ? [] : drawMetricGraphs(view, targets, state.graphSpan, filter, graphArea);
 
-  let sections: readonly DetailSection[] = [];
-  if (view !== null) {
-    sections =
-      subject.system === null
-        ? containerSections(view, subject.name, now)
-        : memberSections(view, subject.system, subject.name, now);
+  function listSections(): readonly DetailSection[] {
+    if (view === null) return [];
+    if (subject.system === null) return containerSections(view, subject.name, now);
+    return memberSections(view, subject.system, subject.name, now);
   }
 
+  const sections = listSections();
   // On a tall screen all graphs are grouped for comparison. Otherwise each graph appears in its own section.
   const metricSections: readonly DetailSection[] =
     body.lines >= minLinesForGroupedGraphs
@@ -116,15 +115,16 @@ function tableLines(title: string, table: DetailTable, filter: TextFilter, width
   const widths = table.fields.map((field, index) =>
     Math.max(widthOf(field), ...cells.map((row) => widthOf(row[index] ?? ''))),
   );
-  const needed = widths.reduce((sum, field) => sum + field + 2, 0) - 2;
-  const fitsBesideName = needed <= columns - width - entryPadding;
+  const gap = '  ';
+  const tableWidth = widths.reduce((sum, field) => sum + field, 0) + gap.length * (widths.length - 1);
+  const fitsBesideName = tableWidth <= columns - width - entryPadding;
   const indent = fitsBesideName ? width + entryPadding : entryPadding;
-  if (needed > columns - indent) {
+  if (tableWidth > columns - indent) {
     const inline = (row: readonly string[]) => row.map((value, at) => `${table.fields[at]} ${value}`).join(', ');
     return rows.flatMap((row, at) => entryLines([at === 0 ? table.name : '', `· ${inline(row)}`], width, columns));
   }
 
-  const line = (row: readonly string[]) => row.map((value, index) => padToWidth(value, widths[index] ?? 0)).join('  ');
+  const line = (row: readonly string[]) => row.map((value, index) => padToWidth(value, widths[index] ?? 0)).join(gap);
   const name = `  ${sanitizeText(table.name)}`;
   const heading = fitsBesideName
     ? [[span(padToWidth(name, indent) + line(table.fields), 'faint')]]

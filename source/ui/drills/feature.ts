@@ -168,7 +168,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
       const to = after.layers.at(-1)?.kind;
       if (from === to) return;
 
-      // Returning to the menu from a dialog above it does not count as opening it.
+      // Replacing a drill's screen (`drill`) opens the menu (`drills`). Returning from a dialog above it does not.
       const wasMenuOpen = before.layers.some(({ kind }) => kind === 'drills');
       const opensMenu = to === 'drills' && (from === 'drill' || !wasMenuOpen);
       if (opensMenu && drill === 'done') drills?.dismiss();
@@ -202,8 +202,8 @@ function useProgress(drills: DrillController | null, clock: Clock, isVisible: bo
 }
 
 /**
- * Releases a held fault, and reports when it has ended. While a failover waits for the leader's lease to expire, this
- * also keeps the reading of that lease current, from which the screen counts down to the failover.
+ * Releases a *held* fault, which lasts until the user ends it, and reports that end. While a failover waits for the
+ * leader's lease to expire, this also keeps reading that lease, from which the screen counts down to the failover.
  */
 function createHeldFaultEffects(
   { dependencies: { drills }, monitor, state, setState }: FeatureContext,

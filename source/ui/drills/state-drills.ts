@@ -32,14 +32,14 @@ export function drillBusyReason(drills: Pick<DrillController, 'progress'> | null
 
 /**
  * Handles `!`: opens the running or just finished drill (the layer `drill`), or else the menu (the layer `drills`). A
- * second press closes it. The argument `drill` is the ID of a menu entry to select, whereas `layout.drill` is the
- * status of the current drill, or null if there is none.
+ * second press closes it. `selectedId` names the drill to select in the menu.
  */
-export function toggleDrillScreen(state: UiState, layout: ScreenLayout, drill: string | null = null): UiState {
+export function toggleDrillScreen(state: UiState, layout: ScreenLayout, selectedId: string | null = null): UiState {
   const topKind = state.layers.at(-1)?.kind;
-  if (drill !== null && layout.drill !== 'running')
-    return toggleLayer(withoutDrillLayers(state), { kind: 'drills', drill, filter: '' });
-  if (layout.drill === null)
+  const runStatus = layout.drill;
+  if (selectedId !== null && runStatus !== 'running')
+    return toggleLayer(withoutDrillLayers(state), { kind: 'drills', drill: selectedId, filter: '' });
+  if (runStatus === null)
     return toggleLayer(withoutDrillLayers(state, topKind), { kind: 'drills', drill: null, filter: '' });
   if (topKind === 'drill') return closeDrillScreen(state, layout);
   return toggleLayer(withoutDrillLayers(state, topKind), { kind: 'drill', top: null });

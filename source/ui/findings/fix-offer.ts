@@ -50,7 +50,7 @@ export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'dri
   return offer !== null && blockedIntentReason(model.state, offer.intent) === null ? offer : null;
 }
 
-/** Offers to release a held fault on the finding's member. It keeps the member down, and blocks all actions. */
+/** Offers to release a fault that the user holds on the finding's member. Until then, no action can run. */
 function findRelease(finding: Finding, { view, drills }: ModelPart<'drills'>): FixOffer | null {
   const progress = drills?.progress;
   if (view === null || !progress?.plan.drill.isHeldByUser || progress.stage !== 'recovering') return null;
@@ -78,10 +78,8 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
 
   // The ID of the database session that the fix ends, or '' if the fix is another action.
   const session = systemByName(finding.system)?.sessionToEnd?.(finding, view.snapshot) ?? '';
-  const ids =
-    session === ''
-      ? (actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [])
-      : [`${finding.system}.end-session`];
+  const idsForCode = actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [];
+  const ids = session === '' ? idsForCode : [`${finding.system}.end-session`];
   const subjects = listSubjects(finding, view);
   const isStart = ids === startActions;
   const areSeveralAbsent = countAbsent(view) > 1;
@@ -113,7 +111,10 @@ function quotesOwnError({ evidence = [] }: Finding, subjects: readonly ActionTar
   });
 }
 
-/** Counts the containers that do not run or are cut off. A stopped one that would start without a network counts twice. */
+/**
+ * Counts the containers that do not run or are cut off. A stopped container that a plain start would leave without a
+ * network counts twice, so that even one of them makes `findAction` prefer to start everything.
+ */
 function countAbsent({ report, snapshot }: StackView): number {
   const stopped = report.containers.filter(({ state, isJob }) => state !== 'running' && !isJob);
   const cutOff = report.verdict.reasons.filter(({ code }) => conditionOf(code) === 'network-lost');

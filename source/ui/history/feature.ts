@@ -85,13 +85,12 @@ export function playbackStateOf(travel: TimeTravel | null): PlaybackState | null
 function historyEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
   const showNote = (text: string): void => setState(withStatusMessage(withoutLogMessage(state()), text));
 
-  /** Moves in time and updates the state. If the position did not change, shows `message`. */
-  const move = (travel: TimeTravel, navigate: () => void, message: string): void => {
+  const move = (travel: TimeTravel, navigate: () => void, messageIfStuck = ''): void => {
     const before = travel.position();
     navigate();
     const after = travel.position();
     const next = withDisplayedTime(withoutMessages(state()), displayedHistoryTime(travel));
-    setState(hasMoved(before, after) ? next : withStatusMessage(next, message));
+    setState(hasMoved(before, after) ? next : withStatusMessage(next, messageIfStuck));
   };
 
   /** Whether any event or incident is older than the retained history, so that it cannot be navigated to. */
@@ -110,9 +109,9 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
       travel.step(to, by);
     };
 
-    // This only chooses the message, which is shown if the step turns out to be impossible.
     const isOutOfRange = by === -1 && hasEntryBeforeHistory(travel, to);
-    move(travel, stepOnce, isOutOfRange ? historyStartMessage(travel) : cannotStepMessage(travel, to, by));
+    const messageIfStuck = isOutOfRange ? historyStartMessage(travel) : cannotStepMessage(travel, to, by);
+    move(travel, stepOnce, messageIfStuck);
   };
 
   const goToSelectedEvent = (travel: TimeTravel, shown: ScreenLayout): void => {
@@ -156,12 +155,12 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
         setState(toggleReport(withoutMessages(state())));
         return true;
       case 'now':
-        move(travel, travel.toNow, '');
+        move(travel, travel.toNow);
         return true;
       case 'hold':
         // Viewing the past is like pausing the display, so the pause key returns to the live view.
         if (state().past === null) return false;
-        move(travel, travel.toNow, '');
+        move(travel, travel.toNow);
         return true;
       default:
         return false;

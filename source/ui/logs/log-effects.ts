@@ -158,12 +158,9 @@ function scrollToPendingTime({ logs, state, setState }: LogEffectsContext, layou
   const moved = needsMove ? moveToLogLine(state(), line, layout.log) : state();
   // The title counts the lines that arrive after `pausedAt` as new. The lines of the backlog are not.
   const pausedAt = logs.buffer.counts.added;
-  if (isBacklogRead) {
-    const message = startsLaterMessage(layout.log, targetTime);
-    setState({ ...updateLogLayer(moved, { pausedAt, message }), pendingLogTime: null });
-  } else {
-    setState(updateLogLayer(moved, { pausedAt, message: null }));
-  }
+  const message = isBacklogRead ? startsLaterMessage(layout.log, targetTime) : null;
+  const next = updateLogLayer(moved, { pausedAt, message });
+  setState(isBacklogRead ? { ...next, pendingLogTime: null } : next);
 }
 
 /** Whether the services' earlier lines have all been read: a stream has reached the present, and none is behind. */

@@ -31,6 +31,8 @@ export type LogTextRow = {
 const indent = '  ';
 /** If at least this many bytes of a line are hidden, the hint at the end of the row shows how many. */
 const minBytesForSizeHint = 4096;
+/** A narrower row only shows ›. */
+const minColumnsForSizeHint = 40;
 
 /** Formats how much of a line is hidden: `… 960 KB more`. */
 function formatHiddenSize(bytes: number): string {
@@ -53,16 +55,15 @@ export function layOutScrolledRow(shown: LogDisplayText, columns: number, shift:
   const gap = isCut ? ' ' : '';
   const width = columns - lead.length - gap.length;
   const fitted = fitToColumns(text, from, width);
-  if (fitted.to >= text.length && omittedBytes === 0)
+  const isEnd = fitted.to >= text.length;
+  if (isEnd && omittedBytes === 0)
     return { from, to: fitted.to, prefix: lead + gap, hint: '', blank: width - fitted.used };
 
   const hidden = text.length - fitted.to + omittedBytes;
-  const hasRoomForSize = fitted.to >= text.length && fitted.used + codePointsWidth(formatHiddenSize(hidden)) < width;
-  const showsSize = (hidden >= minBytesForSizeHint || hasRoomForSize) && columns >= 40;
+  const hasRoomForSize = isEnd && fitted.used + codePointsWidth(formatHiddenSize(hidden)) < width;
+  const showsSize = columns >= minColumnsForSizeHint && (hidden >= minBytesForSizeHint || hasRoomForSize);
   const hint = showsSize ? ` ${formatHiddenSize(hidden)}` : '›';
   const part = fitToColumns(text, from, width - hint.length);
-
-  // Reserve space at the end of the row for the hint about the hidden text.
   const blank = width - part.used - hint.length;
   return { from, to: part.to, prefix: lead + gap, hint, blank };
 }

@@ -63,13 +63,13 @@ function describeServices(chosen: readonly string[] | null, available: readonly 
 
 /** Describes a level filter: `warning and above`, `only error`, `all levels but debug`. */
 function levelsText(shown: readonly LogLevel[]): string {
-  const first = logLevels.findIndex((level) => shown.includes(level));
+  const lowestIndex = logLevels.findIndex((level) => shown.includes(level));
   const hidden = logLevels.filter((level) => !shown.includes(level));
   if (shown.length === 0) return 'no levels';
   if (shown.length === 1) return `only ${shown[0]}`;
 
-  const hidesOnlyLowerLevels = hidden.length === first;
-  if (hidesOnlyLowerLevels) return `${logLevels[first]} and above`;
+  const hidesOnlyLowerLevels = hidden.length === lowestIndex;
+  if (hidesOnlyLowerLevels) return `${logLevels[lowestIndex]} and above`;
   if (hidden.length <= 2) return `all levels but ${formatList(hidden)}`;
   return `only ${formatList(logLevels.filter((level) => shown.includes(level)))}`;
 }
@@ -88,10 +88,9 @@ export function logStatusLine(
   const { follower } = logs;
   const streamError: Spans =
     follower.error === null ? [] : [levelMark('degraded'), span(` ${sanitizeText(follower.error)}`, 'strong')];
-  const filters: Spans[] = [
-    ...(layer.levels === null ? [] : [[span(levelsText(layer.levels))]]),
-    ...(layer.marked.length === 0 ? [] : [[span(`${formatCount(layer.marked.length)} marked`)]]),
-  ];
+  const filters: Spans[] = [];
+  if (layer.levels !== null) filters.push([span(levelsText(layer.levels))]);
+  if (layer.marked.length > 0) filters.push([span(`${formatCount(layer.marked.length)} marked`)]);
   const search = [...searchSpans(layer, display, logs), hiddenMatchSpans(hiddenMatch, display)];
   return joinSpans([message, streamError, ...search, ...filters, streamSpans(layer.services, logs)], ' · ');
 }
@@ -109,10 +108,10 @@ function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: Lo
     return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.error)}`, 'strong')]];
 
   const hits = ` ${formatCount(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
-  const only = layer.onlyMatches
-    ? [[span(display.context === 0 ? 'only matches' : `only matches ±${display.context}`)]]
-    : [];
-  return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
+  const parts: Spans[] = [[pattern, span(search.caughtUp ? hits : `${hits} so far`)]];
+  if (layer.onlyMatches)
+    parts.push([span(display.context === 0 ? 'only matches' : `only matches ±${display.context}`)]);
+  return parts;
 }
 
 /** Explains where the match is when the cursor's line matches but the match is not visible. */
@@ -174,7 +173,7 @@ export function emptyLogMessages(layer: LogLayer, logs: LogPipeline): readonly s
     const { services, levels, onlyMatches } = layer;
 
     // The choice of services is named as the cause only if no other filter is active.
-    const serviceFilter = (names: readonly string[]) =>
+    const describeServiceFilter = (names: readonly string[]) =>
       onlyMatches || levels !== null
         ? `showing ${sanitizeText(formatList(names))}`
         : noLinesReason(names, buffer.counts.lost > 0);
@@ -183,7 +182,7 @@ export function emptyLogMessages(layer: LogLayer, logs: LogPipeline): readonly s
       buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${formatCount(buffer.size)} lines`,
       ...(onlyMatches ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`] : []),
       ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
-      ...(services === null ? [] : [`${serviceFilter(services)}; press s to choose services`]),
+      ...(services === null ? [] : [`${describeServiceFilter(services)}; press s to choose services`]),
     ];
   }
   if (follower.error !== null) return ['cannot read the logs'];

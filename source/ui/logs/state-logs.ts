@@ -141,11 +141,13 @@ export const resumeFollowing = (state: UiState): UiState => ({
 /** Leaves follow mode, keeping the current lines on screen. */
 export function pauseFollowing(state: UiState, layout: LogLayout | null): UiState {
   const log = findLogLayer(state);
-  const cursor = layout?.last() ?? null;
-  if (log === null || log.cursor !== null || layout === null || cursor === null) return state;
+  const isFollowing = log !== null && log.cursor === null;
+  const newest = layout?.last() ?? null;
+  if (!isFollowing || layout === null || newest === null) return state;
 
+  // `layout.ids` are the lines on screen.
   return {
-    ...updateLogLayer(state, { cursor: layout.ids.at(-1) ?? cursor, top: layout.ids[0] ?? cursor }),
+    ...updateLogLayer(state, { cursor: layout.ids.at(-1) ?? newest, top: layout.ids[0] ?? newest }),
     pendingLogTime: null,
   };
 }
@@ -153,7 +155,7 @@ export function pauseFollowing(state: UiState, layout: LogLayout | null): UiStat
 /** Moves the cursor to a line, scrolling only if the line is not already visible. */
 export function moveToLogLine(state: UiState, line: LogLineId, layout: LogLayout): UiState {
   const visible = layout.ids.some((id) => isSameLogLine(id, line));
-  // `layout.ids` are the lines on screen. Any other line is placed a third of the way down the page.
+  // A line that is not on screen is placed a third of the way down the page.
   const top = visible ? layout.ids[0] : layout.step(line, -Math.floor(layout.ids.length / 3));
   return updateLogLayer(state, { cursor: line, top: top ?? line });
 }
@@ -208,7 +210,8 @@ function moveToMatch(state: UiState, log: LogLayer, by: 1 | -1, layout: LogLayou
   if (layout === null) return state;
 
   // In follow mode, search backwards from the newest line.
-  const line = log.cursor === null ? layout.nextMatch(null, -1) : layout.nextMatch(log.cursor, by);
+  const direction = log.cursor === null ? -1 : by;
+  const line = layout.nextMatch(log.cursor, direction);
   if (line === null) return withLogMessage(state, describeMissingMatch(log.cursor, by, layout));
   return { ...moveToLogLine(state, line, layout), pendingLogTime: null };
 }
@@ -219,6 +222,7 @@ function describeMissingMatch(cursor: LogLineId | null, by: 1 | -1, layout: LogL
   const hasOppositeMatch = layout.nextMatch(cursor, by === 1 ? -1 : 1) !== null;
   if (hasOppositeMatch) return by > 0 ? 'no newer match; press N to go back' : 'no older match; press n to go forward';
 
+  // Neither direction has a match, so any match in the whole log is on the cursor's line.
   const isOnOnlyMatch = layout.nextMatch(null, -1) !== null;
   return isOnOnlyMatch ? 'no other match' : 'no match';
 }

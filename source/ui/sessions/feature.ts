@@ -74,19 +74,17 @@ export const sessionsFeature: Feature = {
     /** Returns the open details layer or, in a list, a new one for the selected row. */
     function findOrBuildDetailLayer(): SessionDetailLayer | null {
       const topLayer = state().layers.at(-1);
-      if (topLayer !== undefined && topLayer.kind !== 'sessions') return topLayer.kind === 'session' ? topLayer : null;
+      if (topLayer?.kind === 'session') return topLayer;
+      if (topLayer !== undefined && topLayer.kind !== 'sessions') return null;
 
       // The row is in the sessions list or, if no layer is open, in the overview's statements pane.
       const { keys } = layout();
       const selected = topLayer === undefined ? selectedRowKey(state(), keys) : topLayer.session;
       const key = keys.find((candidate) => candidate === selected) ?? keys[0];
       const sessionsState = context.model().sessions ?? null;
-      return key === undefined || sessionsState === null
-        ? null
-        : { kind: 'session', view: topLayer?.view ?? 'statements', sessionsState, key, fetched: {}, top: 0 };
+      if (key === undefined || sessionsState === null) return null;
+      return { kind: 'session', view: topLayer?.view ?? 'statements', sessionsState, key, fetched: {}, top: 0 };
     }
-    const findSession = ({ sessionsState, key }: SessionDetailLayer) =>
-      sessionsState.rows.find((row) => row.key === key);
 
     /** Adds a loaded query or plan to the details that asked for it. Does nothing if they have been closed. */
     function storeFetched({ sessionsState, key }: SessionDetailLayer, more: SessionDetailLayer['fetched']): void {
@@ -122,11 +120,11 @@ export const sessionsFeature: Feature = {
     }
 
     /** Returns the intent that ends the row's session, or true after showing why there is none. */
-    function requestSessionEnd(layer: SessionDetailLayer): KeyIntent | true {
-      const row = findSession(layer);
+    function requestSessionEnd({ sessionsState, key }: SessionDetailLayer): KeyIntent | true {
+      const row = sessionsState.rows.find((candidate) => candidate.key === key);
       const action = `${row?.system}.end-session`;
       if (row === undefined || !actions?.list().some(({ id }) => id === action)) {
-        setState(withStatusMessage(state(), 'select a database session to end', false));
+        setState(withStatusMessage(state(), 'select a database session to end'));
         return true;
       }
 

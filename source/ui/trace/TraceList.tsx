@@ -17,12 +17,14 @@ import type { TraceDetailLayer, TraceListLayer, TraceRow } from './types.ts';
 /** The column widths. Each includes the gap to its neighbour, and is 0 for a hidden column. */
 type Widths = Readonly<Record<'time' | 'server' | 'statement' | 'rows' | 'took', number>>;
 
+const timeWidths = { withMs: 14, withoutMs: 9 };
+
 function chooseWidths(columns: number, members: readonly string[]): Widths {
   const isWide = columns >= 100;
-  const timeIfShown = isWide ? 14 : 9;
+  const timeIfShown = isWide ? timeWidths.withMs : timeWidths.withoutMs;
   const time = columns >= 70 ? timeIfShown : 0;
-  const server =
-    isWide && members.length > 1 ? Math.min(16, Math.max(6, ...members.map(({ length }) => length))) + 1 : 0;
+  const longestName = Math.max('SERVER'.length, ...members.map(({ length }) => length));
+  const server = isWide && members.length > 1 ? Math.min(16, longestName) + 1 : 0;
   const rows = isWide ? 8 : 6;
   const took = 8;
   return { time, server, rows, took, statement: columns - time - server - rows - took };
@@ -37,8 +39,9 @@ function drawRow(row: TraceRow, widths: Widths): Spans {
   const { sentAt, member } = row.runs[0] ?? row.latest;
   const rows = sumRuns(row, 'rows');
   const tookMs = sumRuns(row, 'durationMs');
+  const time = formatTimeOfDay(sentAt, widths.time === timeWidths.withMs);
   return [
-    span(padToWidth(formatTimeOfDay(sentAt, widths.time > 12), widths.time), row.isAfterPause ? 'plain' : 'faint'),
+    span(padToWidth(time, widths.time), row.isAfterPause ? 'plain' : 'faint'),
     span(padToWidth(sanitizeText(member), widths.server)),
     ...drawStatement(row, widths.statement, describeResult(row.latest)),
     span(padToWidth(rows === null ? '' : ` ${formatCount(rows)}`, widths.rows, 'right')),
@@ -66,9 +69,10 @@ function drawCorner({ filter, selected }: TraceListLayer, { buffer }: TraceSessi
   return [...filterSpans(filter), span(newer + (isPaused ? 'paused' : following), 'faint')];
 }
 
+/** Finds the row whose `runs` (executions of one statement) include the number `selected`, or else the last row. */
 function findSelectedIndex(rows: readonly TraceRow[], selected: number | null): number {
-  const index =
-    selected === null ? -1 : rows.findLastIndex(({ runs }) => runs.some(({ number }) => number === selected));
+  if (selected === null) return rows.length - 1;
+  const index = rows.findLastIndex(({ runs }) => runs.some(({ number }) => number === selected));
   return index < 0 ? rows.length - 1 : index;
 }
 

@@ -49,7 +49,7 @@ export class TraceEffects implements FeatureEffects {
         return true;
       case 'trace-open':
       case 'trace-explain':
-        this.#openDetails(intent.ui === 'trace-explain');
+        this.#openDetails({ loadsPlan: intent.ui === 'trace-explain' });
         return true;
       case 'trace-copy':
         this.#runInBackground(this.#copy());
@@ -110,7 +110,7 @@ export class TraceEffects implements FeatureEffects {
     else setState(withStatusMessage(state(), 'to trace an application, select its container and press i'));
   }
 
-  /** Returns the selected application, or else the stack's only one. */
+  /** Returns the client of an ended trace that is still open, else the selected application, else the only one. */
   #chooseClient(): string | undefined {
     const { state, layout } = this.#context;
     const view = this.#context.view();
@@ -123,9 +123,7 @@ export class TraceEffects implements FeatureEffects {
     return clients.length === 1 ? clients[0] : undefined;
   }
 
-  /**
-   * Opens the confirmation dialog and loads its plan. If the client is already traced as requested, shows the trace.
-   */
+  /** Opens the confirmation dialog and loads its plan, or shows the trace if it already runs as requested. */
   #askToAttach(request: AttachRequest): void {
     const { state, setState } = this.#context;
     if (this.#findSessionFor(request) !== null && request.fault === undefined) {
@@ -149,9 +147,8 @@ export class TraceEffects implements FeatureEffects {
   /** Returns the running trace if it can serve the request, so that there is no need to attach again. */
   #findSessionFor({ client, purpose }: AttachRequest): TraceSession | null {
     const { activeSession, activeRehearsal } = this.#attachments;
-    return purpose === 'trace' && activeRehearsal === null && activeSession?.plan.client === client
-      ? activeSession
-      : null;
+    if (purpose !== 'trace' || activeRehearsal !== null) return null;
+    return activeSession?.plan.client === client ? activeSession : null;
   }
 
   /** @throws StackError */
@@ -219,14 +216,12 @@ export class TraceEffects implements FeatureEffects {
         const kind = state().layers.at(-1)?.kind;
         if (kind === 'trace' || kind === 'trace-cut') pacer.scheduleFrame(showStatements);
       },
-      onFailure: (message) => this.#showMessage(message, true),
+      onFailure: (message) => this.#showMessage(message, { isError: true }),
     });
     return this.#attachments.session;
   }
 
-  /**
-   * Undoes one thing per key press: the rehearsal, fault, cut or trace. Returns false to leave the key to the drills.
-   */
+  /** Undoes one thing per key press: the rehearsal, fault, cut or trace. False leaves the key to the drills. */
   #heal(): boolean {
     const { activeSession: session, activeRehearsal } = this.#attachments;
     if (activeRehearsal !== null) this.#runInBackground(activeRehearsal.stop());
@@ -265,7 +260,7 @@ export class TraceEffects implements FeatureEffects {
     this.#open(comparisonLayer);
   }
 
-  #openDetails(loadsPlan: boolean): void {
+  #openDetails({ loadsPlan }: { readonly loadsPlan: boolean }): void {
     const { state, setState, dependencies } = this.#context;
     const row = this.#pinRow();
     const view = this.#context.view();
@@ -296,13 +291,13 @@ export class TraceEffects implements FeatureEffects {
     const row = this.#pinRow();
     if (row === undefined) return;
     await setClipboard(fitToClipboard([formatFullText(row.latest)]).text, this.#context.env, this.#context.write);
-    this.#showMessage('copied the statement to the clipboard', false);
+    this.#showMessage('copied the statement to the clipboard', { isError: false });
   }
 
   /** Redraws when background work starts and ends, and shows its error if it fails. */
   #runInBackground(work: Promise<void> | null): void {
     this.#context.redraw();
-    work?.then(this.#context.redraw, (error: unknown) => this.#showMessage(toProblem(error).message, true));
+    work?.then(this.#context.redraw, (error) => this.#showMessage(toProblem(error).message, { isError: true }));
   }
 
   #open(layer: Layer): void {
@@ -313,7 +308,7 @@ export class TraceEffects implements FeatureEffects {
     this.#context.setState({ ...this.#context.state(), layers, typing: false, isPaused: false });
   }
 
-  #showMessage(text: string, isError: boolean): void {
+  #showMessage(text: string, { isError }: { readonly isError: boolean }): void {
     this.#context.setState(withStatusMessage(this.#context.state(), text, isError));
   }
 }

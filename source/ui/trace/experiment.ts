@@ -36,6 +36,9 @@ const doubts = {
   interrupted: 'the trace ended too soon after the cut',
 } as const;
 
+/** With more statements than this since the cut was armed, the runs are not compared. */
+const maxWatchedStatements = 2 * maxTracedStatements;
+
 const byValuesNote: CutFinding = {
   level: 'note',
   label: 'left out',
@@ -91,10 +94,11 @@ export class CutExperiment {
     this.#lastNumberBeforeArming = buffer.recent().at(-1)?.number ?? 0;
     this.cleanRun = clean === undefined ? [] : selectCleanRequest(listed, clean);
 
-    // The clean run is incomplete if statements of the second before it were evicted, and are not listed either.
-    const listedSince = Math.min(buffer.removedUntil, listed[0]?.sentAt ?? Infinity);
+    // The buffer has evicted what was sent up to `removedUntil`, but a paused list may still hold older statements.
+    const completeSince = Math.min(buffer.removedUntil, listed[0]?.sentAt ?? Infinity);
+    // A request is assumed to begin `requestMs` before its anchor.
     if (clean === undefined) this.#doubt = 'noCleanRun';
-    else if (listedSince > clean.sentAt - requestMs) this.#doubt = 'incomplete';
+    else if (completeSince > clean.sentAt - requestMs) this.#doubt = 'incomplete';
   }
 
   confirmArmed(): void {
@@ -104,17 +108,14 @@ export class CutExperiment {
   /** Handles new statements, after they have been added to the buffer. `skipped` counts the missed ones. */
   observe(statements: readonly LiveStatement[], skipped: number, now: number): void {
     if (this.stage === 'done' || this.stage === 'cancelled') return;
-    const cut =
-      this.cutStatement ?? statements.find(({ cut, number }) => cut !== null && number > this.#lastNumberBeforeArming);
+    const isAfterArming = ({ number }: LiveStatement): boolean => number > this.#lastNumberBeforeArming;
+    const cut = this.cutStatement ?? statements.find((statement) => statement.cut !== null && isAfterArming(statement));
     if (cut === undefined) return;
 
     if (this.stage !== 'watching') this.#startWatching(cut, now);
-    if (skipped > 0 || this.#watched.size > 2 * maxTracedStatements) this.#doubt ??= 'incomplete';
+    if (skipped > 0 || this.#watched.size > maxWatchedStatements) this.#doubt ??= 'incomplete';
     for (const statement of statements) {
-      const isWanted =
-        this.#doubt === null
-          ? statement.number > this.#lastNumberBeforeArming
-          : statement.transaction === cut.transaction;
+      const isWanted = this.#doubt === null ? isAfterArming(statement) : statement.transaction === cut.transaction;
       if (isWanted) this.#watched.set(statement.number, statement);
     }
 
@@ -149,7 +150,8 @@ export class CutExperiment {
     this.#hasOtherTraffic = isFrequent(earlier, this.#anchor, cut);
     // Amid other traffic, a retry can be recognised only if the cut transaction ran the anchor with unique values.
     const hasRunAnchor = listTransaction(recent, cut).some((statement) => isSameShape(statement, this.#anchor));
-    if (this.#hasOtherTraffic && !(hasRunAnchor && hasUniqueValues(earlier, this.#anchor))) this.#doubt = 'frequent';
+    const canRecogniseRetry = !this.#hasOtherTraffic || (hasRunAnchor && hasUniqueValues(earlier, this.#anchor));
+    if (!canRecogniseRetry) this.#doubt = 'frequent';
     else if (this.#buffer.removedUntil > cut.sentAt - requestMs) this.#doubt ??= 'incomplete';
     if (this.#hasOtherTraffic || this.#doubt !== null) this.cleanRun = listTransaction(this.cleanRun, this.#anchor);
     this.#backgroundWrites = listBackgroundWrites(recent, this.#anchor);
