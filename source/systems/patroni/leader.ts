@@ -111,7 +111,7 @@ function canVote({ status }: PatroniNode, nodes: readonly PatroniNode[]): boolea
 
 /** Returns the holder according to a member that can vote; null if it says that there is none. */
 function readVote({ name, status }: PatroniNode, nodes: readonly PatroniNode[]): string | null {
-  if (status === null || status.clusterUnlocked) return null;
+  if (status === null || status.clusterUnlocked) return null; // "unlocked" is Patroni's word for a free leader key
   // Without a member list, only a leader may vote (see `canVote`), and it votes for itself.
   if (status.cluster === null) return name;
 
@@ -131,8 +131,9 @@ function isKnownNotPrimary(node: PatroniNode): boolean {
   if (isKnownDown(node)) return true;
 
   const isPostgresPrimary = node.database.status?.inRecovery === false;
-  const reportsOtherRole = node.presence === 'current' && !reportsPrimary(node.status);
-  return (isNotUpYet(node.presence, node.reading) || reportsOtherRole) && !isPostgresPrimary;
+  if (isPostgresPrimary) return false;
+  if (isNotUpYet(node.presence, node.reading)) return true;
+  return node.presence === 'current' && !reportsPrimary(node.status);
 }
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
@@ -212,17 +213,16 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
 function inferWritability(leader: PatroniNode): Writability {
   const postgresPresence = leader.database.presence;
   const isPatroniAnswering = leader.presence === 'current';
-  // Only a Patroni that answers can report that its Postgres is not running.
-  const reportedState = isPatroniAnswering ? leader.status?.state : undefined;
-  const state = reportedState ?? 'running';
+  const state = leader.status?.state ?? 'running';
+  if (isPatroniAnswering && state !== 'running')
+    return unwritable({ code: 'patroni.postgres-not-running', text: `${holderPrefix} is ${state}` });
+
   // The holder of the leader key may still be starting: after a power cut, etcd renews every lease when it starts
   // (server/lease/lessor.go, Promote).
-  if (state === 'running' && isNotUpYet(postgresPresence, leader.postgres))
+  if (isNotUpYet(postgresPresence, leader.postgres))
     return unwritable({ code: 'patroni.postgres-not-running', text: `${holderPrefix} is starting`, fix: 'Wait.' });
   if (!isPatroniAnswering) return { value: postgresPresence === 'refusing' ? false : null };
 
-  if (state !== 'running')
-    return unwritable({ code: 'patroni.postgres-not-running', text: `${holderPrefix} is ${state}` });
   if (postgresPresence === 'refusing')
     return unwritable({ code: 'patroni.postgres-refused', text: `${holderPrefix} refuses connections` });
   if (postgresPresence === 'pending' || postgresPresence === 'late') return { value: null };
@@ -262,7 +262,7 @@ function assessSyncWaits(leader: PatroniNode, status: PostgresProbeResult, nodes
   const text = `has ${plural(waitingCommits, 'commit')} waiting up to ${formatElapsed(waitedMs)} for confirmation from ${sanitizeLine(standbys)}`;
   const fix = `Restart ${sanitizeLine(standbys)}; Patroni then picks another sync standby`;
   const problem = { code: 'patroni.sync-standby-stalled', text, fix } as const;
-  // After a short wait (`degraded`), the leader still counts as writable.
+  // `stall` is `degraded` after a short wait, when the leader still counts as writable, and `down` after a long one.
   return stall === 'degraded' ? { value: true, problem: { ...problem, level: 'degraded' } } : unwritable(problem);
 }
 

@@ -17,6 +17,7 @@ import {
   type PatroniClusterRow,
   type PatroniMemberProblem,
   type PatroniNode,
+  reportsPrimary,
 } from './leader.ts';
 import type { PatroniReport, PatroniRow, PatroniSettings } from './types.ts';
 
@@ -86,8 +87,9 @@ function determineRole(
   const stream = leader?.status?.failsafe ? findStream(node, leader.database.status?.replication ?? []) : undefined;
   if (stream?.syncState === 'sync' || stream?.syncState === 'quorum') return `${stream.syncState}_standby`;
 
-  const role = (node.status ?? node.reading.value)?.role ?? null;
-  return node.status === null && (role === 'primary' || role === 'master') ? null : role;
+  if (node.status !== null) return node.status.role;
+  const lastStatus = node.reading.value;
+  return reportsPrimary(lastStatus) ? null : (lastStatus?.role ?? null);
 }
 
 /** Returns the replay lag from the leader's Postgres, or else from Patroni, or else as the difference of the LSNs. */
@@ -131,7 +133,7 @@ export function isStreaming(node: PatroniNode, leader: PatroniNode | null): bool
   if (leader === null || isKnownDown(leader)) return false;
 
   const streams = leader.status?.streams ?? leader.database.status?.replication;
-  // Assume streaming for a cascading replica, or if the leader is not reporting its streams right now.
+  // Assume streaming if the leader is not reporting its streams right now, or if the member follows another replica.
   if (streams === undefined || status.tags.replicatefrom) return true;
   return findStream(node, streams)?.state === 'streaming';
 }
@@ -139,10 +141,11 @@ export function isStreaming(node: PatroniNode, leader: PatroniNode | null): bool
 /** Whether the leader has dropped a standby's stream, even if the standby still reports `streaming`. False for cascading replicas. */
 export function isStreamDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
   const streams = listedStreamsOf(leader);
+  if (streams === undefined || node.status?.tags.replicatefrom) return false;
+
   // `unheardMs` is set only once the standby has heard nothing from its primary for a few seconds.
-  if (streams === undefined || node.database.status?.unheardMs === undefined || node.status?.tags.replicatefrom)
-    return false;
-  return findStream(node, streams) === undefined;
+  const hasHeardNothing = node.database.status?.unheardMs !== undefined;
+  return hasHeardNothing && findStream(node, streams) === undefined;
 }
 
 /** Finds a member's replication stream by its self-reported name, or else by its member name or address. */
@@ -181,34 +184,24 @@ function findMissingMembers(
   if (status === null || status.inRecovery || listed === undefined || node.containerInfo !== null) return [];
 
   const names = [...listed.map(({ name }) => name), ...nodes.map(({ name, reading }) => reading.value?.name || name)];
-  // Skip the slots of known members. Also skip the permanent slots in `status.slots`, which are already reported for
-  // retaining too much WAL.
-  const slotsToSkip = [
-    ...names.map(toSlotName),
-    ...(status.slots ?? []).map(({ name }) => name).filter((name) => settings.slots?.includes(name)),
-  ];
-  const inactiveSlots = (status.physicalSlots ?? []).filter(
-    ({ name, isActive, wasUsed }) => wasUsed && !isActive && !slotsToSkip.includes(name),
-  );
+  const memberSlots = names.map(toSlotName);
+  const isPermanent = (slot: string) => settings.slots?.includes(slot);
+  // `status.slots` has the slots that retain too much WAL. The permanent ones among them are already reported for that.
+  const reportedSlots = (status.slots ?? []).map(({ name }) => name).filter(isPermanent);
+  const abandonedSlots = (status.physicalSlots ?? [])
+    .filter(({ isActive, wasUsed }) => wasUsed && !isActive)
+    .filter(({ name }) => !memberSlots.includes(name) && !reportedSlots.includes(name));
 
-  return inactiveSlots.map(({ name, isActive }) =>
-    settings.slots?.includes(name)
-      ? {
-          code: 'patroni.slot-inactive',
-          slot: name,
-          text: `has no standby on its permanent replication slot ${name}`,
-          fix: patroniRiskyFixes.dropSlot.advise({
-            name,
-            isActive,
-            mayBeOfMember: names.map(toSlotName).includes(name),
-          }),
-        }
-      : {
-          code: 'patroni.member-dropped',
-          text: `keeps an inactive replication slot for ${name}, which Patroni does not list as a member`,
-          fix: `Start ${name}. If it was removed on purpose, Patroni drops the slot after member_slots_ttl, unless it ignores it`,
-        },
-  );
+  return abandonedSlots.map(({ name, isActive }) => {
+    if (isPermanent(name)) {
+      const text = `has no standby on its permanent replication slot ${name}`;
+      const fix = patroniRiskyFixes.dropSlot.advise({ name, isActive, mayBeOfMember: false });
+      return { code: 'patroni.slot-inactive', slot: name, text, fix };
+    }
+    const text = `keeps an inactive replication slot for ${name}, which Patroni does not list as a member`;
+    const fix = `Start ${name}. If it was removed on purpose, Patroni drops the slot after member_slots_ttl, unless it ignores it`;
+    return { code: 'patroni.member-dropped', text, fix };
+  });
 }
 
 /** Lists the problems that a member's Postgres reports, and the checks that were skipped because it refused their queries. */
@@ -221,12 +214,8 @@ export function findPostgresProblems(
   const { status } = node.database;
   if (status === null) return [];
 
-  const problems = findPostgresClientProblems(
-    status,
-    settings?.slots ?? [],
-    clients,
-    'patronictl edit-config --pg max_connections=…',
-  );
+  const howToRaiseLimit = 'patronictl edit-config --pg max_connections=…';
+  const problems = findPostgresClientProblems(status, settings?.slots ?? [], clients, howToRaiseLimit);
   const unchecked = status.refused && `is not checked for ${describeRefusals(status.refused)}`;
 
   return [

@@ -108,6 +108,7 @@ type ClusterState = Pick<PatroniReport, 'scope' | 'timeline' | 'paused' | 'syncM
   readonly isSystemUnknown: boolean;
   readonly settings: PatroniSettings | null;
   readonly maximumLagBytes: number;
+  /** `dcs.loss` says why the DCS is unusable, and is null while it works. */
   readonly dcs: DcsAssessment;
 };
 
@@ -179,7 +180,7 @@ function clusterReasons(cluster: ClusterState, outlook: FailoverOutlook, snapsho
   const reasons = [
     ...leaderReasons(cluster, outlook.noCandidate),
     ...splitBrainReasons(nodes, snapshot.intervalMs),
-    ...dcsReasons(dcs, servingLeader, outlook.replicaTolerance),
+    ...(dcs.loss === null ? fragileDcsReasons(dcs.limit, outlook) : lostDcsReasons(dcs.loss, servingLeader)),
   ];
 
   if (servingLeader !== null) {
@@ -238,6 +239,7 @@ function verifyWithHeartbeat(
     return reported.value === false ? reported : { value: false, problem };
   }
 
+  // `member` has acknowledged the last write, and `why` is set as soon as a write is overdue.
   const isAcknowledged = heartbeat?.member === leader.name && heartbeat.why === null;
   return isAcknowledged && reported.value === null ? { ...reported, value: true } : reported;
 }
@@ -312,40 +314,26 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
     return [createReason('patroni.split-brain', 'down', lastName(accepting), text)];
   }
   if (primaries.length < 2) return [];
-  return [
-    createReason(
-      'patroni.multiple-primaries',
-      'degraded',
-      lastName(primaries),
-      `${formatSubject(primaries)} claim to be primary`,
-    ),
-  ];
+  const text = `${formatSubject(primaries)} claim to be primary`;
+  return [createReason('patroni.multiple-primaries', 'degraded', lastName(primaries), text)];
 }
 
-/** Reports a lost or fragile DCS. `leader` is null unless it still serves. `replicaTolerance` is as in `FailoverOutlook`. */
-function dcsReasons(
-  { loss, limit }: DcsAssessment,
-  leader: PatroniNode | null,
-  replicaTolerance: number,
-): readonly Finding[] {
-  if (loss === null) {
-    // The DCS works. Report it only if a replica could take over, but losing one member would break the DCS's quorum.
-    if (limit?.members !== 0 || replicaTolerance === 0) return [];
-    const obstacle = createReason(
-      'patroni.failover-obstacle',
-      'degraded',
-      null,
-      `no failover is possible: ${limit.cause}`,
-    );
-    return [{ ...obstacle, fix: 'Keep at least three voters running, each on a machine of its own' }];
-  }
+/** Reports that a replica could take over, but that the DCS would lose its quorum together with the failed member. */
+function fragileDcsReasons(limit: DcsAssessment['limit'], { replicaTolerance }: FailoverOutlook): readonly Finding[] {
+  // `limit.members` is how many members can fail before the DCS loses its quorum.
+  if (limit === null || limit.members !== 0 || replicaTolerance === 0) return [];
+  const text = `no failover is possible: ${limit.cause}`;
+  const fix = 'Keep at least three voters running, each on a machine of its own';
+  return [{ ...createReason('patroni.failover-obstacle', 'degraded', null, text), fix }];
+}
 
+/** Reports a DCS in which no member can renew or take the leader key. `leader` is null unless it still serves. */
+function lostDcsReasons(loss: NonNullable<DcsAssessment['loss']>, leader: PatroniNode | null): readonly Finding[] {
   const { code, cause } = loss;
-  // Without a leader, report the loss only if the DCS is not a monitored etcd, whose own rules already report it.
-  if (leader === null)
-    return code.startsWith('patroni.etcd-')
-      ? []
-      : [createReason(code, 'degraded', null, `no member can lead while ${cause}`)];
+  if (leader === null) {
+    const isReportedByEtcdRules = code.startsWith('patroni.etcd-');
+    return isReportedByEtcdRules ? [] : [createReason(code, 'degraded', null, `no member can lead while ${cause}`)];
+  }
 
   const consequence = leader.status?.failsafe
     ? 'failsafe mode keeps it primary'
@@ -499,7 +487,10 @@ function isKnownToLackSyncStream(leader: PatroniNode): boolean {
   return !streams.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
 }
 
-/** Reads the cluster view, which follows `/sync` at once. The member's self-reported role lags a cycle (patroni/api.py). */
+/**
+ * Whether the member's own cluster view lists it without a sync role. That view follows the `/sync` key at once, whereas
+ * the role that the member reports lags by a cycle (patroni/api.py).
+ */
 function isListedAsNotSync(status: PatroniProbeResult | null): boolean {
   const listed = status?.cluster?.members.find(({ name }) => name === status.name);
   return listed !== undefined && !isSyncRole(listed.role);
@@ -541,17 +532,15 @@ function isLeftStopped({ presence, status, database }: PatroniNode): boolean {
 function createMaintenanceReason(nodes: readonly PatroniNode[], snapshot: Snapshot): Finding {
   const fix = adviseResume(nodes, snapshot);
   const stopped = nodes.filter(isLeftStopped);
-  const mayLead = (node: PatroniNode): boolean =>
-    !stopped.includes(node) &&
-    (node.presence !== 'current' || reportsPrimary(node.status) || node.status?.role === 'standby_leader');
-  const running = nodes.filter(({ presence }) => presence !== 'gone');
-  // Members that are gone count as possible leaders only while no PostgreSQL is left stopped.
-  const considered = stopped.length > 0 ? running : nodes;
-  const isDown = !considered.some(mayLead);
-  const level = isDown ? 'down' : 'degraded';
-  if (stopped.length === 0)
+  const mayLead = ({ presence, status }: PatroniNode): boolean =>
+    presence !== 'current' || reportsPrimary(status) || status?.role === 'standby_leader';
+  if (stopped.length === 0) {
+    const level = nodes.some(mayLead) ? 'degraded' : 'down';
     return createReason('patroni.maintenance', level, null, 'maintenance mode is on: no automatic failover', fix);
+  }
 
+  const running = nodes.filter((node) => node.presence !== 'gone' && !stopped.includes(node));
+  const level = running.some(mayLead) ? 'degraded' : 'down';
   const members = stopped.map(({ name }) => name);
   const text = `maintenance mode is on, so Patroni does not start PostgreSQL on ${formatList(members)}`;
   return { ...createReason('patroni.maintenance', level, null, text, fix), members };

@@ -154,8 +154,8 @@ async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], con
   await waitForTurn();
 
   const deadline = performance.now() + syncTimeoutMs;
-  for (let needsSync = !isCandidateReady; ; needsSync = true) {
-    if (needsSync) await makeSyncStandby(plan, access, context);
+  if (!isCandidateReady) await makeSyncStandby(plan, access, context);
+  while (true) {
     signal.throwIfAborted();
     onStep('patroni-switchover');
     try {
@@ -168,10 +168,11 @@ async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], con
       // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
       log(`${to} is no longer a sync standby`);
       await sleep(retryDelayMs, undefined, { signal });
+      await makeSyncStandby(plan, access, context);
     }
   }
 
-  await dependencies.waitUntil(({ report: { patroni: now } }) => now?.leader === to && isLeaderServing(now), {
+  await dependencies.waitUntil(({ report: { patroni } }) => patroni?.leader === to && isLeaderServing(patroni), {
     timeoutMs: takeoverTimeoutMs,
     what: `${to} is the leader and accepts writes`,
     signal,

@@ -104,6 +104,7 @@ function judgePool(member: string, pool: PgbouncerPool, pauseHint: string, snaps
     const queue = hasQueue ? `, and ${plural(waiting, 'client')} waiting up to ${formatDuration(waitedMs)}` : '';
     const text = `${member} has no free connection to ${login}${queue}: ${explanation.text}`;
     const level = hasQueue ? 'down' : explanation.level;
+    // A mere note gets neither advice nor a cause.
     if (level === 'ok') return createReason('pgbouncer.pool-exhausted', level, member, text);
     return withCause(createReason('pgbouncer.pool-exhausted', level, member, text, explanation.fix), explanation.cause);
   }
@@ -146,16 +147,7 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
   if (holders.length === 0) return null;
 
   const byPid = new Map(holders.map((holder) => [holder.pid, holder]));
-  const stalledGroups = postgresServersIn(snapshot)
-    .filter(({ reading }) => reading.status === 'ok')
-    .flatMap(({ name, reading }) => {
-      const stalled = reading.value?.held?.stalled ?? [];
-      return stalled.map((group) => {
-        const poolPids = group.pids.filter((pid) => byPid.has(pid));
-        return { name, reading, group: { ...group, pids: poolPids } };
-      });
-    });
-  const [largest] = stalledGroups.sort((a, b) => b.group.pids.length - a.group.pids.length);
+  const [largest] = listStalledGroups(snapshot, [...byPid.keys()]);
   const firstPid = largest?.group.pids[0];
   const holder = firstPid === undefined ? undefined : byPid.get(firstPid);
   if (largest === undefined || holder === undefined) return explainQuietHolders(holders, servers, snapshot);
@@ -166,6 +158,7 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
     { ...largest.group, session: { ...session, address: holder.address } },
     snapshot.clients,
   );
+  // `waits` is set if the sessions wait for a lock, and `waits.by` is the session that blocks them.
   const isRunning = waits === undefined && session.state === 'active';
   const problemLevel = isRunning ? 'degraded' : 'down';
   const level = waits?.isByDesign ? 'ok' : problemLevel;
@@ -180,6 +173,18 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
   if (blocker == null || blocker.pid !== waits?.by?.pid) return explanation;
   const system = snapshot.patroni?.some(({ name }) => name === largest.name) ? 'patroni' : 'postgres';
   return { ...explanation, cause: { code: `${system}.lock-wait`, member: largest.name } };
+}
+
+/** Lists the stalled groups of all servers that answer, each reduced to the sessions in `poolPids`, the largest first. */
+function listStalledGroups(snapshot: Snapshot, poolPids: readonly number[]) {
+  const servers = postgresServersIn(snapshot).filter(({ reading }) => reading.status === 'ok');
+  const groups = servers.flatMap(({ name, reading }) =>
+    (reading.value?.held?.stalled ?? []).map((group) => {
+      const pids = group.pids.filter((pid) => poolPids.includes(pid));
+      return { name, reading, group: { ...group, pids } };
+    }),
+  );
+  return groups.sort((a, b) => b.group.pids.length - a.group.pids.length);
 }
 
 /** PostgreSQL reports none of these sessions as stalled, so only PgBouncer's view of the clients is available. */

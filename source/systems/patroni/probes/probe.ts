@@ -23,6 +23,7 @@ import type { PatroniClusterView, PatroniHistoryEntry, PatroniProbeResult, Patro
 import { parsePatroniSettings } from './settings.ts';
 
 const settingsIntervalMs = 10_000;
+const settingsRetryMs = 5000;
 /** Fetch `/cluster` only on every third poll. Requests are costly, because Patroni closes the connection after each. */
 const pollsPerClusterRequest = 3;
 /** The pause after a request hangs, as it may without a DCS. Each blocks one of Patroni's five threads (patroni/api.py). */
@@ -53,7 +54,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
   let historyTimeline: number | null = null;
   let nextSettingsAt = 0;
   let cluster: PatroniClusterView | null = null;
-  /** The fields of the last status whose change makes the cluster view outdated. */
+  /** The last status's role, state, timeline and flags. When they change, the cluster view is outdated. */
   let previousStatusKey = '';
   /** Patroni's name for the member. Before 3.2.0, it is found only in a poll that fetches `/cluster`. */
   let name = '';
@@ -99,7 +100,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     if (config !== null) settings = parsePatroniSettings(config, status.version);
 
     const hasFailed = (needsHistory && historyBody === null) || config === null;
-    if (isDue) nextSettingsAt = performance.now() + (hasFailed ? backoffAfterHangMs : settingsIntervalMs);
+    if (isDue) nextSettingsAt = performance.now() + (hasFailed ? settingsRetryMs : settingsIntervalMs);
     historyTimeline = status.timeline;
   }
 

@@ -53,45 +53,47 @@ export async function readLocalConfiguration(
   }
 
   const config: MemberConfig = { args: [], env: patroniVariables, file: await readConfigFileOrFolder(resolve(path)) };
-  const readSetting = (section: string, name: string) =>
-    config.env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(config.file, section, name);
   const { name: scope = null, store } = rules.cluster?.(config) ?? {};
 
   const listen = rules.listenConfig(config);
-  const address = readSetting('restapi', 'connect_address') ?? readSetting('restapi', 'listen');
+  const address = readSetting(config, 'restapi', 'connect_address') ?? readSetting(config, 'restapi', 'listen');
   // A member that listens on every interface is reached at localhost.
   const host = address && hostOfAddress(address).replace(wildcardHost, 'localhost');
   const port = Number(/:(\d+)$/.exec(address ?? '')?.[1] ?? rules.port);
 
-  const isEtcd = store?.kind === 'etcd' && store.addresses.length > 0;
-  const readEtcdSetting = (name: string) => readSetting('etcd3', name) ?? readSetting('etcd', name);
-  const etcdUrls = ['url', 'proxy', 'hosts'].flatMap((name) => [
-    readEtcdSetting(name) ?? '',
-    ...['etcd3', 'etcd'].flatMap((key) => stringsAtPath(config.file, key, name)),
-  ]);
-  const isEtcdTls = readEtcdSetting('protocol') === 'https' || etcdUrls.some((url) => url.startsWith('https:'));
+  const hasEtcd = store?.kind === 'etcd' && store.addresses.length > 0;
   const superuser = rules.postgres?.(config).credentials;
 
   return {
     // With Citus, the cluster's name is `SCOPE/GROUP`.
     scope: scope?.split('/')[0] ?? null,
     namespace: config.env.PATRONI_NAMESPACE ?? stringAtPath(config.file, 'namespace') ?? undefined,
-    group: readSetting('citus', 'group'),
+    group: readSetting(config, 'citus', 'group'),
     api: host ? { name: host, host, port, tls: listen?.tls === true } : null,
     apiCredentials: listen?.credentials,
-    apiVerification: readApiVerification(readSetting),
+    apiVerification: readApiVerification(config),
     superuser: superuser && {
       ...superuser,
       security: isCheckTurnedOff(env) ? {} : readSuperuserSecurity(config, env.PGSSLMODE || undefined),
     },
-    etcd: isEtcd
-      ? {
-          ...etcdAddress(store.addresses, isEtcdTls, readEtcdSetting('username'), readEtcdSetting('password')),
-          verification: verifyWith(readEtcdSetting('cacert')),
-        }
-      : null,
+    etcd: hasEtcd ? readEtcdAddress(config, store.addresses) : null,
     otherDcs: store !== undefined && store.kind !== 'etcd' ? store : null,
   };
+}
+
+const readSetting = ({ env, file }: MemberConfig, section: string, name: string): string | null =>
+  env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(file, section, name);
+
+function readEtcdAddress(config: MemberConfig, servers: readonly string[]): StartAddress {
+  const read = (name: string) => readSetting(config, 'etcd3', name) ?? readSetting(config, 'etcd', name);
+  // Each of these settings may be a string or a list.
+  const urls = ['url', 'proxy', 'hosts'].flatMap((name) => [
+    read(name) ?? '',
+    ...['etcd3', 'etcd'].flatMap((section) => stringsAtPath(config.file, section, name)),
+  ]);
+  const isTls = read('protocol') === 'https' || urls.some((url) => url.startsWith('https:'));
+  const address = etcdAddress(servers, isTls, read('username'), read('password'));
+  return { ...address, verification: verifyWith(read('cacert')) };
 }
 
 /** Builds the TLS check for a CA file. Like Patroni and etcdctl, it checks the host name and accepts a relative path. */
@@ -99,11 +101,9 @@ const verifyWith = (ca: string | null | undefined): LoginVerification | undefine
   ca ? { sslmode: 'verify-full', sslrootcert: resolve(ca) } : undefined;
 
 /** Follows patronictl (Patroni's manual, "YAML Configuration Settings", section "CTL"). */
-function readApiVerification(
-  readSetting: (section: string, name: string) => string | null,
-): LoginVerification | undefined {
-  if (parseSwitch(readSetting('ctl', 'insecure') ?? 'false') === true) return 'off';
-  return verifyWith(readSetting('ctl', 'cacert') || readSetting('restapi', 'cafile'));
+function readApiVerification(config: MemberConfig): LoginVerification | undefined {
+  if (parseSwitch(readSetting(config, 'ctl', 'insecure') ?? 'false') === true) return 'off';
+  return verifyWith(readSetting(config, 'ctl', 'cacert') || readSetting(config, 'restapi', 'cafile'));
 }
 
 /** The options with which libpq decides whether a server gets the password. */
@@ -125,12 +125,12 @@ function readSuperuserSecurity({ env, file }: MemberConfig, pgSslMode: string | 
       stringAtPath(file, 'postgresql', 'authentication', 'superuser', name),
   ]);
   const { sslrootcert, ...others }: LibpqSettings = Object.fromEntries(options.filter(([, value]) => value));
-  // In its weaker modes, libpq ignores a CA file that does not exist (PostgreSQL manual, "SSL Support").
-  const isCaUsed = sslrootcert === 'system' || others.sslmode?.startsWith('verify-') || existsSync(sslrootcert ?? '');
-  if (sslrootcert === undefined || !isCaUsed) return others;
+  if (sslrootcert === undefined) return others;
+  if (sslrootcert === 'system') return { sslmode: 'verify-full', ...others, sslrootcert };
 
-  const defaultMode = sslrootcert === 'system' ? 'verify-full' : (pgSslMode ?? 'prefer');
-  return { sslmode: defaultMode, ...others, sslrootcert };
+  // In its weaker modes, libpq ignores a CA file that does not exist (PostgreSQL manual, "SSL Support").
+  const isCaUsed = others.sslmode?.startsWith('verify-') || existsSync(sslrootcert);
+  return isCaUsed ? { sslmode: pgSslMode ?? 'prefer', ...others, sslrootcert } : others;
 }
 
 async function readConfigFileOrFolder(path: string): Promise<MemberConfig['file']> {
@@ -156,7 +156,7 @@ async function readConfigFileOrFolder(path: string): Promise<MemberConfig['file'
   return readPatroniConfig({ args: [path], env: {} }, Object.assign(read, { list: async () => names }));
 }
 
-/** Reads etcdctl's variables. ETCDCTL_USER may include the password (etcd, etcdctl/README.md). */
+/** Reads etcdctl's variables. Without ETCDCTL_PASSWORD, ETCDCTL_USER may be `user:password` (etcdctl/README.md). */
 export function readEtcdctlAddress(env: Env): StartAddress | null {
   const endpoints = env.ETCDCTL_ENDPOINTS?.split(',').filter(Boolean) ?? [];
   if (endpoints.length === 0) return null;
@@ -170,10 +170,8 @@ export function readEtcdctlAddress(env: Env): StartAddress | null {
   const tlsEndpoint = env.ETCDCTL_CACERT ? /^(?!http:)/ : /^https:/;
   const isTls = endpoints.some((endpoint) => tlsEndpoint.test(endpoint.trim()));
   try {
-    return {
-      ...etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || passwordInUser || null),
-      verification,
-    };
+    const password = env.ETCDCTL_PASSWORD || passwordInUser || null;
+    return { ...etcdAddress(servers, isTls, user || null, password), verification };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     warnOnce('ETCDCTL_ENDPOINTS is ignored: it must be a list of HOST:PORT or of http(s) URLs');

@@ -46,58 +46,34 @@ type PostgresServer = { readonly host: string; readonly port: number };
  * earlier search, if there was one. Returns null if the address is that of a PostgreSQL at which no Patroni is found.
  */
 export async function findPatroniCluster(search: ClusterSearch, rules: DiscoveryRules): Promise<ListedCluster | null> {
-  const { address, known, env } = search;
+  const { address, env } = search;
   const isFile = address.scheme === 'file';
   const isPostgres = address.scheme.startsWith('postgres');
   const path = isFile ? `/${address.path}` : env.PATRONICTL_CONFIG_FILE;
   const fileConfig = path ? await (await loadConfigurationReader()).readLocalConfiguration(path, env, rules) : null;
-  const { servers: postgresServers, loginTo } = await resolveStartLogins(address, env, search.accessOf);
+  const logins = await resolveStartLogins(address, env, search.accessOf);
 
-  // Use the file's CA only if the user gave that file. PATRONICTL_CONFIG_FILE may describe another cluster.
-  const knownVerification = known?.systems.patroni?.settings.verification;
-  const requestSettings = omitNullish({ verification: isFile ? fileConfig?.apiVerification : knownVerification });
-
-  async function findListing(): Promise<Listing | null> {
-    const fileScope = isFile ? fileConfig?.scope : null;
-    const ask = (member: ListedMember) => askMember(member, search, requestSettings, known?.name ?? fileScope);
-    // After an earlier search, the members that it found are asked instead of the address.
-    if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
-    if (isPostgres) return firstAnswer(postgresServers.map((server) => askPostgres(server, loginTo(server), search)));
-
-    const tls = address.scheme === 'https';
-    if (!isFile) return firstAnswer(address.servers.map((server) => ask({ ...server, name: server.host, tls })));
-
-    // A file leads to the member that it configures, and through etcd to the others. The first answer is used.
-    const localRequests = fileConfig?.api ? [ask(fileConfig.api)] : [];
-    const askRegisteredMembers = async (): Promise<Listing> => {
-      const registered = await readRegisteredMembers(fileConfig, search);
-      return firstAnswer(registered.map(ask));
-    };
-    return firstAnswer([...localRequests, askRegisteredMembers()]);
-  }
-
-  const listing = await findListing();
+  // The search uses a file only if the user gave it as the address. PATRONICTL_CONFIG_FILE may describe another cluster.
+  const listing = await findListing(search, isFile ? fileConfig : null, logins);
   if (listing === null) return null;
 
   const { scope, members } = listing;
   // The credentials in patronictl's file are those of one cluster, so the file is ignored for any other.
   const local = isFile || fileConfig?.scope === scope ? fileConfig : null;
-  // Only an http(s) address carries a login for the REST API. The spread supplies its password.
-  const addressLogin = isFile || isPostgres || address.user === null ? null : { username: address.user, ...address };
+  const addressLogin = isFile || isPostgres ? null : readApiLogin(address);
   const { username, password } = addressLogin ?? local?.apiCredentials ?? {};
   if (username)
     debug?.writeIfNew('login', `Patroni's REST API: the login is from ${addressLogin ? 'the address' : path}`);
 
+  // The API's certificate is not verified if its address was guessed from a PostgreSQL address and no login is sent to
+  // it, because the guess tries plain HTTP anyway.
+  const defaultVerification: LoginVerification | null = isPostgres && !password ? 'off' : null;
   const patroni: ConfiguredSystem = {
     members: members.map((member) => {
       const { host = member.host, port = 5_432 } = member.postgres ?? {};
-      return { ...member, postgres: { host, port, ...loginTo({ host, port }, local?.superuser) } };
+      return { ...member, postgres: { host, port, ...logins.loginTo({ host, port }, local?.superuser) } };
     }),
-    settings: omitNullish({
-      user: username,
-      password,
-      verification: chooseVerification(local, isPostgres && !password),
-    }),
+    settings: omitNullish({ user: username, password, verification: local?.apiVerification ?? defaultVerification }),
     ...(local?.otherDcs && { store: local.otherDcs }),
   };
 
@@ -111,12 +87,33 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   return { name: scope, systems: { ...etcdSystem, patroni } };
 }
 
-/**
- * Chooses how to verify the REST API's certificate. Verification is off if the API's address was guessed from a
- * PostgreSQL address and no login is sent to it. Such a guess tries plain HTTP anyway.
- */
-const chooseVerification = (local: LocalConfiguration | null, isGuessWithoutLogin: boolean): LoginVerification | null =>
-  local?.apiVerification ?? (isGuessWithoutLogin ? 'off' : null);
+/** Returns the login for the REST API in an http(s) address. */
+const readApiLogin = ({ user, password }: StartAddress) => (user === null ? null : { username: user, password });
+
+/** Asks all members that the address leads to, and returns the first answer. `file` is null unless the address is a file. */
+async function findListing(
+  search: ClusterSearch,
+  file: LocalConfiguration | null,
+  { servers, loginTo }: Awaited<ReturnType<typeof resolveStartLogins>>,
+): Promise<Listing | null> {
+  const { address, known } = search;
+  const verification = file === null ? known?.systems.patroni?.settings.verification : file.apiVerification;
+  const settings = omitNullish({ verification });
+  const ask = (member: ListedMember) => askMember(member, search, settings, known?.name ?? file?.scope);
+
+  // After an earlier search, the members that it found are asked instead of the address.
+  if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
+  if (address.scheme.startsWith('postgres'))
+    return firstAnswer(servers.map((server) => askPostgres(server, loginTo(server), search)));
+
+  const tls = address.scheme === 'https';
+  if (file === null) return firstAnswer(address.servers.map((server) => ask({ ...server, name: server.host, tls })));
+
+  // A file leads to the member that it configures, and through etcd to the others.
+  const localRequests = file.api === null ? [] : [ask(file.api)];
+  const etcdRequest = readRegisteredMembers(file, search).then((members) => firstAnswer(members.map(ask)));
+  return firstAnswer([...localRequests, etcdRequest]);
+}
 
 /** Each group of a Citus cluster has its own leader, and `/cluster` lists one group (patroni/api.py, do_GET_cluster). */
 function warnOfOtherGroups(scope: string, members: readonly ListedMember[]): void {
@@ -232,11 +229,11 @@ async function findEtcd(
 }
 
 /** Lists the members in etcd, for when the Patroni of a configuration file is down. */
-async function readRegisteredMembers(local: LocalConfiguration | null, search: ClusterSearch) {
-  const etcdSystem = await findEtcd(local?.etcd ?? null, search);
+async function readRegisteredMembers(local: LocalConfiguration, search: ClusterSearch) {
+  const etcdSystem = await findEtcd(local.etcd, search);
   const keys = await readEtcdMemberKeys(etcdSystem, local, search);
   const members = keys
-    .filter(({ scope, group }) => scope === local?.scope && (local.group === null || group === local.group))
+    .filter(({ scope, group }) => scope === local.scope && (local.group === null || group === local.group))
     .map(({ name, api }) => toListedMember(name, api, etcdSystem.etcd?.members[0]?.host ?? ''));
   if (members.length > 0) return members;
 
