@@ -140,11 +140,13 @@ async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt
 
   if (attempt.outcome === 'not-tried' && privileges.mayReadHba && conninfo.user) {
     const rules = await readHbaRules(client);
+    // Comparing the container with itself returns its address if it is on exactly one network.
     const address = (standby.details && findSourceAddress(standby.details, standby.details)) ?? backup.host;
     const rejection = rules && findHbaRejection(rules, { role: conninfo.user, database: null, address });
     if (rejection !== null) return { obstacle: rejection };
   }
 
+  // `unproven` means that no problem shows, but that the password was not compared.
   const problem = await findReplicationLoginProblem(client, standby, conninfo, privileges);
   if (problem !== null && problem !== 'unproven') return { obstacle: problem.why };
 

@@ -64,6 +64,7 @@ export function needsReplicationPassword(rules: readonly HbaRule[], role: string
   const admitting = rules.filter(
     (rule) => rule.auth_method !== 'reject' && !matchFields(rule, standby).includes(false),
   );
+  // `isLoopback` accepts the wildcard addresses too, but in a rule they stand for every network.
   const remote = admitting.filter(
     ({ address }) => address === '0.0.0.0' || address === '::' || !isLoopback(address ?? ''),
   );

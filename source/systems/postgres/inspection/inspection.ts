@@ -225,6 +225,7 @@ async function inspectLeader(
     entryPoints: logins.slice(0, maxLogins).map((login) => entryPoint(login, () => connectAs(login))),
   });
 
+  // Further probes of a member with a known problem would only add to its log.
   if (context.hasKnownProblem(system, member)) return onlyTryLogins([monitoringLogin]);
   const facts = await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts?.unchecked) context.unchecked.add(`${member}: ${facts.unchecked}`);
@@ -234,26 +235,7 @@ async function inspectLeader(
 
   const clients = [...facts.clients, ...findUnconnectedClients(applications, facts.clients, details)];
   const catalogLogins = facts.logins.map((login) => markIfReader(login, configured));
-
-  const probeWithPassword = async (login: Login): Promise<ProbeOutcome> => {
-    const rejection = failIfAllClientsRejected(login, clients, facts);
-    if (rejection !== null) return rejection;
-
-    // Set if the server lets us in without asking for the password, as the `trust` method of pg_hba.conf does.
-    let wasTrusted = false;
-    const connecting = connectAs(login, () => {
-      wasTrusted = true;
-    });
-    const outcome = await connecting.catch((error: unknown) => explainExpiryOrRethrow(error, login, catalogLogins));
-    if (wasTrusted) return (await checkUntestedPassword(access, login, clients, facts, context)) ?? outcome;
-    if (outcome.result !== 'not-probed') return outcome;
-
-    // The attempt proved nothing about the application, so the catalogs decide.
-    const catalogLogin = catalogLogins.find((other) => formatLogin(other) === formatLogin(login));
-    if (catalogLogin === undefined) return outcome;
-    context.unchecked.add(`the password of ${formatLogin(login)} on ${member}: ${outcome.detail}`);
-    return judgeCatalogLogin(catalogLogin, { hasLoggedIn: false });
-  };
+  const primary: InspectedPrimary = { access, facts, clients, catalogLogins, connectAs };
 
   const probeInCatalogs = async (login: CatalogLogin): Promise<ProbeOutcome> => {
     const hasLoggedIn = formatLogin(login) === formatLogin(monitoringLogin);
@@ -264,7 +246,7 @@ async function inspectLeader(
     (login) => !loginsWithPassword.map(formatLogin).includes(formatLogin(login)),
   );
   const entryPoints = [
-    ...loginsWithPassword.map((login) => entryPoint(login, () => probeWithPassword(login))),
+    ...loginsWithPassword.map((login) => entryPoint(login, () => probeWithPassword(login, primary, context))),
     ...loginsWithoutPassword.map((login) => entryPoint(login, () => probeInCatalogs(login))),
   ];
   if (entryPoints.length > maxLogins)
@@ -280,22 +262,51 @@ async function inspectLeader(
   return { entryPoints: entryPoints.slice(0, maxLogins), gauges: leaderGauges(member, facts), findings };
 }
 
+type InspectedPrimary = {
+  readonly access: ExaminedMember['access'];
+  readonly facts: LeaderFacts;
+  /** The clients that have a session, and the configured applications that have none. */
+  readonly clients: readonly RemoteClient[];
+  readonly catalogLogins: readonly CatalogLogin[];
+  /** `onTrusted` is called if the server does not ask for the password, as with the `trust` method of pg_hba.conf. */
+  readonly connectAs: (login: Login, onTrusted: () => void) => Promise<ProbeOutcome>;
+};
+
+async function probeWithPassword(login: Login, primary: InspectedPrimary, context: InspectionContext) {
+  const { access, facts, clients, catalogLogins, connectAs } = primary;
+  const rejection = failIfAllClientsRejected(login, clients, facts);
+  if (rejection !== null) return rejection;
+
+  let wasTrusted = false;
+  const connecting = connectAs(login, () => {
+    wasTrusted = true;
+  });
+  const outcome = await connecting.catch((error: unknown) => explainExpiryOrRethrow(error, login, catalogLogins));
+  if (wasTrusted) return (await checkUntestedPassword(login, primary, context)) ?? outcome;
+  if (outcome.result !== 'not-probed') return outcome;
+
+  // The attempt proved nothing about the application, so the catalogs decide.
+  const catalogLogin = catalogLogins.find((other) => formatLogin(other) === formatLogin(login));
+  if (catalogLogin === undefined) return outcome;
+  context.unchecked.add(`the password of ${formatLogin(login)} on ${access.member.name}: ${outcome.detail}`);
+  return judgeCatalogLogin(catalogLogin, { hasLoggedIn: false });
+}
+
 /**
  * Checks a password against its stored hash, if the server did not ask for it. That happens through a tunnel, which
  * connects from the loopback address that the official image trusts. The application connects from elsewhere.
  * Returns a failure if an application's password is wrong, and otherwise null.
  */
 async function checkUntestedPassword(
-  access: ExaminedMember['access'],
   login: Login,
-  clients: readonly RemoteClient[],
-  { hbaRules }: LeaderFacts,
+  { access, clients, facts: { hbaRules } }: InspectedPrimary,
   { unchecked }: InspectionContext,
 ): Promise<ProbeOutcome | null> {
   const { role, database, password, security } = login;
+  // Only an application's login has `security`.
+  if (security === undefined || password === null) return null;
   const remote = clients.find(isSameLogin(login)) ?? { role, database, address: '' };
-  const isApplicationPassword = security !== undefined && password !== null;
-  if (!isApplicationPassword || (hbaRules !== null && !needsPassword(hbaRules, remote))) return null;
+  if (hbaRules !== null && !needsPassword(hbaRules, remote)) return null;
 
   const subject = `the password of ${formatLogin(login)} on ${access.member.name}`;
   const compare = () => withPostgresReader(access, (client) => matchesStoredPassword(client, role, password));

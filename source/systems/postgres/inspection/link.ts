@@ -27,7 +27,8 @@ type Facts = Partial<Catalogs> & {
   readonly isPasswordRight?: boolean | null;
 };
 /**
- * What each check gets. `role` and `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in.
+ * What each check gets. `settings` are the application's, and `error` is what it has logged, if anything. `role` and
+ * `database` are '' if they are unknown. `facts` is empty if paws-top cannot log in.
  */
 type ExaminedLink = LinkAttempt & Readonly<Record<'member' | 'role' | 'database', string>> & { readonly facts: Facts };
 
@@ -96,13 +97,10 @@ function checkHba(link: ExaminedLink): LinkProblem | null {
   const { role, database, member, settings, facts, error } = link;
   const client = toRemoteClient(link);
   const rules = role && database ? facts.rules : null;
-  const isRejected = error?.kind === 'hba' || (rules != null && findHbaRejection(rules, client) !== null);
-  if (!isRejected) return null;
+  const isRejectedByRules = rules != null && findHbaRejection(rules, client) !== null;
+  if (!isRejectedByRules && error?.kind !== 'hba') return null;
 
-  const admitsWithTls =
-    rules != null &&
-    findHbaRejection(rules, client) !== null &&
-    findHbaRejection(rules, { ...client, isEncrypted: true }) === null;
+  const admitsWithTls = isRejectedByRules && findHbaRejection(rules, { ...client, isEncrypted: true }) === null;
   if (facts.has_tls && admitsWithTls) {
     const fix = `${adviseSetting(settings, 'sslmode', 'require')}.`;
     return { step: 'tls', text: `it does not use TLS, which pg_hba.conf of ${member} requires (hostssl)`, fix };
@@ -132,7 +130,10 @@ function checkRole(link: ExaminedLink): LinkProblem | null {
   };
 }
 
-/** Returns the application's password or, if that is hidden in a file, paws-top's own if the server rejected it too. */
+/**
+ * Returns the application's password. If no variable holds the application's address, and the server rejects paws-top's
+ * login too, it returns paws-top's password instead.
+ */
 function findRejectedPassword({ settings, server, snapshot, member }: ExaminedLink): string | null {
   const polled = snapshot.postgres?.find(({ name }) => name === member);
   const isOwnRejected = settings.variable === null && polled?.reading.problem?.kind === 'unauthorized';
@@ -140,27 +141,29 @@ function findRejectedPassword({ settings, server, snapshot, member }: ExaminedLi
 }
 
 function checkPassword(link: ExaminedLink): LinkProblem | null {
-  const { role, member, settings, server, facts, error } = link;
+  const { role, facts, error } = link;
   const isRejected = error?.kind === 'login';
   const isPasswordRequired = facts.rules != null && needsPassword(facts.rules, toRemoteClient(link));
   if (role === '' || !(isRejected || isPasswordRequired)) return null;
 
-  const alter = `ALTER ROLE ${quoteIdentifier(role)}`;
-  if (facts.is_expired)
-    return {
-      step: 'login',
-      text: `the password of ${role} has expired`,
-      fix: adviseSql(link, `${alter} VALID UNTIL '…' (with a later date)`),
-    };
+  if (facts.is_expired) {
+    const fix = adviseSql(link, `ALTER ROLE ${quoteIdentifier(role)} VALID UNTIL '…' (with a later date)`);
+    return { step: 'login', text: `the password of ${role} has expired`, fix };
+  }
   // The stored hash decides. If it could not be compared, the application's error does.
-  if (facts.isPasswordRight ?? !isRejected) return null;
+  const isAccepted = facts.isPasswordRight ?? !isRejected;
+  return isAccepted ? null : explainWrongPassword(link);
+}
 
+function explainWrongPassword(link: ExaminedLink): LinkProblem {
+  const { role, member, settings, server, facts } = link;
   const setting = nameSetting(settings, 'password');
+  // The server's variable POSTGRES_PASSWORD says something only about the role that paws-top itself logs in as.
   const ownLogin = server.access.postgres?.credentials;
   const isOwnRole = (ownLogin?.username ?? 'postgres') === role;
   const oldVolume = isOwnRole ? explainOldVolume(link, 'POSTGRES_PASSWORD', findRejectedPassword(link)) : '';
   if (oldVolume !== '') {
-    const fix = adviseSql(link, `${alter} PASSWORD '…' (with the new password)`);
+    const fix = adviseSql(link, `ALTER ROLE ${quoteIdentifier(role)} PASSWORD '…' (with the new password)`);
     // If paws-top cannot log in, it cannot tell a missing role from a wrong password.
     const mayBeMissing = facts.can_login === undefined && role !== 'postgres';
     const otherwise = mayBeMissing
@@ -169,7 +172,8 @@ function checkPassword(link: ExaminedLink): LinkProblem | null {
     return { step: 'login', text: `${member} rejects the password of ${role}${oldVolume}`, fix: fix + otherwise };
   }
 
-  const source = (isOwnRole && nameServerPassword(server, ownLogin?.password ?? null)) || `the password of ${role}`;
+  const serverVariable = isOwnRole ? nameServerPassword(server, ownLogin?.password ?? null) : null;
+  const source = serverVariable || `the password of ${role}`;
   // PostgreSQL gives a client the same error for a missing role as for a wrong password (src/backend/libpq/auth.c).
   if (link.hasClientExited && facts.isPasswordRight == null) {
     const text = `its login as ${role} was rejected when it last ran; whether its password works now could not be checked`;

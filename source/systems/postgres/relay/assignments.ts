@@ -39,6 +39,7 @@ function isRepeatable(columns: readonly string[], expression: Terms): boolean {
   const [first, second] = terms;
   const areRepeatable = (parts: readonly Terms[]): boolean => parts.every((part) => isRepeatable(columns, part));
 
+  // Such as `n` or `orders.n`.
   const isBareColumn = terms.every((term, index) => (index % 2 === 0 ? isName(term) : isSyntax(term, '.')));
   if (isBareColumn) return true;
   // A single term that reads a column without being one is a pair of brackets.
@@ -60,11 +61,11 @@ const concatenates = (terms: Terms): boolean =>
   terms.some((term, index) => isSyntax(term, '|') && isSyntax(terms[index + 1], '|'));
 
 function accumulates(terms: Terms): boolean {
-  // `->` selects a field, `IS NOT` compares, and `*` has no operand in `count(*)`.
-  const calculates = terms.some(
-    (term, index) =>
-      isSyntax(term, ...accumulators) && !isSyntax(terms[index + 1], '>') && !isSyntax(terms[index - 1], 'is', 'count'),
-  );
+  const calculates = terms.some((term, index) => {
+    const selectsField = isSyntax(terms[index + 1], '>'); // the minus of `->`
+    const isTestOrCount = isSyntax(terms[index - 1], 'is', 'count'); // the NOT of `IS NOT`, or the star of `count(*)`
+    return isSyntax(term, ...accumulators) && !selectsField && !isTestOrCount;
+  });
   return calculates || concatenates(terms);
 }
 
@@ -81,7 +82,11 @@ export function classifyAssignment(
 ): ChangeAction {
   const terms = flatten(expression);
   const hasSubquery = terms.some((term) => isSyntax(term, 'select'));
-  if (isRepeatable(columns, expression)) return !hasSubquery && readsAny(otherColumns, expression) ? 'opaque' : 'set';
+  if (isRepeatable(columns, expression)) {
+    const readsOtherColumn = !hasSubquery && readsAny(otherColumns, expression);
+    return readsOtherColumn ? 'opaque' : 'set';
+  }
+  if (hasSubquery || !accumulates(terms)) return 'opaque';
 
   // For jsonb, || merges into an object, and a minus removes a key (PostgreSQL manual, "JSON Functions and Operators").
   const mayBeObject =
@@ -89,6 +94,6 @@ export function classifyAssignment(
     values.some((value) => value.includes('{')) ||
     terms.some(({ text }) => /json|hstore/.test(text));
   const removesKey = terms.some((term, index) => isSyntax(term, '-') && terms[index + 1]?.kind === 'string');
-  const isAmbiguous = hasSubquery || removesKey || (concatenates(terms) && mayBeObject);
-  return accumulates(terms) && !isAmbiguous ? 'adjust' : 'opaque';
+  const mayMerge = concatenates(terms) && mayBeObject;
+  return removesKey || mayMerge ? 'opaque' : 'adjust';
 }

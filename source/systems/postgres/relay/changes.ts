@@ -2,7 +2,8 @@
  * Reads from an SQL command which tables it changes, and what a second run would do, because a rehearsal must know
  * whether an application's retry does harm. A second run may `add` another row (INSERT), `adjust` a value again
  * (`SET n = n + 1`), `set` the same value (`SET n = 1`) or `remove` rows. `opaque` means that the SQL does not tell.
- * A *term* is a token, or a pair of brackets with its content (a `group`).
+ * A *term* is a token, or a pair of brackets with its content (a `group`). A change `isCounted` if the command tag, such
+ * as `UPDATE 3`, counts its rows, and its `selector` has the values that choose those rows.
  */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../contract/relay/effects.ts';
 import { removeSchema } from '../../contract/relay/rows.ts';
@@ -69,7 +70,7 @@ function readWith(terms: Terms, context: SqlContext): readonly Change[] {
   const nested = queries.flatMap(({ content }) => readChanges(content, context));
   const hidden = nested.map((change): Change => ({ ...change, action: 'opaque', isCounted: false }));
   const main = readChanges(terms.slice(queries.length), context);
-  return [...hidden, ...main.map((change) => reclassifyIfRowsAreQueried(change, queries, []))];
+  return [...hidden, ...main.map((change) => reclassifyIfRowsAreQueried(change, queries))];
 }
 
 /** Lists the functions that may write. */
@@ -124,7 +125,7 @@ const listAssignments = (terms: Terms): readonly Terms[] =>
  * Matches `column = table.column`. An upsert uses that in place of DO NOTHING, which returns no row (PostgreSQL manual,
  * "INSERT").
  */
-function keepsValue([column, , table, dot, source, ...rest]: Terms): boolean {
+function keepsValue([column, _equals, table, dot, source, ...rest]: Terms): boolean {
   return isSyntax(dot, '.') && table?.text !== 'excluded' && source?.text === column?.text && rest.length === 0;
 }
 
@@ -164,7 +165,7 @@ function readAssignments(
  *
  *     UPDATE coupons SET owner = 7 WHERE id = (SELECT id FROM coupons WHERE owner IS NULL LIMIT 1)
  */
-function reclassifyIfRowsAreQueried(update: Change, sources: Terms, conditions: Terms): Change {
+function reclassifyIfRowsAreQueried(update: Change, sources: Terms, conditions: Terms = []): Change {
   if (update.action !== 'set') return update;
   const query = readClause(flatten([...sources, ...conditions]), 'select');
   const isLimited = query.some((term) => isSyntax(term, 'limit', 'fetch', 'min', 'max'));
@@ -191,25 +192,31 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const source = readClause(terms, 'into', ['conflict', 'returning']);
   const insert = { ...createChange('add', 'insert', readQualifiedName(source)), values: listValues(source, context) };
   const conflict = readClause(terms, 'conflict');
-  if (!conflict.some((term) => isSyntax(term, 'update'))) return insert;
+  const isUpsert = conflict.some((term) => isSyntax(term, 'update'));
+  if (!isUpsert) return insert;
 
   // The tag of an upsert does not say whether it inserted. A second run conflicts only if the statement gives the key.
   const table = readClause(terms, 'into', ['values', 'select']);
   const columns = listNames(table.find(({ kind }) => kind === 'group')?.content);
   const keyColumns = listNames(conflict[0]?.content);
   const rows = readClause(source, 'values', ['on']);
-  const firstRow = splitAt(rows[0]?.content ?? [], ',');
-  // A key that the server generates never conflicts. Without a list of columns, `id` is taken to be the first.
-  const order = columns.length > 0 ? columns : ['id'];
-  const key = flatten(keyColumns.flatMap((name) => firstRow[order.indexOf(name)] ?? []));
-  if (listNames(key).some((name) => generators.test(name))) return insert;
+  // A key that the server generates never conflicts.
+  if (hasGeneratedKey(rows, columns, keyColumns)) return insert;
 
-  // `DO UPDATE SET n = t.n + 1` changes data again in any case. Other assignments tell what a second run does only if it
-  // is certain to conflict, so the statement must give the key, in a VALUES list that computes nothing.
-  const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
+  const givesKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
+  const isConflictCertain = givesKey && rows.length > 0 && hasOnlyGivenValues(rows);
   const changing = listAssignments(conflict).filter((assignment) => !keepsValue(assignment));
   const assignments = readAssignments(changing, context);
-  const isActionCertain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && hasOnlyGivenValues(rows));
-  const values = [...insert.values, ...assignments.values];
-  return { ...insert, ...assignments, action: isActionCertain ? assignments.action : 'opaque', values };
+  // With `DO UPDATE SET n = t.n + 1`, a second run changes data again whether it conflicts or not.
+  const action = isConflictCertain || assignments.action === 'adjust' ? assignments.action : 'opaque';
+  return { ...insert, ...assignments, action, values: [...insert.values, ...assignments.values] };
+}
+
+/** Whether the first row of a VALUES list takes its key from a function such as nextval. */
+function hasGeneratedKey(rows: Terms, columns: readonly string[], keyColumns: readonly string[]): boolean {
+  const firstRow = splitAt(rows[0]?.content ?? [], ',');
+  // Without a list of columns, `id` is taken to be the first.
+  const order = columns.length > 0 ? columns : ['id'];
+  const key = flatten(keyColumns.flatMap((name) => firstRow[order.indexOf(name)] ?? []));
+  return listNames(key).some((name) => generators.test(name));
 }

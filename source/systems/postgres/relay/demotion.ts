@@ -3,6 +3,8 @@
  * the server itself decides what is a write. The setting ends with the transaction, so a pooler cannot pass it to another
  * client. Before a statement that only a standby refuses, the guard fails instead. The server then aborts the
  * transaction and skips the rest of a pipeline by itself, and the relay only rewords the error.
+ *
+ * A `head` is a message's first bytes, which are the whole message unless it is long. The unnamed statement is called ''.
  */
 import { tokenizeSql } from '../../../base/redact/sql-tokens.ts';
 import {
@@ -78,9 +80,7 @@ const roleSettings = ['transaction_read_only', 'in_hot_standby'];
 /** A DataRow with the single value `on`. */
 const rowWithOn = encodeMessage('D', '\0\x01\0\0\0\x02on');
 
-/**
- * Copies the Parse of a statement that asks for the server's role. The copy is unnamed, and claims to run on a standby.
- */
+/** Copies the Parse of a statement that asks for the server's role. The copy is unnamed, and claims to run on a standby. */
 const copyRoleCheck = (parse: Buffer): Buffer =>
   editBody(parse, (body) => body.replace(/^[^\0]*\0([^\0]*)/, (_, sql: string) => `\0${claimRecovery(sql)}`));
 
@@ -90,10 +90,7 @@ export class PostgresDemotion {
   /** The Parse messages of the unnamed statement, and of those that ask for the server's role. */
   readonly #parses = new Map<string, Buffer>();
   readonly #onWriteRefused: () => void;
-  /**
-   * A copy has overwritten the client's unnamed statement on the server, so that must be parsed again before its next
-   * use.
-   */
+  /** A copy from `copyRoleCheck` has overwritten the client's unnamed statement, which must be parsed again before use. */
   #isUnnamedReplaced = false;
   /** The first column of the current result is one of the `roleSettings`. */
   #hasSettingColumn = false;
@@ -106,11 +103,11 @@ export class PostgresDemotion {
   recordParse(name: string, sql: string, head: Buffer): void {
     this.#parses.delete(name);
     if (name === '') this.#isUnnamedReplaced = false;
-    const isWhole = head.length === 1 + head.readUInt32BE(1);
+    const isWhole = head.length === 1 + head.readUInt32BE(1); // the length excludes the type byte before it
     if (isWhole && (name === '' || asksForRole(sql))) this.#parses.set(name, head);
     if (this.#parses.size <= maxKeptParses) return;
 
-    const oldestNamed = [...this.#parses.keys()].find(Boolean);
+    const oldestNamed = [...this.#parses.keys()].find((key) => key !== '');
     this.#parses.delete(oldestNamed ?? '');
   }
 
@@ -121,7 +118,7 @@ export class PostgresDemotion {
     const parse = this.#parses.get(name);
     if (parse === undefined) return { before, bind: head };
 
-    // The client's own statement outlasts the demotion, so a copy runs in its place.
+    // The client's prepared statement must stay unchanged for the time after the demotion, so a copy runs in its place.
     if (this.isActive && asksForRole(sql)) {
       this.#isUnnamedReplaced = true;
       const bindToUnnamed = editBody(head, (body) => body.replace(/\0[^\0]*/, '\0'));
@@ -144,16 +141,18 @@ export class PostgresDemotion {
       const start = headerBytes + 2; // after the number of columns
       this.#hasSettingColumn = roleSettings.includes(head.toString('latin1', start, findStringEnd(head, start)));
     }
-    const isRowWithOff = type === 'DataRow' && head.length === rowWithOn.length + 1 && head.includes('off');
+    const rowWithOffBytes = rowWithOn.length + 1; // `off` is one letter longer
+    const isRowWithOff = type === 'DataRow' && head.length === rowWithOffBytes && head.includes('off');
     if (!isRowWithOff) return head;
     // A prepared statement's rows may come without a description.
-    const isShown = this.#hasSettingColumn || roleSettings.some((name) => outlineSql(sql) === `show ${name}`);
-    return isShown ? rowWithOn : head;
+    const isRoleSetting = this.#hasSettingColumn || roleSettings.some((name) => outlineSql(sql) === `show ${name}`);
+    return isRoleSetting ? rowWithOn : head;
   }
 
   #changeError(head: Buffer): Buffer {
     const text = head.toString('latin1');
     const [, code, message] = quotedRefusal.exec(text) ?? [];
+    // The field C is the SQLSTATE, and 25006 is read_only_sql_transaction. M is the message, and S and V the severity.
     const isReadOnlyError = text.includes('\0C25006\0');
     if (code !== undefined || isReadOnlyError) this.#onWriteRefused();
     return code === undefined ? head : editBody(head, () => `SERROR\0VERROR\0C${code}\0M${message}\0\0`);

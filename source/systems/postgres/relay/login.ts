@@ -43,15 +43,14 @@ function createScramFilter(link: RelayLink, account: ScramAccount) {
 
   function handleClientFirst(head: Buffer, user: string, offersBinding: boolean): Buffer | null {
     const clientFirst = head.toString('latin1', findStringEnd(head, headerBytes) + 1 + intBytes);
-    // `y` says that the client could bind, which a server that offers it takes for an attack. node-postgres sends it
-    // even without TLS (lib/crypto/sasl.js).
+    // The flag `y` means "I support channel binding, but you seem not to". A server that has offered binding takes that
+    // for an attack. node-postgres sends the flag even without TLS (lib/crypto/sasl.js).
     const needsBridge = account.requiresBinding || (offersBinding && clientFirst.startsWith('y'));
     if (!needsBridge) return head;
-    if (user !== account.user || account.password === null)
-      return refuseLogin(
-        link,
-        'can use channel binding only for the role in its address; use that role, or turn it off',
-      );
+    if (user !== account.user || account.password === null) {
+      const problem = 'can use channel binding only for the role in its address; use that role, or turn it off';
+      return refuseLogin(link, problem);
+    }
 
     const certificate = offersBinding ? link.readServerCertificate?.() : undefined;
     if (certificate === undefined)
@@ -77,7 +76,8 @@ function createScramFilter(link: RelayLink, account: ScramAccount) {
         return editBody(head, (body) => body.replace(`${bindingMechanism}\0`, ''));
       }
       if (code === saslContinue) serverFirst = data;
-      if (code !== saslFinal || (bridge === null && !account.requiresBinding)) return head;
+      if (code !== saslFinal) return head;
+      if (bridge === null && !account.requiresBinding) return head;
 
       const final = bridge?.translateServerFinal(data) ?? null;
       if (final === null) return refuseLogin(link, 'got no proof that the server knows the password');
@@ -95,7 +95,8 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
 
   /** Closes the connection and returns false if the method is not allowed. */
   function enforceMethod(method: AuthMethod): boolean {
-    if (allowedMethods.includes(method) && (method === 'scram-sha-256' || !account.requiresBinding)) return true;
+    const lacksRequiredBinding = account.requiresBinding && method !== 'scram-sha-256'; // only SCRAM can bind
+    if (allowedMethods.includes(method) && !lacksRequiredBinding) return true;
     refuseLogin(link, `does not allow the authentication method "${method}" for this server`);
     return false;
   }
@@ -105,6 +106,7 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
     /** A cancel request passes like a startup message, because the client has the server's own key. */
     handleStartup(head: Buffer): Buffer | null {
       if (encryptionRequests.includes(head.readUInt32BE(4))) {
+        // A client may ask once for each kind of encryption. The answer `N` declines.
         declinedRequests++;
         if (declinedRequests > encryptionRequests.length) throw malformedMessageError('repeated request for TLS');
         link.toClient(Buffer.from('N'));
@@ -123,11 +125,12 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
       if (head.length < headerBytes + intBytes) throw malformedMessageError('short authentication request');
       const code = head.readUInt32BE(headerBytes);
       if (code === authenticationOk) return enforceMethod(completedMethod) ? head : null;
-      if (code === saslFinal) completedMethod = 'scram-sha-256';
-
       const method = methodsByCode[code];
       if (method !== undefined && !enforceMethod(method)) return null;
-      if (method !== undefined && code !== saslStart) completedMethod = method;
+
+      // SCRAM counts as completed only with the server's final message, and any other method with its request.
+      if (code === saslFinal) completedMethod = 'scram-sha-256';
+      else if (method !== undefined && code !== saslStart) completedMethod = method;
       return scram.fromServer(code, head);
     },
     /** Call it for the first ReadyForQuery, because a server could leave out AuthenticationOk. */

@@ -74,6 +74,7 @@ export class PostgresRelaySession implements RelaySession {
   /** The SQL of each prepared statement, and of each portal (a statement with its parameters), by name. */
   readonly #preparedSql = new Map<string, string>();
   readonly #portalSql = new Map<string, string>();
+  /** A login without authentication is not allowed, so the client may send no request before the login has ended. */
   readonly #mustAwaitLogin: boolean;
   /** The Bind that the next Execute belongs to. It has the statement's parameters. */
   #lastBind: Buffer | null = null;
@@ -124,7 +125,8 @@ export class PostgresRelaySession implements RelaySession {
     // The server rolls back when it loses a client, but first runs what it has received, which may include a commit.
     const unanswered = this.#pending.splice(0).map(({ statement }) => statement);
     const hasSentCommit = unanswered.some(({ text }) => /\b(commit|end|call|do)\b/i.test(text));
-    const fate = hasSentCommit || this.#answered.round < this.#sent.round ? 'unknown' : 'rolled-back';
+    const hasUnansweredRound = this.#answered.round < this.#sent.round;
+    const fate = hasSentCommit || hasUnansweredRound ? 'unknown' : 'rolled-back';
     this.#commits.endTransaction(fate);
     for (const statement of unanswered) this.#commits.abandon(statement, fate);
   }
@@ -133,7 +135,7 @@ export class PostgresRelaySession implements RelaySession {
     if (this.#login.isStartup()) return this.#login.handleStartup(head);
     if (this.#cutRound !== null) return null;
     const type = readRequestType(head);
-    // A server that trusts the relay would run such a statement before the relay could refuse the login.
+    // A server that asks for no password would run an early statement before the relay could refuse the login.
     if (this.#mustAwaitLogin && this.#answered.round === 0 && type !== 'Password')
       throw malformedMessageError('a request before the end of the login');
 
@@ -163,7 +165,7 @@ export class PostgresRelaySession implements RelaySession {
       }
       case 'CopyDone':
       case 'CopyFail':
-        // The server has ignored each Sync between the Execute of a COPY and this CopyDone or CopyFail.
+        // The server ignores each Sync between the Execute of a COPY and this message, so those rounds are taken back.
         if (this.#executeRound !== null) this.#sent.round = Math.max(this.#executeRound, this.#answered.round);
         return head;
       default:
@@ -172,7 +174,8 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   #handleQuery(head: Buffer): Buffer | null {
-    if (!this.#addPendingOrCut(readString(head, headerBytes, maxStatementLength), head, null)) return null;
+    const text = readString(head, headerBytes, maxStatementLength);
+    if (this.#addPendingOrCut(text, head, { step: null }) === null) return null;
     if (this.#demotion.isActive) this.#lastGuardedRound = this.#sent.round;
     this.#executeRound = null;
     this.#endSentRound();
@@ -207,7 +210,7 @@ export class PostgresRelaySession implements RelaySession {
       this.#pending.push({ ...this.#sent, statement: this.#runningPortal.statement });
     } else {
       const text = this.#portalSql.get(portal) ?? unknownStatement;
-      const statement = this.#addPendingOrCut(text, this.#lastBind ?? head, this.#sent.step);
+      const statement = this.#addPendingOrCut(text, this.#lastBind ?? head, { step: this.#sent.step });
       if (statement === null) return null;
       this.#runningPortal = { portal, statement };
     }
@@ -234,7 +237,7 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   /** Records a statement as pending. Returns null if the connection is cut before it instead. */
-  #addPendingOrCut(text: string, bytes: Buffer, step: number | null): RelayedStatement | null {
+  #addPendingOrCut(text: string, bytes: Buffer, { step }: Pick<PendingStatement, 'step'>): RelayedStatement | null {
     const { round } = this.#sent;
     const statement = { text, isQueued: false, transaction: this.#transaction, connection: this, results: [] };
     if (this.#link.shouldCutBefore(statement, bytes)) {
@@ -253,7 +256,7 @@ export class PostgresRelaySession implements RelaySession {
     if (this.#losesAnswerAfterSync) this.#loseAnswers();
   }
 
-  /** The server runs the rest of a pipeline in any case, so the relay still reads those answers. */
+  /** Withholds all further answers. The cut waits for them, because the server runs the rest of a pipeline in any case. */
   #loseAnswers(): void {
     this.#isLosingAnswer = true;
     this.#cutAtRound(this.#sent.round);
@@ -306,7 +309,8 @@ export class PostgresRelaySession implements RelaySession {
     const statement = this.#pending[0]?.round === round ? this.#pending[0].statement : undefined;
     const isResult = statement !== undefined && resultAnswers.includes(type);
     if (isResult && this.#link.shouldLoseAnswer(statement, head, hasData(type, head))) {
-      // An implicit transaction commits at Sync, which a client that has sent Flush sends only after this answer.
+      // If the round is still open, the client has sent Flush, and needs this answer before it sends the Sync that
+      // commits an implicit transaction.
       if (round === this.#sent.round) this.#losesAnswerAfterSync = true;
       else this.#loseAnswers();
     }
@@ -320,22 +324,24 @@ export class PostgresRelaySession implements RelaySession {
 
   #handleReady(head: Buffer): null {
     if (this.#answered.round === 0 && !this.#login.confirm()) return null;
-    const round = ++this.#answered.round;
+    const nextRound = ++this.#answered.round;
     this.#answered.step = 0;
-    this.#sent.round = Math.max(this.#sent.round, round);
-    while ((this.#pending[0]?.round ?? round) < round) {
+    this.#sent.round = Math.max(this.#sent.round, nextRound);
+    const hasRoundEnded = (entry?: { round: number }): boolean => entry !== undefined && entry.round < nextRound;
+    while (hasRoundEnded(this.#pending[0])) {
       const statement = this.#pending.shift()?.statement;
       // A statement without a result was skipped by the server after an error.
       if (statement?.results.length === 0) this.#commits.abandon(statement, 'rolled-back');
     }
-    while ((this.#guardSteps[0]?.round ?? round) < round) this.#guardSteps.shift();
-    const isIdle = head[headerBytes] === 'I'.charCodeAt(0);
-    this.#isInTransaction = !isIdle;
-    this.#commits.endRound(isIdle);
+    while (hasRoundEnded(this.#guardSteps[0])) this.#guardSteps.shift();
+
+    const isOutsideTransaction = head[headerBytes] === 'I'.charCodeAt(0);
+    this.#isInTransaction = !isOutsideTransaction;
+    this.#commits.endRound(isOutsideTransaction);
     // Npgsql sends DISCARD ALL, BEGIN and the first command at once (NpgsqlConnector.cs). The pending statements then
     // already belong to the next transaction, so its identity must stay.
     const hasBegunNext = this.#pending.some(({ statement }) => beginsTransaction.test(statement.text));
-    if (isIdle && !hasBegunNext) this.#transaction = {};
+    if (isOutsideTransaction && !hasBegunNext) this.#transaction = {};
 
     // ReadyForQuery is forwarded here instead of being returned, so that it precedes a cut.
     if (!this.#isLosingAnswer) this.#link.toClient(head);
