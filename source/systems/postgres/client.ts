@@ -95,7 +95,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin, onS
 class PostgresConnection {
   hasSentPassword = false;
   readonly target: string;
-  /** Whether to keep this connection's statements out of the server's log, and to tag them as paws-top's own. */
+  /** Whether to tag the statements as paws-top's own, and keep them out of the server's log. False for a drill's ledger. */
   readonly #isQuiet: boolean;
   /** The server announces its version during the login. */
   #majorVersion = 0;
@@ -163,7 +163,8 @@ class PostgresConnection {
       rememberOwnStatement(kind, config.text);
       const send = () => client.query({ ...config, text: this.#tag(config.text), values: [...values] });
       // On a destroyed socket, node-postgres rejects the statement unsent, so do not track it as a request.
-      const outcome = this.#hasEnded && this.#socket?.destroyed ? send() : this.slot.track(kind, send);
+      const isUnsendable = this.#hasEnded && this.#socket?.destroyed;
+      const outcome = isUnsendable ? send() : this.slot.track(kind, send);
       debug?.track(
         'postgres',
         `${this.#endpoint.host}:${this.#endpoint.port} ${describeStatement(statement)}`,
@@ -172,8 +173,8 @@ class PostgresConnection {
 
       // pg returns an array if the text has several statements.
       const results = [await outcome].flat();
-      // Wait for TLS to confirm the write, in the next turn of the event loop. Until then it would hold back `close`'s
-      // Terminate message.
+      // TLS confirms a write only in the next turn of the event loop. Wait for that, because an unconfirmed write would
+      // hold back the Terminate message that `close` sends.
       if (this.#socket?.writableLength) await nextTurn();
       const result = results.find(({ command }) => command === 'SELECT') ?? results[0];
       return result?.rows as Row[];
@@ -200,7 +201,7 @@ class PostgresConnection {
   }
 
   close(): void {
-    // A writer may have a commit that waits for a standby, whose server process survives the disconnect.
+    // A writer's commit may be waiting for a standby, and its server process then survives the disconnect.
     const isWriter = this.slot.purpose === 'ledger' || this.slot.purpose === 'heartbeat';
     this.slot.close({ awaitsAnswer: isWriter && this.#socket !== null });
   }
@@ -262,9 +263,10 @@ class PostgresConnection {
       backoff.reset();
       return client;
     } catch (error) {
-      // A drill's writer must retry at once after an error that a failover can cause too.
+      const isNewRejection = error !== rejection && isLoginRejection(error);
+      // A drill's writer (`measurement`) must retry at once after an error that a failover can cause too.
       const mayBeOutage = owner === 'measurement' && ambiguousPoolerError.test(errorMessageOf(error));
-      if (error !== rejection && isLoginRejection(error) && !mayBeOutage) backoff.recordRejection(error);
+      if (isNewRejection && !mayBeOutage) backoff.recordRejection(error);
       if (isShutdownRefusal(error)) releaseSessions(this.#login.server ?? this.#endpoint, askedAt);
       // The server may come back with other passwords.
       if (systemErrorCodeOf(error) === 'ECONNREFUSED') backoff.reset();
@@ -299,7 +301,8 @@ class PostgresConnection {
     const socket = await openPostgresSocket(this.#endpoint, tls, this.slot.addSocket);
     const isEncrypted = socket instanceof TLSSocket;
     const { channelBinding = 'disable' } = this.#endpoint.ssl?.libpq ?? {};
-    const client = newClient(this.#login, socket, isEncrypted && channelBinding !== 'disable', () => {
+    const enableChannelBinding = isEncrypted && channelBinding !== 'disable';
+    const client = newClient(this.#login, socket, enableChannelBinding, () => {
       this.hasSentPassword = true;
     });
     // Poolers refuse the startup parameter `options`, and pg has no setting that keeps it from sending PGOPTIONS.
@@ -376,7 +379,7 @@ function isLoginRejection(error: unknown): error is Error {
  * Returns what to try after the server refused `tried`: false for plaintext, true for TLS, a client certificate, or
  * null to give up. Never retries a server that failed verification.
  */
-function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: unknown): TlsSetting | null {
+function tlsFallback(mode: SslMode, tried: TlsSetting, certificate: TlsSetting, error: unknown): TlsSetting | null {
   const code = systemErrorCodeOf(error);
   // The server rejected the client certificate (for example, because of its CA). Retry without it, because a
   // certificate is needed only if pg_hba.conf requires one.
@@ -385,7 +388,7 @@ function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: 
   // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
   if (!tried) {
     const isPlaintextRejected = code === invalidAuthorization || code === protocolViolation;
-    return mode === 'allow' && isPlaintextRejected ? best : null;
+    return mode === 'allow' && isPlaintextRejected ? certificate : null;
   }
   const isTlsRejected = code === invalidAuthorization && /SSL (on|encryption)$/.test(errorMessageOf(error));
   return mode === 'prefer' && isTlsRejected ? false : null;

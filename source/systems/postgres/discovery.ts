@@ -12,7 +12,7 @@ import {
 } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
 
-const imageKeywords = ['postgres', 'postgresql', 'postgis', 'timescaledb', 'pgvector'];
+const postgresKeywords = ['postgres', 'postgresql', 'postgis', 'timescaledb', 'pgvector'];
 /** The data directories of the official, Bitnami and Red Hat images. */
 const dataDirectories = /^\/(?:var\/lib\/(?:postgresql|pgsql)|bitnami\/postgresql)(?:\/|$)/;
 
@@ -26,10 +26,10 @@ export const postgresDiscovery: DiscoveryRules = {
   },
   // Excludes pg_auto_failover's monitor: its server admits only the cluster's nodes, and holds no user data.
   isAuxiliary: ({ program, args }) => /^pg_autoctl:?$/.test(program) && args.slice(0, 2).includes('monitor'),
-  imageKeywords,
+  imageKeywords: postgresKeywords,
   // A PostgreSQL image alone does not make a server, because migrations and backups run in that image too.
-  matchesClues({ imageKeywords: keywords, argv, env, ports, mounts = [] }) {
-    const isPostgresImage = imageKeywords.some((keyword) => keywords.includes(keyword));
+  matchesClues({ imageKeywords, argv, env, ports, mounts = [] }) {
+    const isPostgresImage = postgresKeywords.some((keyword) => imageKeywords.includes(keyword));
     // A derived image counts only if its command line has the server's options, such as `-c fsync=off`.
     if (!isPostgresImage) return isDerivedImage({ env, ports }) && argv.length > 1 && hasDefaultCommand(argv);
     if (hasDefaultCommand(argv)) return true;
@@ -116,7 +116,8 @@ function findPortOption(args: readonly string[]): number | null {
  * the password of the role `postgres`. PGPASSWORD is ignored, because on a standby it belongs to the replication role.
  */
 function listLogins({ env }: Pick<MemberConfig, 'env'>): readonly Credentials[] {
-  const defaultUser = env.POSTGRES_HOST_AUTH_METHOD === 'trust' ? 'postgres' : null;
+  const trustsEveryClient = env.POSTGRES_HOST_AUTH_METHOD === 'trust';
+  const defaultUser = trustsEveryClient ? 'postgres' : null;
   const official = { username: env.POSTGRES_USER || defaultUser, password: env.POSTGRES_PASSWORD || null };
   const admin = {
     username: 'postgres',
@@ -130,10 +131,12 @@ function listLogins({ env }: Pick<MemberConfig, 'env'>): readonly Credentials[] 
   };
 
   // The official image sets PG_MAJOR. It ignores the other variables, which may come from an application's env_file.
-  const ordered = env.PG_MAJOR === undefined ? [admin, customUser, official] : [official, admin, customUser];
-  // A login needs a password, unless the server trusts every client. If none is usable, the user name is still kept.
-  const usable = ordered.filter((login) => login.password !== null || (login === official && defaultUser !== null));
-  return usable.length > 0 ? usable : [env.PG_MAJOR === undefined ? customUser : official];
+  const isOfficialImage = env.PG_MAJOR !== undefined;
+  const ordered = isOfficialImage ? [official, admin, customUser] : [admin, customUser, official];
+  const usable = ordered.filter((login) => login.password !== null || (login === official && trustsEveryClient));
+  if (usable.length > 0) return usable;
+  // No password is known, but the user name is still kept.
+  return [isOfficialImage ? official : customUser];
 }
 
 const findSuperuser = (config: Pick<MemberConfig, 'env'>): Credentials => listLogins(config)[0] ?? noCredentials;

@@ -161,15 +161,15 @@ const chosenDefaults = new Map<string, LoginDefaults>();
 export async function resolveStartLogins(address: StartAddress, currentEnv: Env, accessOf?: ClusterSearch['accessOf']) {
   const env = { ...currentEnv, ...address.variables };
   const isPostgres = isPostgresScheme(address.scheme);
-  // A service names a server of its own, so its password is not meant for the members behind another address.
-  const given = await (isPostgres
-    ? resolveLibpqSettings(toLibpqSettings(address), env)
-    : resolveLibpqSettings({}, { ...env, PGSERVICE: undefined }));
-  const listed = isPostgres ? listLibpqServers(given) : [];
+  // `typed` has the settings in the address itself. `resolved` adds those of the service file and the variables.
+  const typed = isPostgres ? toLibpqSettings(address) : {};
+  // A service names a server of its own, so its password is not meant for the members behind another kind of address.
+  const resolved = await resolveLibpqSettings(typed, isPostgres ? env : { ...env, PGSERVICE: undefined });
+  const listed = isPostgres ? listLibpqServers(resolved) : [];
   const servers = listed.map((server) => ({ ...server, host: server.host || findDefaultSocket(server.port) }));
-  const security = resolveSecuritySettings(given, env);
-  const lookUpPassword = await readPasswordFile(given.passfile);
-  debug?.writeIfNew('discovery', describeSources(isPostgres ? toLibpqSettings(address) : {}, given, env));
+  const security = resolveSecuritySettings(resolved, env);
+  const lookUpPassword = await readPasswordFile(resolved.passfile);
+  debug?.writeIfNew('discovery', describeSources(typed, resolved, env));
 
   /**
    * Builds the login for one server. All members share their roles, so a password for any server in the address is
@@ -180,8 +180,8 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
     server: ServerAddress,
     superuser?: Superuser,
   ): ConfiguredConnectionSettings {
-    const user = given.user ?? defaults.user ?? superuser?.username ?? 'postgres';
-    const database = given.dbname ?? defaults.dbname ?? 'postgres';
+    const user = resolved.user ?? defaults.user ?? superuser?.username ?? 'postgres';
+    const database = resolved.dbname ?? defaults.dbname ?? 'postgres';
 
     // Prefer this server as the address lists it, because it may have a host name there in addition to its IP address.
     const named: LibpqServer = servers.find(({ host, port }) => host === server.host && port === server.port) ?? server;
@@ -192,24 +192,23 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
       .find(Boolean);
     const addressPassword = isPostgres ? address.password : null;
     const patroniPassword = user === superuser?.username ? superuser.password : null;
-    const password = addressPassword ?? patroniPassword ?? given.password ?? filePassword;
+    const password = addressPassword ?? patroniPassword ?? resolved.password ?? filePassword;
 
     if (debug !== null) {
       const source = describePasswordSource(password, [
         ['the address', addressPassword ?? (isPostgres ? address.query.password : null)],
         ["Patroni's configuration", superuser?.password],
         ['PGPASSWORD', env.PGPASSWORD],
-        ['the service file', given.password],
-        [`the password file ${given.passfile}`, filePassword],
+        ['the service file', resolved.password],
+        [`the password file ${resolved.passfile}`, filePassword],
       ]);
       debug.hide(password);
       debug.writeIfNew('login', `${server.host}:${server.port}, user "${user}", database "${database}": ${source}`);
     }
     // If the password is from Patroni's configuration, so are the security options, unless the address overrides them.
     const isFromPatroni = addressPassword === null && user === superuser?.username;
-    const addressSecurity = isPostgres ? pickSecurityOptions(toLibpqSettings(address)) : {};
     const ssl = isFromPatroni
-      ? resolveSecuritySettings({ ...given, ...superuser.security, ...addressSecurity }, env)
+      ? resolveSecuritySettings({ ...resolved, ...superuser.security, ...pickSecurityOptions(typed) }, env)
       : security;
     return { ...omitNullish({ user, password, database, serverName: named.name }), ...ssl };
   }
@@ -217,7 +216,7 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
   // If the user or the database is not given, there may be several defaults, such as the operating system's user and
   // `postgres`. The first that a server accepts is remembered for later calls.
   const key = JSON.stringify(address);
-  const candidates = listDefaultLogins(given);
+  const candidates = listDefaultLogins(resolved);
   if (isPostgres && accessOf !== undefined && candidates.length > 1 && !chosenDefaults.has(key)) {
     const tryServer = async (defaults: LoginDefaults, server: ServerAddress) => {
       const member = toListedMember(server, buildLogin(defaults, server));
@@ -232,9 +231,7 @@ export async function resolveStartLogins(address: StartAddress, currentEnv: Env,
   return { servers: servers.map(({ host, port }): ServerAddress => ({ host, port })), loginTo };
 }
 
-/**
- * Says, for the debug log, where each setting came from. `typed` has those of the address, and `resolved` all of them.
- */
+/** Says, for the debug log, where each setting came from. `typed` has those of the address, and `resolved` all of them. */
 function describeSources(typed: LibpqSettings, resolved: LibpqSettings, env: Env): string {
   const variables = { ...loginVariables, ...securityVariables };
   const sources: string[] = [];

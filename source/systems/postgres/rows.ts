@@ -72,23 +72,28 @@ export function buildPostgresRow(
 ): PostgresRow {
   const last = node.reading.value;
   const stream = findStandbyStream(node, nodes);
+  const upstream = findUpstreamMember(node, nodes);
   const address = last?.upstream ? joinHostPort(last.upstream.host, last.upstream.port) : null;
-  const standbyState = isStreaming(node, nodes) ? 'streaming' : 'not streaming';
-  const state = node.status?.inRecovery && !isStreamUnknown(node) ? standbyState : 'running';
 
   return {
     ...commonRowFields(node, now),
     role: determineRole(node, primary, stream),
-    state: node.status === null ? null : state,
-    upstream: findUpstreamMember(node, nodes)?.name ?? (address && sanitizeLine(address)),
+    state: determineState(node, nodes),
+    upstream: upstream?.name ?? (address && sanitizeLine(address)),
     timeline: last?.timeline ?? null,
-    lagBytes: measureLag(node, primary, findUpstreamMember(node, nodes) === primary ? stream : null),
+    lagBytes: measureLag(node, primary, upstream === primary ? stream : null),
     tps: last?.tps ?? null,
     connections: last?.connections ?? null,
     maxConnections: last?.maxConnections ?? null,
     sizeBytes: last?.sizeBytes ?? null,
     latencyMs: node.reading.tookMs,
   };
+}
+
+function determineState(node: PostgresNode, nodes: readonly PostgresNode[]): PostgresRow['state'] {
+  if (node.status === null) return null;
+  if (!node.status.inRecovery || isStreamUnknown(node)) return 'running';
+  return isStreaming(node, nodes) ? 'streaming' : 'not streaming';
 }
 
 function determineRole(node: PostgresNode, primary: PostgresNode | null, stream: Stream | null): PostgresRow['role'] {
@@ -158,7 +163,8 @@ export function listUncheckedNotes(node: PostgresNode, nodes: readonly PostgresN
   if (node.status === null) return [];
   const { lacksMonitorRole, login = 'ROLE', manager, inRecovery, refused } = node.status;
   const provider = providerOf(node);
-  // A manager that cannot be read at all is noted once, on the primary. Any other doubt is noted on its standby.
+  // `manager.unchecked` says why it is unknown whether the server would take over, so the note belongs on a standby. If
+  // nothing is known of the manager but its name (`isUnread`), the note appears only once, on the primary.
   const takesManagerNote = manager?.isUnread ? !inRecovery : inRecovery;
   const notes: Problem[] = [];
   const add = (code: string, text: string) => notes.push({ code, level: 'ok', text });

@@ -207,12 +207,8 @@ function findNodeProblems(
   if (node.presence !== 'current' || node.status === null) return [];
 
   const slots = (node.status.slots ?? []).map(({ name }) => name);
-  const clientProblems = findPostgresClientProblems(
-    node.status,
-    slots,
-    clients,
-    'ALTER SYSTEM SET max_connections = …',
-  );
+  const howToRaiseLimit = 'ALTER SYSTEM SET max_connections = …';
+  const clientProblems = findPostgresClientProblems(node.status, slots, clients, howToRaiseLimit);
   const shouldStream = node.status.inRecovery && !isPrimaryLost && !isStreamUnknown(node);
 
   return [
@@ -240,13 +236,10 @@ function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string
     return createReason('postgres.all-down', 'down', null, describeAllDown('PostgreSQL server', nodes));
 
   const provider = nodes.map(providerOf).find(Boolean);
-  if (provider !== undefined)
-    return createReason(
-      'postgres.no-primary',
-      'down',
-      null,
-      `no monitored server is primary; check the failover in ${provider}`,
-    );
+  if (provider !== undefined) {
+    const text = `no monitored server is primary; check the failover in ${provider}`;
+    return createReason('postgres.no-primary', 'down', null, text);
+  }
 
   const manager = standbys
     .filter((node) => !isCascaded(node, nodes))
@@ -272,8 +265,9 @@ function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], p
   const { timeline, manager } = primary.reading.value ?? {};
   const node = nodes.find(({ name }) => name === finding.member);
   const inRecovery = node?.reading.value?.inRecovery;
-  // A server that has never answered may have led if there has been a promotion, which starts timeline 2.
-  const mayHaveLed = inRecovery === undefined ? (timeline ?? 1) >= 2 : !inRecovery;
+  const hasHadPromotion = (timeline ?? 1) > 1;
+  // `inRecovery` is undefined if the server has never answered.
+  const mayHaveLed = inRecovery === undefined ? hasHadPromotion : !inRecovery;
   if (!mayHaveLed || manager?.demotesOldPrimary) return finding;
   const step = node?.containerInfo?.state === 'running' ? 'connect' : 'start';
   return withFix(finding, adviseOnFormerPrimary(manager?.name, step));
@@ -353,30 +347,38 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
   const { needed, confirming, stall, waitedMs } = assessCommits(status, streams);
   if (needed === 0 || status.refused?.standbys !== undefined) return null;
 
-  const fix =
-    'Start the sync standby, or restore its connection. To see which standbys confirm commits, run: select * from pg_stat_replication';
   // A provider's standbys need not be listed as streams.
   if (confirming.length < needed && !nodes.some(providerOf)) {
     const text = `has ${confirming.length} of the ${plural(needed, 'sync standby')} that it needs, so commits wait`;
-    // If no server is down and other standbys stream, blame the setting. A state of '' is hidden from this login.
-    const asyncStreams = streams.filter(
-      (stream) => !confirming.includes(stream) && ['streaming', ''].includes(stream.state),
-    );
-    if (asyncStreams.length === 0 || nodes.some(({ presence }) => presence === 'gone'))
-      return { code: 'sync-standby-missing', level: 'down', text, fix };
-
-    const names = formatList(asyncStreams.map(({ name }) => sanitizeLine(name)));
-    return {
-      code: 'sync-standby-missing',
-      level: 'down',
-      text: `${text}; synchronous_standby_names is '${status.synchronousStandbyNames}', which does not name ${names}`,
-      fix: `Name ${names} in synchronous_standby_names, or set application_name in the standby's primary_conninfo; then reload`,
-    };
+    const otherStreams = streams.filter((stream) => !confirming.includes(stream));
+    return { code: 'sync-standby-missing', level: 'down', ...explainMissingSync(text, otherStreams, status, nodes) };
   }
   if (stall === null) return null;
 
   const text = `has ${plural(status.waitingForSync, 'commit')} waiting up to ${formatElapsed(waitedMs)} for a sync standby`;
-  return { code: 'sync-standby-stalled', level: stall, text, fix };
+  return { code: 'sync-standby-stalled', level: stall, text, fix: restoreSyncStandby };
+}
+
+const restoreSyncStandby =
+  'Start the sync standby, or restore its connection. To see which standbys confirm commits, run: select * from pg_stat_replication';
+
+/** Blames synchronous_standby_names if no server is down, and standbys stream without confirming commits. */
+function explainMissingSync(
+  text: string,
+  otherStreams: PostgresProbeResult['replication'],
+  { synchronousStandbyNames }: PostgresServerStatus,
+  nodes: readonly PostgresNode[],
+): Pick<Problem, 'text' | 'fix'> {
+  // A state of '' is hidden from this login.
+  const streaming = otherStreams.filter(({ state }) => state === 'streaming' || state === '');
+  const isServerDown = nodes.some(({ presence }) => presence === 'gone');
+  if (streaming.length === 0 || isServerDown) return { text, fix: restoreSyncStandby };
+
+  const names = formatList(streaming.map(({ name }) => sanitizeLine(name)));
+  return {
+    text: `${text}; synchronous_standby_names is '${synchronousStandbyNames}', which does not name ${names}`,
+    fix: `Name ${names} in synchronous_standby_names, or set application_name in the standby's primary_conninfo; then reload`,
+  };
 }
 
 /**
@@ -401,6 +403,7 @@ function failureTolerance(
   const spareVotes = countSpareVotes(candidates[0]?.status?.manager, standbys, servers);
   const { needed, confirming } = assessCommits(primary.status);
   const { isSyncOptional, relaxesSync } = primary.status.manager ?? {};
+  // A manager may let commits go on however many sync standbys are lost, or only when the only one is (`relaxesSync`).
   const canDropSyncRequirement = isSyncOptional || (standbys.length === 1 && relaxesSync);
   const spareSyncStandbys = needed === 0 || canDropSyncRequirement ? candidates.length : confirming.length - needed;
   // The primary does not vote, so it can be lost in addition to the spare voters.
@@ -420,7 +423,7 @@ function countSpareVotes(
   const silent = [...standbys, ...otherVoters].filter((node) => node !== null && node.presence !== 'current');
 
   const silentCount = new Set(silent.map((node) => node?.name)).size;
-  // An operator needs no votes, and a candidate always has its own.
+  // At least one vote counts, because a candidate always has its own, and an operator needs no votes.
   const voting = Math.max(1, voters - silentCount);
   const beyondMajority = voting - majorityOf(voters);
   if (nearbyVoters === undefined) return beyondMajority;
@@ -433,6 +436,8 @@ function countSpareVotes(
 }
 
 const lagWarningBytes = 16 * 2 ** 20;
+/** Only complete WAL segments are archived, so a standby that replays the archive normally lags by up to one. */
+const walSegmentBytes = 16 * 2 ** 20;
 
 function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[], lagBytes: number): readonly Problem[] {
   const { upstream, applyDelay, isReplayPaused, manager } = node.status ?? {};
@@ -471,22 +476,19 @@ function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[],
 }
 
 function judgeArchiveOnlyStandby({ status }: PostgresNode, lagBytes: number): Problem {
-  // Only complete segments of 16 MB are archived, so that much lag is normal.
-  const isLagging = status?.applyDelay === undefined && lagBytes > 2 * lagWarningBytes;
-  if (!isLagging)
-    return {
-      code: 'restricted-replica',
-      level: 'ok',
-      text: 'has no primary_conninfo, and can only replay archived WAL',
-    };
+  const isLagging = status?.applyDelay === undefined && lagBytes > walSegmentBytes + lagWarningBytes;
+  if (!isLagging) {
+    const text = 'has no primary_conninfo, and can only replay archived WAL';
+    return { code: 'restricted-replica', level: 'ok', text };
+  }
 
   const text = `has no primary_conninfo, and a replay lag of ${formatBytes(lagBytes)}`;
   return { code: 'replica-lagging', level: 'degraded', text };
 }
 
 /**
- * Reports a cluster in which a setting rules out the promotion of every standby. A cascaded standby, a witness or a
- * standby that is left to an operator is not meant to take over, and does not count.
+ * Reports a cluster in which a setting (`exclusion`) rules out the promotion of every standby. A cascaded standby does not
+ * count, nor does one that its manager is not meant to promote, such as a witness or one that is promoted by hand.
  */
 function excludedStandbyReasons(nodes: readonly PostgresNode[], primary: PostgresNode): readonly Finding[] {
   const standbys = nodes

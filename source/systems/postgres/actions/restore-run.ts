@@ -42,6 +42,7 @@ const spaceCheck = { minMs: 1_000, maxMs: 30_000, bytesPerMs: 1_000_000 };
 const swapAttempts = 3;
 const progressIntervalMs = 250;
 
+/** Whether the swap of the databases has not begun, is running or is done. An in-place restore loads in the last stage. */
 type RestoreStage = 'loading' | 'swapping' | 'swapped';
 
 /** The server's roles and settings, or the error that prevented reading them. */
@@ -212,6 +213,7 @@ async function cleanUpAfterFailure(
     if (stage === 'swapping' && stageOnServer !== null) reached = stageOnServer === 'swapped' ? 'swapped' : 'loading';
     if (reached !== 'loading' || globals === null) return { state: states[reached], keepEntry: false };
 
+    // The old databases are intact, but the file's SQL may have changed roles or settings.
     const difference = await compareGlobals(restore, globals);
     const state =
       difference === null
@@ -237,7 +239,7 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
     readBytes = bytes;
   }
 
-  async function* rewritten(): AsyncGenerator<Buffer> {
+  async function* readRewrittenDump(): AsyncGenerator<Buffer> {
     const rewriter = new DumpRewriter(plan);
     const chunks =
       dump.format === 'archive'
@@ -258,7 +260,8 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
 
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
-  await runPsql(server, rewritten(), { ...session, isAsynchronous: true, signal: stopped }).finally(() => stop.abort());
+  const loading = runPsql(server, readRewrittenDump(), { ...session, isAsynchronous: true, signal: stopped });
+  await loading.finally(() => stop.abort());
   if ((await inspectFile(dump.path)).fileVersion !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }

@@ -22,8 +22,13 @@ const pawsTopSchema = 'paws_top';
 
 /** The first release of each older major version whose psql has `\restrict` (CVE-2025-8714). */
 const firstWithRestrict: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 14, 16: 10, 17: 6 };
-const hasRestrict = (version: number): boolean =>
-  version % 10_000 >= (firstWithRestrict[Math.floor(version / 10_000)] ?? 0);
+
+/** `version` is a server_version_num, such as 150014 for 15.14. */
+function hasRestrict(version: number): boolean {
+  const major = Math.floor(version / 10_000);
+  const minor = version % 10_000;
+  return minor >= (firstWithRestrict[major] ?? 0);
+}
 
 /**
  * Rewrites a dump so that it only fills the plan's new databases. `restore-sql.ts` handles roles, CREATE DATABASE and
@@ -49,7 +54,7 @@ export class DumpRewriter {
   constructor(plan: RestorePlan) {
     this.#plan = plan;
     this.#switchPath = createPathSwitch(plan.server.version);
-    this.#database = this.#findDatabase('');
+    this.#database = this.#findDatabase(''); // finds only the database of a pg_dump file
   }
 
   /** Returns psql commands that discard output and connect. They have no newline, to preserve the file's line numbers. */
@@ -119,19 +124,20 @@ export class DumpRewriter {
       const database = this.#findDatabase(statement.database);
       // Omit the file's properties of a database that is not restored, or that keeps its current ones.
       if (database === undefined || database.keeps === 'access-and-settings') return null;
-      // The statements that create or open a database run separately. The mark of an earlier restore must not return.
-      if (statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting)) return null;
+      // `restore-sql.ts` creates the database, and sets its connection limit and template flag.
+      if (statement.kind !== 'other') return null;
+      // The dump may contain the setting with which an earlier restore marked the database as incomplete.
+      if (statement.after.includes(incompleteRestoreSetting)) return null;
       return statement.before + encodeName(loadedName(this.#plan, database)) + statement.after;
     }
 
+    if (this.#database === undefined) return null;
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
-    if (this.#database === undefined || (this.#isPawsTopObject && !text.startsWith('SET '))) return null;
+    if (this.#isPawsTopObject && !text.startsWith('SET ')) return null;
     return this.#switchPath(text, this.#database.contents) + adaptStatement(text, this.#plan.server.version);
   }
 
-  /**
-   * Keeps `\restrict` if this psql has it, points `\connect` at the new database, and omits all other psql commands.
-   */
+  /** Keeps `\restrict` if this psql has it, points `\connect` at the new database, and omits all other psql commands. */
   #rewriteCommand(text: string): string | null {
     const name = parseConnectCommand(text);
     if (/^\\(un)?restrict /.test(text) && hasRestrict(this.#plan.server.version)) {

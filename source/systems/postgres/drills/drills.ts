@@ -24,7 +24,7 @@ import {
 import type { Drill, DrillExpectation } from '../../contract/drills/types.ts';
 import { wouldCommitsWait } from '../rules.ts';
 import { isSynchronous } from '../sync-commits.ts';
-import type { PostgresServerStatus } from '../types.ts';
+import type { PostgresReport, PostgresServerStatus } from '../types.ts';
 
 /** Without an automatic failover, a fault that stops writes is held this long, and the recovery from it is measured. */
 const outageHoldMs = 3_000;
@@ -114,8 +114,7 @@ export const postgresDrills: DrillSupport = {
   blockers({ snapshot, report }) {
     const provider = report.postgres?.provider;
     if (provider !== undefined) return [`the servers are managed by ${provider}: start a failover there`];
-    // Refuse if it is unknown whether a standby would take over, unless the only doubt is a program such as Pgpool-II.
-    if (report.postgres?.hasAutomaticFailover !== null || report.postgres.possibleManager !== undefined) return [];
+    if (report.postgres === undefined || !isFailoverUnchecked(report.postgres)) return [];
 
     const unchecked = snapshot.postgres?.map(({ reading }) => reading.value?.manager?.unchecked).find(Boolean);
     const reason = unchecked ?? 'the login may not read shared_preload_libraries; grant it the role pg_monitor';
@@ -127,6 +126,10 @@ export const postgresDrills: DrillSupport = {
   predict,
 };
 
+/** Whether it is unknown if a standby would take over, unless the only doubt is a program such as Pgpool-II. */
+const isFailoverUnchecked = ({ hasAutomaticFailover, possibleManager }: PostgresReport): boolean =>
+  hasAutomaticFailover === null && possibleManager === undefined;
+
 const findPrimaryStatus = ({ snapshot, report }: StackState): PostgresServerStatus | null =>
   snapshot.postgres?.find(({ name }) => name === report.postgres?.leader)?.reading.value ?? null;
 
@@ -136,42 +139,38 @@ function adapt(drill: Drill, state: StackState): Drill {
   const cluster = state.report.postgres;
   const primary = findPrimaryStatus(state);
   if (expected === undefined || cluster === undefined || primary === null) return drill;
+  if (isFailoverUnchecked(cluster)) return drill; // `blockers` refuses it
 
   const changeExpectation = (changes: Partial<DrillExpectation>): Drill => ({
     ...drill,
     expects: { ...drill.expects, postgres: { ...expected, ...changes } },
   });
 
-  if (cluster.hasAutomaticFailover === null && !cluster.possibleManager) return drill; // `blockers` refuses it
+  // Where the commit settings allow writes to be lost, a loss is only reported (`as-configured`).
+  const withFailover: Partial<DrillExpectation> = {
+    loss: isSynchronous(primary) ? expected.loss : 'as-configured',
+    targetMs: Math.max(expected.targetMs, findManagerDeadlineMs(drill, primary)),
+  };
+  const loss = primary.synchronousCommit === 'off' ? 'as-configured' : expected.loss;
 
-  // These are the kill and stop drills above. In any other drill, only the expected data loss is adjusted.
-  const isBuiltInOutage = postgresDrills.drills.some(({ id }) => id === drill.id) && !isImitation(drill);
-  const targets = drill.breaks.map(({ target }) => target);
-  const isDurable = primary.synchronousCommit !== 'off';
-  // A standby may take over. Without synchronous commits, lost writes are only reported (`as-configured`).
-  if (cluster.hasAutomaticFailover && (!isBuiltInOutage || targets.includes('postgres.primary'))) {
-    const adapted = changeExpectation({
-      loss: isSynchronous(primary) ? expected.loss : 'as-configured',
-      targetMs: Math.max(expected.targetMs, findManagerDeadlineMs(drill, primary)),
-    });
-    const failover = `${cluster.manager} promotes a standby.`;
-    return isBuiltInOutage ? appendToDescription({ ...adapted, beyondTolerance: false }, failover) : adapted;
-  }
+  const isBuiltInKillOrStop = postgresDrills.drills.some(({ id }) => id === drill.id) && !isImitation(drill);
+  if (!isBuiltInKillOrStop) return changeExpectation(cluster.hasAutomaticFailover ? withFailover : { loss });
 
-  const loss = isDurable ? expected.loss : 'as-configured';
-  const standby = postgresDrills.roles.standby?.membersIn(state.report) ?? [];
-  if (!isBuiltInOutage || (targets.includes('postgres.standby') && !wouldCommitsWait(primary, cluster, standby)))
-    return changeExpectation({ loss });
-
-  // The primary is lost without a failover, or commits wait for the lost standby. Writes stop until the fault is
-  // healed.
-  const adapted = {
+  const writesStopUntilHealed = {
     ...changeExpectation({ loss, change: 'same-leader', outage: 'until-healed' }),
     hold: { ms: outageHoldMs },
   };
-  return targets.includes('postgres.primary')
-    ? appendToDescription(adapted, 'There is no automatic failover, so its restart is measured.')
-    : adapted;
+  const targets = drill.breaks.map(({ target }) => target);
+  if (targets.includes('postgres.primary') && cluster.hasAutomaticFailover) {
+    const failsOver = { ...changeExpectation(withFailover), beyondTolerance: false };
+    return appendToDescription(failsOver, `${cluster.manager} promotes a standby.`);
+  }
+
+  const standby = postgresDrills.roles.standby?.membersIn(state.report) ?? [];
+  const losesUnneededStandby = targets.includes('postgres.standby') && !wouldCommitsWait(primary, cluster, standby);
+  if (losesUnneededStandby) return changeExpectation({ loss });
+  if (!targets.includes('postgres.primary')) return writesStopUntilHealed; // commits wait for the lost standby
+  return appendToDescription(writesStopUntilHealed, 'There is no automatic failover, so its restart is measured.');
 }
 
 /** Returns how long the failover manager may take. Returns 0 if no member is lost, or if the user has set a limit. */
@@ -192,7 +191,8 @@ function predict(input: PredictionInput): DowntimePrediction {
   const lost = faultedServers.filter(({ fault }) => makesMemberUnavailable(fault));
   const lostNames = lost.map(({ name }) => name);
   // A primary that is only partitioned from its standbys still serves its clients.
-  if (lost.some(({ name, fault }) => name === cluster?.leader && fault.kind !== 'partition')) {
+  const isPrimaryLost = lost.some(({ name, fault }) => name === cluster?.leader && fault.kind !== 'partition');
+  if (isPrimaryLost) {
     const failover = stackState.snapshot.postgres
       ?.filter(({ name }) => !lostNames.includes(name))
       .map(({ reading }) => reading.value?.manager?.failover)

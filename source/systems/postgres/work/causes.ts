@@ -43,10 +43,11 @@ const findExhaustedSequence: Rule = (failure, table) => {
   const sequenceName = /reached maximum value of sequence "([^"]+)"/.exec(failure.text)?.[1];
   const isOverflow = ({ type, name }: TableFacts['columns'][number]): boolean =>
     failure.text === `${type} out of range` && usesDefault(failure, table, name);
-  const column = table.columns.find(
-    (column) =>
-      column.sequence !== null && (sequenceName ? column.sequence.includes(sequenceName) : isOverflow(column)),
-  );
+  // The error either names the sequence, or only says that a value is too large for its type.
+  const column = table.columns.find((candidate) => {
+    if (candidate.sequence === null) return false;
+    return sequenceName ? candidate.sequence.includes(sequenceName) : isOverflow(candidate);
+  });
   if (column === undefined) return undefined;
 
   const raise = `ALTER SEQUENCE ${column.sequence} AS bigint NO MAXVALUE`;
@@ -86,6 +87,7 @@ const findRequiredColumn: Rule = (failure, table) => {
 };
 
 const findShortColumn: Rule = (failure, table) => {
+  // The error names only the type, so the cause is certain only if exactly one column fits.
   const [column, other] = table.columns.filter(
     ({ name, type }) => failure.text === `value too long for type ${type}` && !usesDefault(failure, table, name),
   );
@@ -168,7 +170,10 @@ const tableRules: readonly Rule[] = [
 /** Finds where the timeout in an error is set. `due to lock timeout` names the setting lock_timeout, for example. */
 function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReading<Catalog>): CatalogCause | undefined {
   const words = /due to ([\w-]+) timeout/.exec(text)?.[1]?.replace('in-transaction', 'in-transaction-session');
-  const name = `${words?.replaceAll('-', '_')}_timeout`;
+  if (words === undefined) return undefined;
+
+  const name = `${words.replaceAll('-', '_')}_timeout`;
+  // `setting` is `name=value`. A timeout without a role applies to all, and `session` is null if the client's has ended.
   const timeout = catalog.timeouts.find(
     ({ setting, role }) =>
       setting.startsWith(`${name}=`) && (role === null || session === null || role === session.role),
