@@ -117,7 +117,8 @@ function findDeclaredSet(
   { args, env, file }: MemberConfig,
   { name, argv }: { readonly name: string; readonly argv: readonly string[] },
 ): readonly string[] {
-  // A file at a default path may belong to the image's other services, unless a process title hides the arguments.
+  // `file` may come from a default path, where it can belong to another service of the image. So it counts only if the
+  // first argument is not an option: then that argument is a file, or a process title that may hide one.
   const mayUseFile = args.length > 0 && !args[0]?.startsWith('-');
   const inFile = mayUseFile ? (stringAtPath(file, 'replicaof') ?? stringAtPath(file, 'slaveof')) : null;
   const command = expandCommand(argv, env);
@@ -215,9 +216,9 @@ const passwordVariable = /(?<!EMPTY_)(PASS(WORD|WD)?|PWD?|AUTH|SECRET)$/;
  */
 function withGuessedLogins({ env }: MemberConfig, logins: readonly Credentials[]): readonly Credentials[] {
   const names = Object.keys(env).filter((name) => passwordVariable.test(name));
-  const related = names.filter((name) => /REDIS|VALKEY|KEYDB|SENTINEL|CACHE/.test(name));
-  const unrelated = names.filter((name) => /PASS/.test(name));
-  const guessedLogins = toLogins([...related, ...unrelated].map((name) => env[name]));
+  const namingServer = names.filter((name) => /REDIS|VALKEY|KEYDB|SENTINEL|CACHE/.test(name));
+  const namingPassword = names.filter((name) => /PASS/.test(name));
+  const guessedLogins = toLogins([...namingServer, ...namingPassword].map((name) => env[name]));
   const configuredLogins = logins.length > 0 ? logins : [noCredentials];
   return [...configuredLogins, ...guessedLogins];
 }
@@ -302,7 +303,8 @@ const tlsVariable = (env: MemberConfig['env'], prefixes: readonly string[], name
 
 /**
  * `certificates` finds a client certificate that paws-top can present: the server's own client certificate, or else its
- * server certificate. `serverFiles` finds what the server presents. `own` stands for the member's main port.
+ * server certificate. `serverFiles` finds what the server presents. In their results, `own` is for the member's main
+ * port, and `postgres` for a PostgreSQL beside it, which Redis never has.
  */
 function tlsFilesFor(...prefixes: readonly string[]): Pick<DiscoveryRules, 'certificates' | 'serverFiles'> {
   const tlsSetting = (config: MemberConfig, name: string) =>
@@ -348,7 +350,7 @@ function redisListenConfig(
   // A process title looks like `redis-server *:6379`.
   const portInTitle = parsePlainPort(/^[^-\s]\S*:(\d+)$/.exec(args[0] ?? '')?.[1]);
   const likelyPort = portInTitle ?? findPortInVariables(env, prefixes);
-  // With a process title, the file is only a guess.
+  // A process title hides the arguments, so the server may not be using the file from which `plainPort` was read.
   const configuredPort = portInTitle === null ? plainPort : null;
 
   return {

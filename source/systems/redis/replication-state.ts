@@ -75,23 +75,26 @@ export function failureTolerance(
   sentinels: SentinelConsensus | null,
 ): number {
   if (isActiveActive(masters)) return masters.length - 1;
-  if (liveMaster === null || !sentinels?.canElect || masters.length > 1) return 0;
+  if (liveMaster === null || masters.length > 1) return 0;
+  if (!sentinels?.canElect) return 0; // there are no Sentinels, or too few for a failover
   // The Sentinels replace only the node that they take for the master.
   if (nodes.some((node) => node.name === sentinels.master && node !== liveMaster)) return 0;
 
   const inSync = nodes.filter((node) => isInSync(node, liveMaster, nodes));
+  // `neverMaster` stands for replica-priority 0.
   const failoverCandidates = inSync.filter(
     ({ name, status }) => status?.neverMaster !== true && !sentinels.unusableReplicas.includes(name),
   );
-  // The Sentinels are unaware of obstacles, so they may pick a replica that has one on every attempt.
+  // The Sentinels are unaware of the obstacles that an inspection finds, so they may pick such a replica every time.
   const isBlocked = failoverCandidates.some(({ name }) => hasFailoverObstacle(snapshot, 'redis', name));
   if (isBlocked) return 0;
 
   // A replica that cannot log in to the next master is of no use for a second failover.
   const wouldLoseReplica = failoverCandidates.some(({ name }) => hasNote(snapshot, 'redis.masterauth', name));
+  const possibleFailovers = wouldLoseReplica ? 1 : failoverCandidates.length;
   // The master rejects writes once it has fewer replicas than min-replicas-to-write.
   const spareReplicas = Math.max(0, inSync.length - (liveMaster.status?.minReplicas ?? 0));
-  return Math.min(wouldLoseReplica ? 1 : failoverCandidates.length, spareReplicas);
+  return Math.min(possibleFailovers, spareReplicas);
 }
 
 const hasNote = ({ evidence }: Snapshot, code: FindingCode, member: string): boolean =>
@@ -130,12 +133,9 @@ function expectedMaster(nodes: readonly RedisNode[], sentinels: SentinelConsensu
 
 /** Picks the node that accepts writes: one that reports being master, preferring the expected master if several do. */
 function pickMaster(nodes: readonly RedisNode[], masters: readonly RedisNode[], expected: string | null) {
-  const expectedNode = nodes.find((node) => node.name === expected);
-  if (expectedNode !== undefined) {
-    if (masters.includes(expectedNode)) return expectedNode;
-    if (masters.length === 0 && mayStillLead(expectedNode, nodes)) return expectedNode;
-  }
-  return masters[0] ?? null;
+  if (masters.length > 0) return masters.find(({ name }) => name === expected) ?? masters[0] ?? null;
+  const expectedNode = nodes.find(({ name }) => name === expected);
+  return expectedNode !== undefined && mayStillLead(expectedNode, nodes) ? expectedNode : null;
 }
 
 /** Whether an unresponsive node may still be master: it is not known to be down, and was last master or has a linked replica. */

@@ -142,8 +142,10 @@ function collectReasons(
 /** Advises a start order while no master runs, because simply starting a node could get a stale replica promoted. */
 function withStartOrder(finding: Finding, { nodes, masters }: ReplicationState, snapshot: Snapshot): Finding {
   const isAboutStopped = ['redis.member-down', 'redis.leader-down', 'redis.all-down'].includes(finding.code);
+  // A finding keeps its fix if that comes with a warning (`risk`).
+  if (!isAboutStopped || finding.risk !== undefined) return finding;
   const stopped = nodes.filter(({ presence }) => presence === 'gone');
-  if (!isAboutStopped || masters.length > 0 || stopped.length < 2 || finding.risk !== undefined) return finding;
+  if (masters.length > 0 || stopped.length < 2) return finding;
   // A node that is only cut off from its network needs no start.
   const startable = stopped.filter(({ containerInfo }) => containerInfo?.state !== 'running');
   if (finding.member !== undefined && !startable.some(({ name }) => name === finding.member)) return finding;
@@ -211,9 +213,7 @@ function multipleMasterReasons(
   return [createSplitBrainReason({ masters: accepting, nodes, expected, named: sentinels?.master ?? null }, snapshot)];
 }
 
-/**
- * Explains why no node is master: the nodes are still starting, follow a master outside the stack, or are all replicas.
- */
+/** Explains why no node is master: the nodes are still starting, follow a master outside the stack, or are all replicas. */
 function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): readonly Finding[] {
   const answering = nodes.filter((node) => node.presence === 'current');
   const expectedNode = nodes.find((node) => node.name === expected);
@@ -248,9 +248,10 @@ function disagreementReasons(
 ): readonly Finding[] {
   if (reported === null || reported === master) return [];
 
-  // The reported address is useless if it is no member's and a quorum gets no answer from it. One that does answer may
-  // be the master's address behind a NAT.
-  const leadsNowhere = sdownCount >= quorum && !nodes.some(({ name }) => name === reported);
+  const reportedNode = nodes.find(({ name }) => name === reported);
+  // `sdownCount` Sentinels get no answer from the reported address. If it is no member's but does answer, it may be the
+  // master's address behind a NAT.
+  const leadsNowhere = reportedNode === undefined && sdownCount >= quorum;
   // The fix needs the master's IP address, which its replicas may know. By default, a Sentinel accepts no host name
   // (sentinel.conf, resolve-hostnames).
   const address = nodes
@@ -263,17 +264,17 @@ function disagreementReasons(
     quorum,
     leadsNowhere,
   });
-  if (!leadsNowhere) {
-    const text = `${master} reports being master, but the Sentinels report ${reported} as master`;
-    // It is an outage if the reported node is down, or is a replica, which the Sentinels then flag as down too.
-    const isDeadEnd = nodes.some(
-      (node) => node.name === reported && (isKnownDown(node) || (node.status?.role === 'slave' && sdownCount > 0)),
-    );
-    return [createReason('redis.leader-disagreement', isDeadEnd ? 'down' : 'degraded', master, text, fix)];
+  if (leadsNowhere) {
+    const text = `the Sentinels send clients to ${reported}, which is no member and does not answer them, instead of the master ${master}`;
+    return [createReason('redis.leader-disagreement', 'down', master, sanitizeLine(text), fix)];
   }
 
-  const text = `the Sentinels send clients to ${reported}, which is no member and does not answer them, instead of the master ${master}`;
-  return [createReason('redis.leader-disagreement', 'down', master, sanitizeLine(text), fix)];
+  // It is an outage if the reported node is down, or is a replica, which the Sentinels then flag as down too.
+  const isReportedDown = reportedNode !== undefined && isKnownDown(reportedNode);
+  const isFlaggedReplica = reportedNode?.status?.role === 'slave' && sdownCount > 0;
+  const level = isReportedDown || isFlaggedReplica ? 'down' : 'degraded';
+  const text = `${master} reports being master, but the Sentinels report ${reported} as master`;
+  return [createReason('redis.leader-disagreement', level, master, text, fix)];
 }
 
 /** Time to agree and to vote after the failure is detected. A vote times out after 10 s (sentinel.c, SENTINEL_ELECTION_TIMEOUT). */
@@ -285,8 +286,8 @@ function advisePromotion(
   replicas: readonly RedisNode[],
   snapshot: Snapshot,
 ): Advice {
-  // An obstacle keeps the Sentinels from hearing each other. The others would not learn of a forced failover, and would
-  // undo it.
+  // `obstacle` is a finding about what keeps the Sentinels from hearing each other. If one Sentinel then forced a
+  // failover, the others would not learn of it, and would undo it.
   if (sentinels?.obstacle) return { fix: `${fixOf(sentinels.obstacle)} Start the old master only after the failover.` };
   if (sentinels !== null) {
     const masterName = sanitizeLine(sentinels.masterName ?? 'NAME');
@@ -358,8 +359,9 @@ function explainMissingFailover(
 function roleOf(node: RedisNode, master: RedisNode | null, expected: string | null): string | null {
   if (node === master || (master === null && node.name === expected)) return 'master';
   const lastRole = node.reading.value?.role;
+  if (lastRole === undefined) return null;
   // A former master counts as a replica once another node is master. Until then, its role is unknown.
-  return lastRole === undefined || (lastRole === 'master' && master === null) ? null : 'replica';
+  return lastRole === 'master' && master === null ? null : 'replica';
 }
 
 function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, hasSentinels: boolean): readonly Finding[] {
@@ -443,13 +445,11 @@ function hasAllWritesOf({ status: node }: RedisNode, { status: other }: RedisNod
   // A promoted node keeps its former master's replication ID as its second one.
   const [, formerId] = node.replicationIds ?? [];
   const isContinuation = formerId !== undefined && formerId === other.replicationIds?.[0];
+  // `forkOffset` is the first offset that the promoted node does not share with its former master.
   return isContinuation && other.offset < (node.forkOffset ?? 0);
 }
 
-/**
- * Whether a Sentinel knows all the masters, or has not answered yet, and so may demote one (sentinel.c,
- * "+convert-to-slave").
- */
+/** Whether a Sentinel knows all the masters, or has not answered yet, and so may demote one (sentinel.c, "+convert-to-slave"). */
 function maySentinelsEndIt({ masters, nodes }: SplitBrain, { sentinel }: Snapshot): boolean {
   return (sentinel ?? []).some(({ reading }) => {
     if (reading.status === 'absent') return false;

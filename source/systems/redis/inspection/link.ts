@@ -92,6 +92,7 @@ function checkTransport(
   return null;
 }
 
+/** A user's ACL rules include `on` if it is enabled, `nopass` if it needs no password, and `#HASH` for each password. */
 function checkLogin({ settings, server, error }: LinkAttempt, { users }: ServerFacts): LinkProblem | null {
   const { member, credentials } = server.access;
   const { password } = settings;
@@ -102,29 +103,28 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: ServerF
   const toProblem = (text: string, fix: string): LinkProblem => ({ step: 'login', text, fix });
 
   if (users !== undefined && !rules?.includes('on')) {
+    // A client without a user in its settings may name one in its code, so only its error shows a problem.
+    if (settings.user === null && !isRejected) return null;
     const [enabled = 'default'] = [...users].find(([, other]) => other.includes('on')) ?? [];
     const state = rules === undefined ? 'does not exist' : 'is disabled';
     const fix = `${adviseSetting(settings, 'user', enabled)}, with that user's password, or enable ${user} with ACL SETUSER.`;
-    // A client without a user in its settings may name one in its code, so only its error shows a problem.
-    return settings.user !== null || isRejected ? toProblem(`the user ${user} ${state} on ${member.name}`, fix) : null;
+    return toProblem(`the user ${user} ${state} on ${member.name}`, fix);
   }
-  // Some drivers only warn of a password that is not needed.
-  if (rules?.includes('nopass'))
-    return mayComeFromPasswordlessServer(error, password)
-      ? toProblem(
-          `it sends a password, but ${member.name} has none`,
-          `Remove ${setting}, or start ${member.name} with --requirepass.`,
-        )
-      : null;
+  if (rules?.includes('nopass')) {
+    // Some drivers only warn of a password that is not needed, so it is a problem only if the client's error fits.
+    if (!mayComeFromPasswordlessServer(error, password)) return null;
+    const fix = `Remove ${setting}, or start ${member.name} with --requirepass.`;
+    return toProblem(`it sends a password, but ${member.name} has none`, fix);
+  }
 
-  // An ACL lists each password as `#` and its hash. Without a password or rules to compare, the client's error decides.
+  // Without a password or rules to compare, the client's error decides.
   const matchesHash =
     password === null ? undefined : rules?.includes(`#${createHash('sha256').update(password).digest('hex')}`);
   const isPasswordAccepted = matchesHash ?? !isRejected;
   if (isPasswordAccepted) return null;
 
-  const variable =
-    user === (credentials.username ?? 'default') ? nameServerPassword(server, credentials.password) : null;
+  const isMonitoringUser = user === (credentials.username ?? 'default');
+  const variable = isMonitoringUser ? nameServerPassword(server, credentials.password) : null;
   const source = variable ?? (user === 'default' ? `the requirepass of ${member.name}` : `the password of ${user}`);
   const text =
     password === null ? `${member.name} requires a password, but ${setting} is not set` : `${setting} is wrong`;
@@ -186,13 +186,8 @@ export function listPeerLinks({ redis }: Snapshot): readonly MemberLink[] {
  * users are not replicated, so a failover may leave one behind on the former master.
  */
 export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProblem | null> {
-  const {
-    settings: { user, database },
-    server,
-    servers,
-    error,
-    snapshot,
-  } = attempt;
+  const { settings, server, servers, error, snapshot } = attempt;
+  const { user, database } = settings;
   if (error?.kind !== 'login') return null;
 
   const masters = snapshot.sentinel?.find(({ name }) => name === server.access.member.name)?.reading.value?.masters;
@@ -208,8 +203,9 @@ export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProb
     return { name: member?.name, users: [...(facts?.users?.keys() ?? [])] };
   });
   const [current, ...replicas] = await Promise.all(reads);
-  if (!current?.users.length) return null;
+  if (!current?.users.length) return null; // the master's users could not be read
 
+  // If the client's user is unknown, any user that the master lacks may be the one.
   const isLeftBehind = (name: string): boolean => (user == null || name === user) && !current.users.includes(name);
   const former = replicas.find(({ users }) => users.some(isLeftBehind));
   if (former === undefined) return null;
@@ -248,7 +244,8 @@ export function findSentinelProblem({
     return { step: 'database', text: `the Sentinels know no master named ${settings.database}`, fix };
   }
 
-  const problem = master.sdown ? undefined : followReferral(master.address, 'redis');
+  if (master.sdown) return null; // the Sentinel itself considers the master down
+  const problem = followReferral(master.address, 'redis');
   if (problem === undefined) return null;
 
   const text = `the Sentinel announces the master at ${master.address}, which the client cannot reach`;

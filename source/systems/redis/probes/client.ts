@@ -160,10 +160,11 @@ export function openRedisClient(
     if (rejection !== null) throw rejection;
 
     const auth = buildAuthCommands(credentials);
-    // The first reply is that of AUTH or, without a password, that of SETNAME, which is allowed to fail.
     const [reply] = await sendAndCount([...auth, ['client', 'setname', 'paws-top']]);
-    if (reply instanceof Error && isDenied(reply)) throw reply;
-    if (auth.length === 0 || !(reply instanceof Error)) return backoff.reset();
+    if (!(reply instanceof Error)) return backoff.reset();
+    if (isDenied(reply)) throw reply;
+    // Without a password, the error is that of SETNAME, which is allowed to fail.
+    if (auth.length === 0) return backoff.reset();
 
     // If AUTH is renamed, the server quotes the password in its error (redis src/server.c, commandCheckExistence).
     reply.message = reply.message.replace(/, with args beginning with.*/s, '');
@@ -192,7 +193,8 @@ export function openRedisClient(
         const kind = commands.map(([name]) => name).join();
         return await slot.track(kind, () => sendAndCount(commands).then(throwIfConnectionFailed));
       } catch (error) {
-        throw error instanceof Error && isReply(error) ? error : (firstConnectionError ?? error);
+        if (error instanceof Error && isReply(error)) throw error;
+        throw firstConnectionError ?? error;
       }
     },
     async subscribe(pattern, onMessage, onEnd) {
@@ -253,7 +255,7 @@ export function translateRedisError(error: unknown, subject: string): StackError
   }
   if (error instanceof Error && isReply(error)) {
     if (/^NOAUTH/.test(text)) return missingPasswordError(subject, error);
-    const kind = /^(NOAUTH|WRONGPASS|NOPERM|ERR invalid password|ERR AUTH)/.test(text) ? 'unauthorized' : 'rejected';
+    const kind = /^(WRONGPASS|NOPERM|ERR invalid password|ERR AUTH)/.test(text) ? 'unauthorized' : 'rejected';
     return createProbeError(kind, subject, error, text);
   }
   if (/RESP type|ParserError/.test(text))

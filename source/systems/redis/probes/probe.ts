@@ -60,28 +60,27 @@ function createRefusalFilter(): (
  * Builds a master's status from HELLO, which no ACL denies (redis.io/docs/latest/commands/hello). Returns null for any other
  * node, because its health depends on what only INFO tells.
  */
-function parseMasterHello(reply: unknown, infoRefusal: string): RedisProbeResult | null {
+async function readMasterFromHello(client: RedisClient): Promise<RedisProbeResult | null> {
+  const [reply] = await client.send([['hello', '2']]);
   // The reply is a flat list in which each name is followed by its value.
   const items = arrayOrEmpty(reply).map(stringOrEmpty);
   const field = (name: string) => items.find((_, index) => index % 2 === 1 && items[index - 1] === name);
   if (field('role') !== 'master' || field('mode') !== 'standalone') return null;
   // Parsing a minimal INFO reply gives all other fields their empty values.
-  return { ...parseRedisInfo('role:master'), version: field('version') ?? '', infoRefusal };
+  return { ...parseRedisInfo('role:master'), version: field('version') ?? '' };
 }
 
 /** Returns a master's status from HELLO if INFO is renamed or denied. Throws in any other case. */
 async function recoverFromInfoError(client: RedisClient, reply: Error, subject: string): Promise<RedisProbeResult> {
   if (isCommandRefusal(reply.message)) {
-    const [hello] = await client.send([['hello', '2']]);
-    const master = parseMasterHello(hello, reply.message);
-    if (master !== null) return master;
+    const master = await readMasterFromHello(client);
+    if (master !== null) return { ...master, infoRefusal: reply.message };
   }
 
   // A busy server still answers HELLO (tested with Redis 6.2 to 8), which tells whether clients depend on it.
   if (reply.message.startsWith('BUSY ')) {
-    const [hello] = await client.send([['hello', '2']]);
-    if (parseMasterHello(hello, '') !== null)
-      throw createProbeError('rejected.busy-master', subject, reply, reply.message);
+    const master = await readMasterFromHello(client);
+    if (master !== null) throw createProbeError('rejected.busy-master', subject, reply, reply.message);
   }
   throw reply;
 }
@@ -96,7 +95,7 @@ export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<R
   // INFO accepts several sections since Redis 7.0. Older versions reject them and count that in their error statistics,
   // so the first poll asks for the default sections, which include the version.
   let multipleSections: 'unknown' | 'supported' | 'unsupported' = 'unknown';
-  const send = createRefusalFilter();
+  const sendUnlessRefused = createRefusalFilter();
   const reader = redisReaders.create(access, timeoutMs);
 
   return createPersistentProbe({
@@ -106,7 +105,8 @@ export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<R
     open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
     reader,
     async query(client) {
-      let [reply] = await send(client, [multipleSections === 'supported' ? ['info', ...sections] : ['info']]);
+      const infoCommand: RedisCommand = multipleSections === 'supported' ? ['info', ...sections] : ['info'];
+      let [reply] = await sendUnlessRefused(client, [infoCommand]);
       if (reply instanceof Error && /syntax error/.test(reply.message)) {
         multipleSections = 'unsupported';
         [reply] = await client.send([['info']]);
@@ -122,11 +122,8 @@ export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<R
       const needsWriteCheck = mayHideWriteRefusal(status, info);
       if (!isCluster && !needsWriteCheck) return status;
 
-      const replies = await send(
-        client,
-        isCluster ? [...writeCheckCommands, ['cluster', 'nodes']] : writeCheckCommands,
-      );
-      // The first three replies are those to `writeCheckCommands`.
+      const clusterCommands: readonly RedisCommand[] = isCluster ? [['cluster', 'nodes']] : [];
+      const replies = await sendUnlessRefused(client, [...writeCheckCommands, ...clusterCommands]);
       const [_ping, _minReplicas, clusterInfo, clusterNodes] = replies;
       const cluster = isCluster ? parseRedisCluster(clusterInfo, clusterNodes) : null;
       return {
@@ -197,13 +194,12 @@ function findExhaustedResource(info: ReadonlyMap<string, string>): Pick<RedisPro
   return info.get('aof_last_write_status') === 'err' ? { full: 'disk' } : {};
 }
 
-/** Whether INFO shows a condition that blocks writes under some configurations, so that further queries are needed. */
-const mayRefuseWrites = (info: string): boolean =>
-  /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
-
-/** `full` is the reason why a server rejects writes. INFO shows some reasons; the others take further commands. */
-const mayHideWriteRefusal = ({ role, full }: RedisProbeResult, info: string): boolean =>
-  role === 'master' && full === undefined && mayRefuseWrites(info);
+/** Whether INFO shows a condition that blocks a master's writes under some configurations, which further commands tell. */
+function mayHideWriteRefusal({ role, full }: RedisProbeResult, info: string): boolean {
+  // `full` is the reason why a server rejects writes, and is set if INFO alone shows one.
+  if (role !== 'master' || full !== undefined) return false;
+  return /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
+}
 
 const writeCheckCommands: readonly RedisCommand[] = [
   ['ping'],

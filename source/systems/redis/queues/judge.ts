@@ -63,14 +63,14 @@ const listNames = (clients: readonly QueueClient[]): readonly string[] => [...ne
 export const hasWaitingWorker = (clients: readonly QueueClient[]): boolean => clients.some(isWaiting);
 export const holdsJobs = (queue: Queue): boolean => queue.hasJobFields || hasQueueName(queue);
 
-/**
- * Whether the server's queues still have every item that was ever added to them. `minQueueLength` also serves as the
- * margin for items that arrive while the lengths are read.
- */
+/** How many items may arrive between the reading of `pushes` and that of the queues' lengths. */
+const maxLateItems = 5;
+
+/** Whether the server's queues still have every item that was ever added to them. */
 function hasKeptEveryItem({ member }: Queue, { queues, pushes }: QueueSample): boolean {
   const items = queues.filter((queue) => queue.member === member).reduce((sum, { length }) => sum + length, 0);
   const added = pushes[member] ?? 0;
-  return added >= minQueueLength && items >= added && items <= added + minQueueLength;
+  return added >= minQueueLength && items >= added && items <= added + maxLateItems;
 }
 
 /** Whether a worker may be reading the queue, and be merely slow. */
@@ -85,11 +85,12 @@ function mayHaveReader(queue: Queue, sample: QueueSample): boolean {
   // while a rate limit holds the list back.
   if (consumers.some(({ isBlocked, command }) => !isBlocked || command.startsWith('bz'))) return true;
 
-  // A worker in the middle of a job shows no consuming command. So a client that neither consumes nor produces may be
-  // one. If no producer is seen, one such client is assumed to be the application that fills the queue.
+  // A worker in the middle of a job shows no consuming command, so any client that does not produce may be a worker.
+  // At least one client is assumed to fill the queue, even if none shows a producing command.
   const nonConsumers = listNames(local).filter((name) => !listNames(consumers).includes(name));
   const producers = listNames(local.filter(({ command }) => producingCommand.test(command)));
-  return nonConsumers.length > Math.max(1, producers.length);
+  const assumedProducers = Math.max(1, producers.length);
+  return nonConsumers.length > assumedProducers;
 }
 
 /** Lists the waiting workers, in any database, that read this type of queue. */
@@ -140,8 +141,8 @@ function describeUnreadQueue(queue: Queue, worker: QueueClient, growth: string, 
   const key = clip(queue.key, 60);
   const place = `database ${queue.database} of ${queue.member}`;
   const otherServer = worker.member === queue.member ? '' : ` of ${worker.member}`;
-  const isOtherKey = isSamePlace(worker, queue);
-  const elsewhere = isOtherKey ? 'for another key' : `in database ${worker.database}${otherServer}`;
+  const isSameDatabase = isSamePlace(worker, queue);
+  const elsewhere = isSameDatabase ? 'for another key' : `in database ${worker.database}${otherServer}`;
   const text = sanitizeLine(`${worker.name} waits ${elsewhere}, while ${key} grows in ${place} and no client reads it`);
   if (!holdsJobs(queue)) return createReason('containers.backlog-unread', 'ok', worker.name, text);
 
@@ -150,7 +151,7 @@ function describeUnreadQueue(queue: Queue, worker: QueueClient, growth: string, 
   );
   const source = producers.length === 0 ? '' : `, like ${formatList(producers)}`;
   // Moving the producer instead would leave the waiting jobs behind.
-  const change = isOtherKey
+  const change = isSameDatabase
     ? `Add ${key} to the queues that ${worker.name} reads`
     : `Connect ${worker.name} to ${place}${source} (in a URL: /${queue.database})`;
   const fix = sanitizeLine(`${change}, or start a worker for that queue.`);

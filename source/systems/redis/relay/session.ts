@@ -83,17 +83,21 @@ export class RedisRelaySession implements RelaySession {
     return isBlocking(this.#pending.get(this.#answered)?.text ?? '');
   }
 
-  /** Records and reports a statement's result. The result of an EXEC also settles its queue. */
+  /** Records and reports a statement's result. Its `fate` says whether it was committed, rolled back or left unknown. */
   #settle(statement: RelayedStatement, result: CommandResult, answer?: Buffer): void {
-    const [multi, ...queued] = this.#queues.get(statement) ?? [];
-    const commands = queued.map(({ text }) => text);
-    const hasRun = commands.length > 0 && answer !== undefined && result.fate === 'committed';
-    const results = hasRun ? readQueuedResults(commands, answer) : [];
-    if (multi !== undefined) this.#settle(multi, withoutAnswer(result.fate));
-    for (const [index, command] of queued.entries())
-      this.#settle(command, results[index] ?? withoutAnswer(result.fate));
+    const queue = this.#queues.get(statement);
+    if (queue !== undefined) this.#settleQueue(queue, result, answer);
     statement.results.push(result);
     this.#link.onProgress?.(statement);
+  }
+
+  /** Settles a transaction's commands from the result of its EXEC or DISCARD. */
+  #settleQueue([multi, ...queued]: Queue, { fate }: CommandResult, answer: Buffer | undefined): void {
+    const commands = queued.map(({ text }) => text);
+    const hasRun = commands.length > 0 && answer !== undefined && fate === 'committed';
+    const results = hasRun ? readQueuedResults(commands, answer) : [];
+    if (multi !== undefined) this.#settle(multi, withoutAnswer(fate));
+    for (const [index, command] of queued.entries()) this.#settle(command, results[index] ?? withoutAnswer(fate));
   }
 
   /**
@@ -101,8 +105,9 @@ export class RedisRelaySession implements RelaySession {
    * while answers are being lost anyway.
    */
   #cutIfDue(): void {
-    const isBlocked = this.#isLosingAnswers && this.#isBlocked();
-    if (this.#isCutting && (this.#answered === this.#sent || isBlocked)) this.#link.cut();
+    if (!this.#isCutting) return;
+    const hasAllAnswers = this.#answered === this.#sent;
+    if (hasAllAnswers || (this.#isLosingAnswers && this.#isBlocked())) this.#link.cut();
   }
 
   /** Takes the beginning of a command. Returns what the server gets in its place, or null to drop the whole command. */
@@ -111,8 +116,9 @@ export class RedisRelaySession implements RelaySession {
     const words = readWords(head);
     const [typedName = '', ...args] = words;
     const name = typedName.toUpperCase();
-    // The server ignores an empty line.
+    // The server ignores an empty line. With a `$`, it is a command whose name is empty, which gets an answer.
     if (name === '' && !head.includes('$')) return head;
+    // The confirmations of a subscription are outside the sequence of answers, so the command is not counted.
     if (/^[PS]?(UN)?SUBSCRIBE$/.test(name) && this.#openQueue === null) {
       this.#hasUsedSubscriptions = true;
       return head;
@@ -149,7 +155,8 @@ export class RedisRelaySession implements RelaySession {
     const text = isObserved ? formatCommand(name, args) : name;
     const statement = { text, isQueued, transaction: queue, connection: this, results: [] };
     if (isQueued && queue.length < maxPendingStatements) queue.push(statement);
-    if (!isQueued && queue.length > 0) this.#queues.set(statement, queue);
+    const endsTransaction = !isQueued && queue.length > 0;
+    if (endsTransaction) this.#queues.set(statement, queue);
     return isObserved ? statement : null;
   }
 
@@ -183,6 +190,7 @@ export class RedisRelaySession implements RelaySession {
   /** Whether the message is outside the sequence of answers. Also notes whether any subscription remains. */
   #isPushed(head: Buffer, start: string): boolean {
     if (this.#hasUsedSubscriptions && subscriptionChange.test(start)) {
+      // The confirmation ends with the number of subscriptions that remain.
       this.#isSubscribed = !head.toString('latin1').endsWith(':0\r\n');
       return true;
     }
@@ -203,7 +211,8 @@ export class RedisRelaySession implements RelaySession {
 
     // NOSCRIPT means that EVALSHA ran nothing. The client sends the script next, and that answer is the one to lose.
     const hasRun = statement !== undefined && !start.startsWith('-NOSCRIPT');
-    if (hasRun && this.#link.shouldLoseAnswer(statement, head, !emptyAnswer.test(start))) {
+    const hasData = !emptyAnswer.test(start);
+    if (hasRun && this.#link.shouldLoseAnswer(statement, head, hasData)) {
       // The answers to a transaction that was sent at once travel together, and are lost together.
       if (statement.text === 'EXEC') this.#link.discardAnswers();
       // The server runs the rest of a pipeline in any case, so the relay still reads those answers.

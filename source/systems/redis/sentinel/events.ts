@@ -83,7 +83,7 @@ class SentinelEventReader {
       this.#groupOf(master.name).agreed ??= view;
       if (view === null) continue;
 
-      // Only records the flags; the events are discarded.
+      // This marks the flags that are already set as reported. Their events are discarded.
       for (const flag of ['sdown', 'odown'] as const) this.#flagEvents(by, flag, view);
     }
   }
@@ -110,32 +110,28 @@ class SentinelEventReader {
   compare(by: string, masters: readonly SentinelMaster[], isGapCovered: boolean): readonly SentinelEvent[] {
     const missed: string[] = [];
     let monitorsStack = false;
-    const events = masters.flatMap((reported) => {
+    const events: SentinelEvent[] = [];
+    for (const reported of masters) {
       const group = this.#groupOf(reported.name);
       const previousMaster = group.agreed;
       const previousEpoch = group.epochs.get(by);
       const master = this.#recordView(by, reported);
-      if (master === null) return [];
+      if (master === null) continue;
       monitorsStack = true;
 
-      const currentEvents = () => [
-        ...this.#flagEvents(by, 'sdown', master),
-        ...this.#flagEvents(by, 'odown', master),
-        ...this.#agreementEvents(group, by),
-      ];
-
-      if (isGapCovered) return currentEvents();
-      if (master !== previousMaster) {
+      if (!isGapCovered && master !== previousMaster) {
         missed.push(`${master} became master in the meantime`);
-        return [this.#recordNewMaster(group, by, previousMaster, master), ...this.#agreementEvents(group, by)];
+        events.push(this.#recordNewMaster(group, by, previousMaster, master), ...this.#agreementEvents(group, by));
+        continue;
       }
 
-      // The master is the same, but a higher epoch suggests that the role moved away and back during the gap.
-      if (previousEpoch !== undefined && reported.configEpoch > previousEpoch) {
+      // With the same master, a higher epoch suggests that the role moved away and back during the gap.
+      const hasHigherEpoch = previousEpoch !== undefined && reported.configEpoch > previousEpoch;
+      if (!isGapCovered && hasHigherEpoch)
         missed.push(`failovers may have been missed: epoch ${previousEpoch} → ${reported.configEpoch}`);
-      }
-      return currentEvents();
-    });
+      events.push(...this.#flagEvents(by, 'sdown', master), ...this.#flagEvents(by, 'odown', master));
+      events.push(...this.#agreementEvents(group, by));
+    }
 
     if (!monitorsStack) missed.push('it monitors no master in this stack');
     const text = `reconnected to ${by}; ${missed.join(', ') || 'no events were missed'}`;
@@ -205,7 +201,8 @@ class SentinelEventReader {
     if (isSet === this.#reportedFlags.has(topic)) return [];
     if (isSet) this.#reportedFlags.add(topic);
     else this.#reportedFlags.delete(topic);
-    return [{ ...masterDownFlagEvent(flag, isSet, master, [by]), ...(isSet ? { mark: 'detected' as const } : {}) }];
+    const event = masterDownFlagEvent(flag, isSet, master, [by]);
+    return [isSet ? { ...event, mark: 'detected' } : event];
   }
 
   #setFlag(by: string, flag: SentinelDownFlag, isSet: boolean, master: string): void {
