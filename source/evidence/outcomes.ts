@@ -311,7 +311,7 @@ export class OutcomeWatch {
     const ofRedis = logged.find(({ group }) => isOfCountingServer(group.last));
     if (ofRedis !== undefined) {
       const { unresolved } = log.requests;
-      const servers = [...this.#commands.values()].map(({ series }) => listHistoryWithoutProbes(series));
+      const servers = [...this.#commands.values()].map(({ series }) => series);
       return haveCommandsRecovered(servers, {
         error: ofRedis.group.last,
         count: Math.min(minFailures, unresolved.length, ofRedis.group.count),

@@ -89,11 +89,13 @@ type ClientFailure = {
  * whose command has failed. So the commands that work again must have failed often enough to be the client's, and those
  * without a success too rarely.
  */
-export function haveCommandsRecovered(servers: readonly Samples[], failure: ClientFailure): boolean {
-  const suspects = servers.flatMap((samples) => listSuspects(samples, failure));
+export function haveCommandsRecovered(servers: readonly CommandSeries[], failure: ClientFailure): boolean {
+  const suspects = servers.flatMap(({ history }) => listSuspects(history, failure));
   const sumFailures = (list: typeof suspects): number => sum(list.map(({ failed }) => failed));
   const recovered = suspects.filter(({ streak, isProven }) => isProven && streak.failures === 0);
-  const unproven = suspects.filter(({ isProven }) => !isProven);
+  // Failures that may be paws-top's own must not delay a recovery. They may also be the client's, so they count above.
+  const withoutProbes = servers.flatMap((series) => listSuspects(listHistoryWithoutProbes(series), failure));
+  const unproven = withoutProbes.filter(({ isProven }) => !isProven);
   return sumFailures(recovered) >= failure.count && sumFailures(unproven) < failure.count;
 }
 
@@ -166,10 +168,12 @@ export function noteKeyErrors(member: string, series: CommandSeries, now: number
   if (last === undefined || withErrors.length === 0) return null;
   if (isOverdue(measureRun(withErrors.map(({ at }) => at)), Math.max(last.at, now - sampleGraceMs))) return null;
 
-  const failing = Object.entries(last.commands).filter(([command, { failed }]) => failed > countFailed(command, first));
+  const codes = ['NOPERM', 'WRONGTYPE'].filter((code) => (last.errors[code] ?? 0) > (first?.errors[code] ?? 0));
+  const failing = Object.entries(last.commands)
+    .filter(([command, { failed }]) => failed > countFailed(command, first))
+    .filter(([, { isNeverRejected }]) => codes.some((code) => code !== 'NOPERM' || !isNeverRejected));
   if (sum(failing.map(([, { failed }]) => failed)) < minCommandFailures) return null;
 
-  const codes = ['NOPERM', 'WRONGTYPE'].filter((code) => (last.errors[code] ?? 0) > (first?.errors[code] ?? 0));
   const text = `${member} keeps answering commands with ${codes.join(' and ')}, and nothing shows whether that work gets done`;
   const counts = failing.map(([command, { failed }]) => `${command} ${failed}`).join(', ');
   return {

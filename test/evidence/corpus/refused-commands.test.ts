@@ -142,3 +142,29 @@ test('a command that keeps failing does not get the fix for another command', as
   expect(reasons).toMatchObject([{ code: 'containers.client-errors', member: 'web' }]);
   expect(reasons[0]?.fix).toBeUndefined();
 });
+
+test('a client recovers when its command succeeds again, although that is still refused to paws-top', async () => {
+  const lines = [0, 2_000, 4_000].flatMap((ms): Line[] => [
+    [ms, "ReplyError: NOPERM User app has no permissions to run the 'set' command"],
+    [ms, 'POST /jobs 500'],
+  ]);
+  const read = (succeeded: number): Reading => ({
+    ms: 0,
+    counts: { SET: [succeeded, 5, 'mayIncludeProbes'] },
+    errors: { NOPERM: 5 },
+  });
+  expect((await judge(40_000, [read(5)], lines)).level).toBe('degraded');
+  expect((await judge(60_000, [read(50)], lines)).level).toBe('ok');
+});
+
+test("a command that keeps failing is not blamed for the ACL's ongoing refusals of another", async () => {
+  const readings = Array.from(
+    { length: 20 },
+    (_, second): Reading => ({
+      ms: second * 1_000,
+      counts: { INCRBY: [10 + 3 * second, 8 + second, 'isNeverRejected'] },
+      errors: { NOPERM: 300 + second, ERR: 8 + second },
+    }),
+  );
+  expect((await judge(0, readings)).reasons).toEqual([]);
+});
