@@ -237,14 +237,17 @@ export class Expectation {
     return listMissing(this.compareStatements(request, { isAcknowledged: true })).length === 0;
   }
 
-  /** Whether fewer jobs were removed than requests acknowledged, so that the queue may deliver one of them again. */
+  /** Whether fewer jobs were removed than the acknowledged requests have, so that the queue may deliver one again. */
   mayHaveLeftJob(requests: readonly TracedRequest[]): boolean {
     if (!this.timing.hasWorker) return false;
     const acknowledged = requests.filter(({ isAcknowledged }) => isAcknowledged).length;
     const stored = Map.groupBy(requests.flatMap(listStoredWrites), ({ key }) => key);
-    const countRows = (key: string): number => (stored.get(key) ?? []).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
     const ofJobs = this.writes.filter(({ purpose, isRequired }) => purpose === 'transient' && isRequired);
-    return ofJobs.some(({ example }) => example.action === 'remove' && countRows(example.key) < acknowledged);
+    const removals = ofJobs.filter(({ example }) => example.action === 'remove');
+    const usual = Map.groupBy(removals, ({ example }) => example.key);
+    const countRows = (runs: readonly Pick<ExpectedWrite, 'rows'>[] = []): number =>
+      runs.reduce((sum, { rows }) => sum + (rows ?? 1), 0);
+    return [...usual].some(([key, perRequest]) => countRows(stored.get(key)) < acknowledged * countRows(perRequest));
   }
 
   /** Waits until a worker has done the request's writes, and the last statements have passed. */

@@ -22,3 +22,18 @@ test.each<[string, ObservedRequest, boolean]>([
   const expectation = new Expectation(samples, [], timing, new RowWatch([], () => []));
   expect(expectation.holdsRetry(next as TracedRequest, complete()[0] ?? null)).toBe(isRetry);
 });
+
+test.each([1, 2])('a job may be left if a request has removed fewer than its usual %i', (jobs) => {
+  const addJob = () => send("INSERT INTO jobs VALUES ('paws7')", []);
+  const removeJob = () => send('DELETE FROM jobs WHERE id = 1', []);
+  function removing(count: number): TracedRequest {
+    const additions = Array.from({ length: jobs }, addJob);
+    const removals = Array.from({ length: count }, removeJob);
+    return { ...request(...additions, insert(), ...removals), isAcknowledged: true } as TracedRequest;
+  }
+  const timing = { hasTail: true, hasWorker: true, windowMs: 0 };
+  const samples = [removing(jobs), removing(jobs), removing(jobs)];
+  const expectation = new Expectation(samples, [], timing, new RowWatch([], () => []));
+  expect(expectation.mayHaveLeftJob([removing(jobs), removing(jobs)])).toBe(false);
+  expect(expectation.mayHaveLeftJob([removing(jobs), removing(jobs - 1)])).toBe(true);
+});
