@@ -6,7 +6,7 @@
  */
 
 import { formatList } from '../../../base/format.ts';
-import { isLeftToDefault } from '../../advice/client-errors/statement-target.ts';
+import { isLeftToDefault, listTokens } from '../../advice/client-errors/statement-target.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { CatalogCause, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';
@@ -39,6 +39,12 @@ const findLaggingSequence: Rule = (failure, table) => {
   return { text, fix: adviseToRun(failure, sql), isProof };
 };
 
+/** An error names a sequence without its schema, whereas the catalog's `sql` has the schema, and quotes where needed. */
+function hasName(sql: string, name: string): boolean {
+  const lastPart = listTokens(sql).at(-1)?.text;
+  return lastPart === name || lastPart === `"${name}"`;
+}
+
 const findExhaustedSequence: Rule = (failure, table) => {
   const sequenceName = /reached maximum value of sequence "([^"]+)"/.exec(failure.text)?.[1];
   const isOverflow = ({ type, name }: TableFacts['columns'][number]): boolean =>
@@ -46,7 +52,7 @@ const findExhaustedSequence: Rule = (failure, table) => {
   // The error either names the sequence, or only says that a value is too large for its type.
   const column = table.columns.find((candidate) => {
     if (candidate.sequence === null) return false;
-    return sequenceName ? candidate.sequence.includes(sequenceName) : isOverflow(candidate);
+    return sequenceName ? hasName(candidate.sequence, sequenceName) : isOverflow(candidate);
   });
   if (column === undefined) return undefined;
 
