@@ -5,16 +5,13 @@
 import type { Socket } from 'node:net';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { authMethods } from '../../../base/ssl-modes.ts';
-import type { ClientLogin } from '../../contract/relay/attach-support.ts';
 import { type AttachedProtocol, type Greeting, peek, tlsHandshakeByte } from '../../contract/relay/attached.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import type { PreparedTransactions } from './commits.ts';
 import { createSqlDescriber } from './effect.ts';
 import { encryptionRequests } from './login.ts';
 import { PostgresRelaySession } from './session.ts';
-
-/** The length and the code with which each first message begins. A request for encryption has nothing else. */
-const startBytes = 8;
+import { maxStartupLength, readStartupParameter, startBytes } from './wire.ts';
 
 /** Declines the client's requests for encryption (`N`) until its startup message arrives, which is left unread. */
 async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting> {
@@ -22,7 +19,7 @@ async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greetin
     const start = await peek(client, startBytes);
     if (start === null) return { kind: 'left' };
     if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
-    if (!encryptionRequests.includes(start.readUInt32BE(4))) return { kind: 'plain', login: readLogin(start) };
+    if (!encryptionRequests.includes(start.readUInt32BE(4))) return readStartup(client, start);
     client.read(startBytes);
     onTlsDeclined();
     client.write('N');
@@ -30,11 +27,15 @@ async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greetin
   return { kind: 'left' };
 }
 
-/** After its start, a startup message has names and values in turn, each ended by a NUL. */
-function readLogin(startup: Buffer): ClientLogin {
-  const pairs = startup.toString('utf8', startBytes).split('\0');
-  const read = (name: string) => pairs.find((_, index) => index % 2 === 1 && pairs[index - 1] === name) ?? null;
-  return { user: read('user'), database: read('database') || read('user') };
+/** Waits for the rest of a startup message. An invalid length is not awaited, because the session rejects it. */
+async function readStartup(client: Socket, start: Buffer): Promise<Greeting> {
+  const length = start.readUInt32BE(0);
+  const isIncomplete = start.length < length && length <= maxStartupLength;
+  const startup = isIncomplete ? await peek(client, length) : start;
+  if (startup === null) return { kind: 'left' };
+
+  const user = readStartupParameter(startup, 'user');
+  return { kind: 'plain', login: { user, database: readStartupParameter(startup, 'database') || user } };
 }
 
 export const attachedPostgres: AttachedProtocol = {

@@ -7,7 +7,7 @@ import type { AuthMethod } from '../../../base/ssl-modes.ts';
 import { malformedMessageError } from '../../contract/relay/messages.ts';
 import type { RelayLink } from '../../contract/relay/types.ts';
 import { bindingMechanism, type ScramAccount, type ScramBridge, startScramBridge } from './scram.ts';
-import { editBody, encodeMessage, findStringEnd, headerBytes } from './wire.ts';
+import { editBody, encodeMessage, findStringEnd, headerBytes, readStartupParameter } from './wire.ts';
 
 /** SSLRequest and GSSENCRequest. */
 export const encryptionRequests = [80_877_103, 80_877_104];
@@ -113,11 +113,9 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
         return null;
       }
       isStartup = false;
-      // After the length and the protocol version, names and values follow in turn.
-      const fields = head.toString('utf8', 8).split('\0');
-      user = fields.findLast((_, place) => place % 2 === 1 && fields[place - 1] === 'user') ?? '';
-      const index = fields.indexOf('application_name');
-      if (index >= 0) link.onClientName(fields[index + 1] ?? '');
+      user = readStartupParameter(head, 'user') ?? '';
+      const clientName = readStartupParameter(head, 'application_name');
+      if (clientName !== null) link.onClientName(clientName);
       return head;
     },
     handlePassword: (head: Buffer): Buffer | null => scram.fromClient(head, user),

@@ -7,7 +7,9 @@ import { type FindMessageEnd, malformedMessageError } from '../../contract/relay
 export const headerBytes = 5;
 const lengthBytes = 4;
 const maxLength = 2 ** 31 - 1;
-const maxStartupLength = 10_000;
+export const maxStartupLength = 10_000;
+/** The length and the code with which each first message begins. A request for encryption has nothing else. */
+export const startBytes = 8;
 
 /**
  * Returns a function that finds where each message ends, across chunks. A client's startup messages have no type byte.
@@ -25,7 +27,9 @@ export function createEndFinder(isStartup: () => boolean): FindMessageEnd {
       if (headerRead >= typeBytes) length = length * 256 + (chunk[at] ?? 0);
     }
     const isValid =
-      typeBytes === 0 ? length >= 8 && length <= maxStartupLength : length >= lengthBytes && length <= maxLength;
+      typeBytes === 0
+        ? length >= startBytes && length <= maxStartupLength
+        : length >= lengthBytes && length <= maxLength;
     if (!isValid) throw malformedMessageError('invalid length');
 
     const end = at + length - lengthBytes - bodyRead;
@@ -83,6 +87,12 @@ export type AnswerType = ReturnType<typeof readAnswerType>;
 export function findStringEnd(head: Buffer, start: number): number {
   const end = head.indexOf(0, start);
   return end < 0 ? head.length : end;
+}
+
+/** After its start, a startup message has names and values in turn, each ended by a NUL. The last value of a name counts. */
+export function readStartupParameter(startup: Buffer, name: string): string | null {
+  const fields = startup.toString('utf8', startBytes, startup.readUInt32BE(0)).split('\0');
+  return fields.findLast((_, index) => index % 2 === 1 && fields[index - 1] === name) ?? null;
 }
 
 /** Each character of `body` is one byte. `restBytes` of the message follow separately. */
