@@ -183,9 +183,13 @@ export function listDisputedNodes(facts: readonly NodeFacts[], mayHaveFailedOver
   function mayBeOverwritten(copy: NodeFacts, master: NodeFacts): boolean {
     const stored = filesOf(master);
     if (stored === null || !stored.hasKeys || copy.data === 'unknown') return true;
-    // If the roles are not declared, the node that is further in the stream is simply the master.
-    if (masters.length > 1) return wasWrittenLater(copy, stored);
-    return compareWithMaster(copy, master, { isConfirmed: false }) !== 'not-ahead';
+    if (masters.length === 1) return compareWithMaster(copy, master, { isConfirmed: false }) !== 'not-ahead';
+
+    // If the roles are not declared, the node that is further in the stream may simply be the master, so its files must
+    // be newer too.
+    const leadBytes = comparePositions(copy, master);
+    const mayBeAhead = leadBytes === null || leadBytes > 0;
+    return mayBeAhead && wasWrittenLater(copy, stored);
   }
   const isDisputed = masters.some((master) =>
     holders.some((copy) => copy !== master && mayBeOverwritten(copy, master)),
@@ -289,10 +293,11 @@ function compareWithMaster(
 function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
   const copied = filesOf(copy);
   if (wasAppendedAfter(copy, master.modifiedAt)) return true;
-  // Every shutdown writes a snapshot, and every full synchronisation rewrites an append-only file. So a later time counts
-  // only if the copy is in another replication stream.
+  // Every shutdown writes a snapshot, so a later one counts only if both nodes have a position. The callers have already
+  // ruled out a copy that is level or behind in the same stream.
   if (copied?.position == null || master.position === null) return false;
   if (!copied.isAppendOnly) return copied.modifiedAt > master.modifiedAt + fileTimeErrorMs;
+  // Every full synchronisation rewrites an append-only file, so a later change counts only in another stream.
   return copied.position.id !== master.position.id && wasLogChangedAfter(copy, master.modifiedAt);
 }
 

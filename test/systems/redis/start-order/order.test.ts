@@ -302,6 +302,15 @@ describe('if no setting, log or Sentinel shows the last master', () => {
     expect(withFiles(master, replica, sentinels)).toBe('warned');
   });
 
+  test.each([
+    ['at the same position', snapshot(100, 'a', 900), 'warned'],
+    ['behind in the same stream', snapshot(100, 'a', 800), 'warned'],
+    ['ahead in the same stream', snapshot(100, 'a', 950), 'choose r1 r2 r3'],
+    ['in another stream', snapshot(100, 'b', 800), 'choose r1 r2 r3'],
+  ])('without declared roles, a later snapshot that is %s', (_, likelyData, expected) => {
+    expect(withFiles({ likelyData: snapshot(50, 'a', 900) }, { startsAsMaster: null, likelyData })).toBe(expected);
+  });
+
   test('the user decides if the volumes have files in unknown places', () => {
     const mounted = { hasMountedFiles: true };
     expect(withFiles(mounted, mounted)).toBe('choose r1 r2 r3');
