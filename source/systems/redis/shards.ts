@@ -53,7 +53,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   const areAllDown = nodes.every(isKnownDown);
   const isSystemUnknown = responding.length === 0 && !areAllDown;
   const isMajorityRefusing = refusing.length > responding.length / 2;
-  const isServing = !isMajorityRefusing && !isSystemUnknown;
+  const isServing = responding.length > 0 && !isMajorityRefusing;
   // A managed service, such as ElastiCache, fails over in a way that cannot be seen, so findings omit the tolerance.
   const provider = providerOf(all);
   const canLose = isServing ? computeTolerance(shards) : 0;

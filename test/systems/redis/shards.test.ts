@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { redis as redisSystem } from '../../../source/systems/redis/redis.ts';
+import { assessRedisCluster } from '../../../source/systems/redis/shards.ts';
 import type { RedisClusterView } from '../../../source/systems/redis/types.ts';
 import { planOf, stackStateOf } from '../../drills/stack-state.ts';
 import { matchingCode } from '../../helpers/code-matchers.ts';
@@ -84,6 +85,12 @@ test('a healthy standalone server does not hide an outage of the cluster', () =>
   expect(gone.verdict.reasons[0]).toEqual(matchingCode('redis.cluster-down', '100 %'));
   const silenced = assessSnapshot(withChanges(healthy(), ...members.map((name) => silent(name, 30_000))));
   expect(silenced.redis?.verdict).toBe('unknown');
+});
+
+test('a cluster whose nodes are all down gets no warning about its replicas', () => {
+  const snapshot = withChanges(healthy(), ...members.map((name) => stopped(name)));
+  const codes = assessRedisCluster(snapshot)?.reasons.map(({ code }) => code);
+  expect(new Set(codes)).toEqual(new Set(['redis.cluster-down', 'redis.member-down']));
 });
 
 test('the view of a partitioned node is ignored when determining the masters', () => {
