@@ -171,17 +171,20 @@ export class KeyChangeTranslator {
   }
 
   #onConfigKey(value: string, origin: KeyChangeOrigin): void {
+    const config = parseEtcdJsonValue(value);
+    // An invalid value says nothing about the settings, so the next one is compared with the last valid one.
+    if (!isUnknownRecord(config)) return;
     const before = this.#config;
-    this.#config = parseEtcdJsonValue(value);
+    this.#config = config;
 
     const wasPaused = recordOrEmpty(before).pause === true;
-    const isPaused = recordOrEmpty(this.#config).pause === true;
+    const isPaused = config.pause === true;
     if (wasPaused !== isPaused) {
       const { code, text, ...event } = maintenanceModeEvent(isPaused);
       this.#emitChange(code, text, origin, event);
     }
 
-    const changed = changedPaths(before, this.#config).filter((name) => name !== 'pause');
+    const changed = changedPaths(before, config).filter((name) => name !== 'pause');
     // Report only the names, because values may contain secrets.
     if (before !== null && changed.length > 0)
       this.#emitChange('patroni.config-changed', `configuration changed: ${changed.join(', ')}`, origin, { by: null });

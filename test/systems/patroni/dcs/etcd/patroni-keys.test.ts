@@ -22,3 +22,20 @@ test('reports each new timeline once when max_timelines_history limits the histo
   translator.read({ kv: historyKey([1, 2, 3]) }, origin); // the limit was lifted
   expect(texts).toHaveLength(1);
 });
+
+test('compares a configuration with the last valid one', () => {
+  const codes: (string | undefined)[] = [];
+  const translator = new KeyChangeTranslator(
+    { prefix: '/service/paws/', leader: null },
+    () => [],
+    ({ event }) => codes.push(event?.code),
+  );
+  const configKey = (value: string) => ({ key: toBase64('/service/paws/config'), value: toBase64(value) });
+  const origin = { at: 0, from: 'etcd1' };
+  translator.seed([configKey('{"pause":true,"ttl":30}')]);
+  for (const invalid of ['{"pause":tr', '[]']) translator.read({ kv: configKey(invalid) }, origin);
+  expect(codes).toEqual([]);
+
+  translator.read({ kv: configKey('{"pause":true,"ttl":20}') }, origin);
+  expect(codes).toEqual(['patroni.config-changed']);
+});
