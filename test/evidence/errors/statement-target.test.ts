@@ -7,6 +7,7 @@ test.for([
   ['UPDATE orders SET a = 1, b = 2', true],
   ['SELECT a FROM "order" JOIN items USING (id)', false],
   ['SELECT a FROM "group", items', false],
+  ['SELECT a FROM shop.order JOIN items USING (id)', false],
   ['DELETE FROM orders USING items WHERE a = 1', false],
 ] as const)('whether %s certainly uses one table', ([statement, expected]) => {
   expect(hasOneTable(statement)).toBe(expected);

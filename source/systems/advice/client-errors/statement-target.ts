@@ -117,10 +117,11 @@ export function isLeftToDefault(sql: string, column: string, columns: readonly s
 
 /** Whether the statement certainly uses a single table: its FROM clause has no list, subquery or join. */
 export function hasOneTable(statement: string): boolean {
-  // A quoted name keeps its quotes, so a table named "order" does not end the clause.
+  // A table named "order" does not end the clause: it keeps its quotes, or else follows its schema and a dot.
   const words = listTokens(statement).map(({ text }) => text.toLowerCase());
   const rest = words.includes('from') ? words.slice(words.indexOf('from')) : [];
-  const end = rest.findIndex((word) => ['where', 'group', 'order', 'limit', 'returning'].includes(word));
+  const laterClauses = ['where', 'group', 'order', 'limit', 'returning'];
+  const end = rest.findIndex((word, index) => laterClauses.includes(word) && rest[index - 1] !== '.');
   const fromClause = end < 0 ? rest : rest.slice(0, end);
   return listTargets(statement).length === 1 && !fromClause.some((word) => [',', '(', 'join', 'using'].includes(word));
 }
