@@ -159,11 +159,12 @@ function unmonitoredPeerReasons(
   return reported.map((peer) => {
     const { name, memberId, learner } = peer;
     const role = learner ? 'learner' : 'voter';
+    const code = learner ? 'etcd.unknown-learner' : 'etcd.unknown-voter';
     // A healthy setup may leave out a learner, or list only one of the members on a host.
     const isNote = learner || mayRunOnMonitoredHost(peer, nodes);
     const report = (label: string, why: string, fix: Advice | string): Finding => {
       const text = `etcd lists ${label} as a ${role}, but ${why}`;
-      return createReason(`etcd.unknown-${role}`, isNote ? 'ok' : 'degraded', null, text, fix);
+      return createReason(code, isNote ? 'ok' : 'degraded', null, text, fix);
     };
 
     const hasStarted = hasEverStarted(peer);
