@@ -7,10 +7,11 @@
 import { waitUntil } from '../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../model/drills/rehearsal.ts';
 import type { TracedRequest } from './request-log.ts';
-import { compareFailures, compareRepeats, type FaultFinding, type FaultRequest } from './rows/failure-judge.ts';
+import { compareFailures, type FaultFinding, type FaultRequest } from './rows/failure-judge.ts';
 import { compareRequest } from './rows/judge.ts';
 import { learnProfile, type Profile } from './rows/profile.ts';
 import { compareRace, listDoubledTables } from './rows/race-judge.ts';
+import { compareRepeats } from './rows/repeat-judge.ts';
 import type { ObservedRequest } from './rows/types.ts';
 import type { RowWatch } from './rows/watch.ts';
 import { compareTotals } from './trace/compare.ts';

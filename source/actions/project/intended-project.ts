@@ -19,6 +19,8 @@ import { selectProject } from '../../platform/compose/project/select.ts';
 import { isShippedFile } from '../../platform/compose/shipped.ts';
 import type { ContainerSummary } from '../../platform/container.ts';
 
+type Command = 'up' | 'down';
+
 export type ProjectSelection = {
   readonly project: string | null;
   readonly composeFile: string | null;
@@ -48,6 +50,7 @@ export async function loadGivenProject(selection: ProjectSelection): Promise<Com
 
 /** @throws StackError if there is no such project, or if the name belongs to one that the user did not mean */
 export async function selectProjectName(
+  command: Command,
   selection: ProjectSelection,
   all: readonly ContainerSummary[],
 ): Promise<string> {
@@ -58,7 +61,7 @@ export async function selectProjectName(
       `${folder} is not a folder; to name a Compose file, use --compose-file`,
     );
   if (project !== null) return project;
-  if (folder !== null) return selectFolderProject(folder, all, selection);
+  if (folder !== null) return selectFolderProject(command, folder, all, selection);
 
   const { name } = await loadGivenProject(selection);
   const container = meansIncludedStack(selection) ? pickComposeContainer(listServiceContainers(all, name)) : undefined;
@@ -74,12 +77,12 @@ export async function selectProjectName(
 
 /** Returns the name of the folder's project. @throws StackError if the folder could mean another project too */
 async function selectFolderProject(
+  command: Command,
   folder: string,
   containers: readonly ContainerSummary[],
   { env, volumes }: ProjectSelection,
 ): Promise<string> {
   const selection = await selectProject({ project: null, folder, containers, env });
-  const command = volumes === undefined ? 'up' : 'down';
   if (selection === null) throw await createNoFileError(command, folder, env);
 
   const { name, rivals, otherFolder, start, composeFiles, explicit } = selection;
@@ -91,37 +94,44 @@ async function selectFolderProject(
     );
   }
 
+  const startFolder = start?.folder;
   function refuse(hint: string, details: readonly string[] = []): StackError {
-    const lines = [`the project "${name}" was started from ${start?.folder}; ${hint}`, ...details];
+    const lines = [`the project "${name}" was started from ${startFolder}; ${hint}`, ...details];
     return new StackError('precondition.foreign-project', lines.map(sanitizeLine).join('\n'));
   }
-  // Compose would take over the containers and the volumes of a worktree whose project has the same name.
-  if (otherFolder !== null) {
+  // The name is taken by the containers of an unrelated folder, such as another Git worktree. Compose would take over
+  // those containers and their volumes.
+  const isNameTaken = otherFolder !== null;
+  if (isNameTaken) {
     const hint = `to change that one, add --project ${name}`;
     if (command === 'down') throw refuse(hint);
     const choice = await readComposeChoice(folder, env, readComposeFlags(env)).catch(fallbackOnStackError(null));
     throw refuse(hint, await adviseSecondCopy(choice?.files ?? null, env));
   }
 
-  // Compose finds only a project in this folder or above it, so one that was started elsewhere needs `--project`.
-  const startFolder = start?.folder;
-  const isStartedElsewhere = startFolder !== undefined && isDirectory(startFolder) && !isWithin(folder, startFolder);
-  if (!isStartedElsewhere || explicit.path !== undefined) return name;
+  // If the user has chosen the Compose file, as with COMPOSE_FILE, the project is not a guess.
+  if (explicit.path !== undefined) return name;
+  // The project was never started, or its folder is gone, so there is no other folder that it could belong to.
+  if (startFolder === undefined || !isDirectory(startFolder)) return name;
+  // Compose itself looks for a project in this folder and above it.
+  const wasStartedHereOrAbove = isWithin(folder, startFolder);
+  if (wasStartedHereOrAbove) return name;
 
   // A project in a subfolder is accepted, unless volumes are to be deleted and this folder has Compose files of its own.
+  const wasStartedInSubfolder = isWithin(startFolder, folder);
   const mayDeleteWrongVolumes = volumes && composeFiles !== null;
-  if (isWithin(startFolder, folder) && !mayDeleteWrongVolumes) return name;
+  if (wasStartedInSubfolder && !mayDeleteWrongVolumes) return name;
   throw refuse(`if you mean that project, add --project ${name}`);
 }
 
 /** Returns a hint for a user who may have meant the folder's project, or ''. */
-export async function suggestFolder(command: 'up' | 'down', selection: ProjectSelection): Promise<string> {
+export async function suggestFolder(command: Command, selection: ProjectSelection): Promise<string> {
   const { composeFile, env } = selection;
   if (meansIncludedStack(selection)) return suggestOwnProject(command, env);
   return command === 'up' && composeFile !== null ? warnOfOmittedOverride(resolve(composeFile), env) : '';
 }
 
-async function suggestOwnProject(command: 'up' | 'down', env: NodeJS.ProcessEnv): Promise<string> {
+async function suggestOwnProject(command: Command, env: NodeJS.ProcessEnv): Promise<string> {
   const hint = 'this means the included stack; for the project in this folder, run';
   const files = await findComposeFiles(process.cwd(), env).catch(fallbackOnStackError(null));
   if (files !== null) return isShippedFile(files.path) ? '' : `${hint} \`paws-top ${command} .\`\n`;

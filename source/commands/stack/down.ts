@@ -65,7 +65,7 @@ type Context = DownOptions & { readonly mover: LeadershipMover; readonly progres
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
   const engine = openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer });
-  const name = await selectProjectName(context, await retryOnce(() => listAllContainersOn(platform)));
+  const name = await selectProjectName('down', context, await retryOnce(() => listAllContainersOn(platform)));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));
   // Refuse to delete the volumes of another project that has the included stack's name.

@@ -58,6 +58,6 @@ export async function preferFolderProject(context: CommandDependencies): Promise
     folderProject === null || args.every((name) => listComposeProfiles(folderProject.file).includes(name));
   if (prefersIncludedStack || !isDefinedHere) return context;
 
-  const project = await selectProjectName({ project: null, composeFile: null, folder, env }, all);
+  const project = await selectProjectName('up', { project: null, composeFile: null, folder, env }, all);
   return { ...context, flags: { ...flags, project } };
 }

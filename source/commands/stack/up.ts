@@ -66,7 +66,7 @@ export async function up(options: UpOptions): Promise<number> {
 
     const { platform } = setup;
     const listed = await retryOnce(() => listAllContainersOn(platform));
-    const name = await selectProjectName(options, listed);
+    const name = await selectProjectName('up', options, listed);
     const { containers, platform: checkedPlatform } = await requireDetails(platform, listed, name, options);
     const { omitted = [] } = checkedPlatform;
     setup = { ...setup, platform: checkedPlatform };

@@ -27,7 +27,7 @@ type InjectionOptions = {
   readonly safety: DrillSafetyNet;
   readonly recorder: DrillRecorder;
   readonly stackState: StackState;
-  /** Do not refuse an imitated failover for lack of open connections, because the caller checks that itself. */
+  /** Set by a drill, which refuses an imitated failover without connections itself, in `observeConnectionHabits`. */
   readonly observesConnections?: true;
   readonly habits?: ConnectionHabits | undefined;
   readonly signal: AbortSignal;
@@ -42,6 +42,17 @@ type PlannedInjection = PreparedFault<UndoStep> & { readonly afterMs: number; re
 
 const listTargetedFaults = ({ breaks }: DrillPlan) =>
   breaks.flatMap(({ fault, targets, afterMs = 0 }) => targets.map((target) => ({ fault, target, afterMs })));
+
+/** Finds the open connections on which an imitated failover acts. Without any it has no effect, so two checks refuse it. */
+async function findAffectedConnections(fault: Fault, target: DrillTarget, options: PreparationOptions) {
+  // The first check is `requireOpenConnections`, which throws here. It is for `break`; a drill has a check of its own.
+  const listConnections = options.observesConnections ? listOpenConnections : requireOpenConnections;
+  const connections = await listConnections(fault, target, options.access);
+  // The second is in a blackhole's script, which fails during the injection if it finds no connection. `mayBeNone` turns
+  // it off for a server whose applications connect for each request, where having none is normal.
+  const mayBeNone = options.habits?.withoutPool.includes(target.name) === true;
+  return { ...connections, mayBeNone };
+}
 
 /**
  * Prepares all faults of the plan without changing anything. `released` aborts when they are not needed any more. With
@@ -70,17 +81,15 @@ async function prepareInjections(
   };
 
   // Deduplicate the faults on a host, so that each is injected once, however many of the host's members are targets.
+  // A host has at most one: only `buildHostDrill` makes such faults, and it gives all members the same one, without delay.
   // Other faults are keyed by object identity, so none of them is dropped.
   const distinct = new Map(targeted.map((item) => [faultedHostOf(item.fault) ?? item, item]));
   const prepared: PlannedInjection[] = [];
   for (const { fault, target, afterMs } of distinct.values()) {
     const what = `${formatFault(fault)}: ${faultedHostOf(fault) ?? target.name}`;
-    // An imitated failover acts only on the applications' open connections, so it fails if there are none.
-    const listConnections = options.observesConnections ? listOpenConnections : requireOpenConnections;
-    // On a server where the applications connect for each request, having no open connection is normal.
-    const mayBeNone = options.habits?.withoutPool.includes(target.name) === true;
-    const findConnections = async () => ({ ...(await listConnections(fault, target, access)), mayBeNone });
+    const findConnections = () => findAffectedConnections(fault, target, options);
     const { undo, inject } = await prepareFault(fault, target, { ...faultContext, findConnections });
+    // Look again just before an imitated failover, because the connections may have closed since the preparation.
     const injectIfConnected: typeof inject = (interrupt) => findConnections().then(() => inject(interrupt));
     prepared.push({ undo, inject: imitatesFailover(fault) ? injectIfConnected : inject, afterMs, what });
   }
@@ -132,6 +141,8 @@ export async function injectFaults(
     // waits for a fault that takes effect late.
     const mayBeRunning = signal.aborted && failures.length > 0 && plan.commands !== undefined;
     const unanswered = mayBeRunning || failures.some(isUnanswered);
+    // If no fault command succeeded, the same cause, such as a refused login, probably fails the undo command too. With
+    // `wasNeverInjected`, healing tolerates that, provided that the fault's check finds nothing.
     const wasNeverInjected = recorder.injectedAt() === null && failures.every(isFailedCommand);
     await safety
       .heal({ unanswered, wasNeverInjected })

@@ -41,6 +41,7 @@ export type TableProfile = {
 };
 
 export type Profile = MeasureRules & {
+  /** One entry for each run of a write in a clean request; see `countUsualRuns`. */
   readonly writes: readonly ExpectedWrite[];
   /** By `toTableId`. */
   readonly tables: ReadonlyMap<string, TableProfile>;
@@ -84,6 +85,7 @@ export function findTablePurpose(
   { accepted, clocks }: Pick<Profile, 'accepted' | 'clocks'>,
 ) {
   const { table, exactKey, ttlMs, isElement, after } = change;
+  // `fixedRows` says which rows to measure apart from the others, which makes no difference for a single change.
   const measures = measureChanges([change], id, { fixedRows: new Set(), clocks });
   const isNumber = /^-?\d+$/.test(after?.[keyValueColumn] ?? '');
   const hasIncreased = [...measures.values()].some(({ quantity }) => quantity === 'up');
@@ -91,6 +93,7 @@ export function findTablePurpose(
   // list does, is data of its own, unless it expires as soon as a rate limit would.
   const accumulates = hasIncreased || isElement;
   const isExpiringCopy = ttlMs != null && (!accumulates || ttlMs <= maxRateWindowMs);
+  // For Redis, `table` is the key without its ids, and `exactKey` is the whole key. A table has no `exactKey`.
   const object = { name: table, exactKey: exactKey && hideId(exactKey, id) };
   return findPurposeByName(object, accepted, { isExpiringCopy, isCounter: isNumber && !isElement });
 }
@@ -103,18 +106,31 @@ function findFixedRows(requests: readonly (readonly StoredChange[])[]): Readonly
 }
 
 /**
+ * These values may vary without hiding a second run. That run either leaves a boolean as it is, or toggles it back, which
+ * shows as a missing update. It replaces a generated token with another one, which is as good as the first.
+ */
+const isBooleanOrToken = ({ value }: ExpectedMeasure): boolean =>
+  value === 'true' || value === 'false' || tokenPattern.test(value ?? '');
+
+/**
  * Whether a second run of the write would either show in this cell, or do no harm. `measures` are those of the cell. If
  * `sold` always rises by 1, a rise of 2 shows the second run. If it rises by 1 to 3, the second run can hide.
  */
 function isCellExact(measures: readonly ExpectedMeasure[]): boolean {
   const select = (...wanted: Quantity[]) => measures.filter(({ quantity }) => wanted.includes(quantity));
-  if (!select('added', 'removed', 'updated').every(isConstant) || measures.some(isPostponedUnevenly)) return false;
+  const hasVaryingRowCount = select('added', 'removed', 'updated').some((measure) => !isConstant(measure));
+  if (hasVaryingRowCount || measures.some(isPostponedUnevenly)) return false;
+
+  // measure.ts yields a `set` for every updated cell, also beside a step, unless the cell holds a time. So a cell without
+  // one is a time, or is only part of added or removed rows, and the check above is all that applies to it.
+  const values = select('set');
+  if (values.length === 0) return true;
   // The cell always gets the same value (`state = 'paid'`), or the key of a new row, so a second run adds nothing to it.
-  if (select('set').every(isConstant) || select('linked').some(isConstant)) return true;
+  if (values.every(isConstant) || select('linked').some(isConstant)) return true;
+
   const steps = [...select('up', 'down'), ...select('grown').filter(({ min }) => min > 0)];
   if (steps.length > 0) return steps.every(isConstant);
-  // The value varies without a step, which is safe only for a boolean or a generated value.
-  return select('set').every(({ value }) => value === 'true' || value === 'false' || tokenPattern.test(value ?? ''));
+  return values.every(isBooleanOrToken);
 }
 
 /** `samples` has the measures of each clean request for which the table could be read. */

@@ -6,7 +6,7 @@
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
-import { type ExpectedWrite, recordsActivity } from './expected.ts';
+import { countUsualRuns, type ExpectedWrite, recordsActivity } from './expected.ts';
 import { judgeLoop } from './loops.ts';
 import { hasUsualValues, type Matching, matchWrites } from './match.ts';
 import { findPurposeByName, isErrorLog } from './purpose.ts';
@@ -222,7 +222,7 @@ export function compareTotals(
     const atMost = Math.max(runs.length, countCopies(first, runs)) + substitutes.length;
     const stored = runs.filter(isStored);
     const atLeast = Math.min(stored.length, countCopies(first, stored));
-    const perRequest = expected.filter(({ example }) => example.key === key).length;
+    const perRequest = countUsualRuns(expected, key);
     const isAnyRunEnough = action === 'remove' && atMost > 0;
     const isMissing = atMost < acknowledged * writes.length && !isAnyRunEnough;
     const isRepeated = (action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest;

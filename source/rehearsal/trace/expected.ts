@@ -39,6 +39,13 @@ export type ExpectedWrite = {
   readonly isTraceable: boolean;
 };
 
+/**
+ * Returns how often a clean request runs the write with this key. `writes` has one entry for each run, except that a
+ * write whose count varies has a single entry.
+ */
+export const countUsualRuns = (writes: readonly ExpectedWrite[], key: string): number =>
+  writes.filter(({ example }) => example.key === key).length;
+
 /** Whether the write sets nothing but times such as `last_seen`. */
 export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   action === 'set' &&

@@ -179,7 +179,8 @@ test.each<[Situation, string]>([
   [{ files: dev }, 'usage.no-compose-file'],
 ])('no volumes are deleted on a guess: %#', async (situation, code) => {
   const { cwd: folder, env, containers } = await arrange(situation);
-  const selecting = selectProjectName({ project: null, composeFile: null, folder, env, volumes: true }, containers);
+  const selection = { project: null, composeFile: null, folder, env, volumes: true };
+  const selecting = selectProjectName('down', selection, containers);
   await expect(selecting).rejects.toMatchObject({ code });
 });
 

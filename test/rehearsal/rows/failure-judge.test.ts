@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { WriteComparison, WriteDifference } from '../../../source/model/drills/rehearsal.ts';
-import { compareRepeats, selectWorstFinding } from '../../../source/rehearsal/rows/failure-judge.ts';
+import { selectWorstFinding } from '../../../source/rehearsal/rows/failure-judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
+import { compareRepeats } from '../../../source/rehearsal/rows/repeat-judge.ts';
 import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
 import { request, send, updated } from './requests.ts';
 
