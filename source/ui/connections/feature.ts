@@ -48,15 +48,16 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
   const { dependencies, view, state, setState, layout, write, env, handOver } = context;
   const { consoles, connections } = dependencies;
 
-  /** True while a console is opening or open. */
-  let isBusy = false;
+  /** Identifies the request whose console is opening or open; null if there is none. */
+  let activeRequest: symbol | null = null;
 
   const showNote = (text: string): void => setState(withStatusMessage(state(), text));
 
   const openConsole = async (service: ConsoleFinder, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
-    if (isBusy) return;
+    if (activeRequest !== null) return;
 
-    isBusy = true;
+    const request = Symbol();
+    activeRequest = request;
     // A built-in console's kind is a string, such as `shell`. Any other kind is a command from the project file.
     const command = typeof kind === 'string' ? null : kind.name;
     setState(command === null ? withoutStatusMessage(state()) : withStatusMessage(state(), `starting ${command} …`));
@@ -72,12 +73,12 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
         if (message !== null) showNote(message);
         else if (command !== null) showNote(`${foundConsole.title} finished`);
         // The user may request the next console while the screen is still being redrawn.
-        isBusy = false;
+        activeRequest = null;
       });
     } catch (error) {
       showNote(toProblem(error).message);
     } finally {
-      isBusy = false;
+      if (activeRequest === request) activeRequest = null;
     }
   };
 
