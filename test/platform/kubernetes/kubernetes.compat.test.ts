@@ -30,7 +30,8 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     await screen.waitFor(/OK.*sync standby/s, 60_000);
     screen.press('3');
     screen.press('l');
-    await screen.waitFor(/patroni-0 +no action/, 30_000);
+    // The overview shows such lines too.
+    await screen.waitFor(/Logs ── patroni-0.*patroni-0 +no action/s, 30_000);
     screen.press('Esc');
     await screen.waitFor(/sync standby/);
     screen.press('E');
