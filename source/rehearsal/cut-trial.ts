@@ -9,9 +9,8 @@ import { toHealth } from './application.ts';
 import { isResent } from './evidence.ts';
 import { type Expectation, listMissing, waitForQuiet } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
-import { findLateWaitMs } from './settle.ts';
+import { findLateWaitMs, isAwaited, isLateWorkTraceable } from './settle.ts';
 import type { Rehearsal } from './state.ts';
-import type { ExpectedWrite } from './trace/expected.ts';
 import { listStoredWrites } from './trace/stored.ts';
 import type { TestWrites } from './writes.ts';
 
@@ -82,22 +81,6 @@ function hasOpenWork(expectation: Expectation, request: TracedRequest): boolean 
   const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
   const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
   return sent.some(({ text }) => important.some(({ example }) => example.statement.text === text));
-}
-
-/**
- * Whether a late run of the write matters. It does if a difference in it can fail the trial (`isJudged`). The DELETE of
- * a `transient` row, such as a job, matters too, because a job that stays in its table is reported.
- */
-const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
-  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
-
-/** Whether late writes carry the request's id. A queue's own scripts need not, as they know only the job's number. */
-function isLateWorkTraceable({ writes }: Expectation): boolean {
-  const awaited = writes.filter((write) => isAwaited(write) && write.isRequired);
-  // A script has unknown effects (`opaque`), and its answer does not count the changed rows.
-  const isScript = ({ example }: ExpectedWrite): boolean => example.action === 'opaque' && !example.isCounted;
-  const withoutScripts = awaited.filter((write) => !isScript(write));
-  return awaited.some(({ isTraceable }) => isTraceable) && withoutScripts.every(({ isTraceable }) => isTraceable);
 }
 
 /** A late write without the id would be taken for the next request's, so no request is sent during this wait. */

@@ -288,6 +288,15 @@ function listUnfedQueues({ path }: Rehearsal): string[] {
   return queues.filter((queue) => countIn(queue, deliveries) > countIn(queue, additions));
 }
 
+/** Lists the tables and keys in which the faults could not tell a request's repeated write from a health check's write. */
+function listSharedTargets({ path, writes, runs }: Rehearsal): string[] {
+  const hasFault = runs.some(({ planned }) => planned.point === undefined);
+  if (path === null || writes === null || !hasFault) return [];
+  const withoutId = path.expectation.writes.filter(({ isJudged, isTraceable }) => isJudged && !isTraceable);
+  const targets = new Set(withoutId.map(({ example }) => example.target));
+  return [...targets].filter((target) => writes.log.isWrittenByHealthCheck(target));
+}
+
 export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): RehearsedFault {
   const { writes, path } = rehearsal;
   const runs = rehearsal.runs.map((run) => selectReportedRun(rehearsal, run));
@@ -315,6 +324,7 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
     backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
     unreadTables: listUnreadTables(rehearsal),
     unfedQueues: listUnfedQueues(rehearsal),
+    sharedTargets: listSharedTargets(rehearsal),
     doubledTables: path?.expectation.listDoubledTables() ?? [],
     hasRaces: rehearsal.hasRaces,
     negligibleTrials: runs.length - reported.length,

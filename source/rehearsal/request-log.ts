@@ -215,7 +215,11 @@ export class RequestLog implements TraceListener {
   /** Whether the statement may be a health check's, although it counts for the request that was in progress. */
   mayBeHealthCheck(statement: TracedStatement): boolean {
     if (this.#logged.get(statement)?.transaction.idOwner !== undefined) return false;
-    return statement.changes.some(({ target }) => this.#targetsOfHealthChecks.has(target));
+    return statement.changes.some(({ target }) => this.isWrittenByHealthCheck(target));
+  }
+
+  isWrittenByHealthCheck(target: string): boolean {
+    return this.#targetsOfHealthChecks.has(target);
   }
 
   async learnBackground(wait: () => Promise<void>): Promise<void> {

@@ -6,8 +6,9 @@
 import { formatSeconds } from '../base/format.ts';
 import { waitUntil } from '../base/wait.ts';
 import { compareRun } from './evidence.ts';
-import { listMissing } from './expectation.ts';
+import { type Expectation, listMissing } from './expectation.ts';
 import type { OwedWork, Rehearsal, TrialRun } from './state.ts';
+import type { ExpectedWrite } from './trace/expected.ts';
 import { listIds } from './writes.ts';
 
 const intervalMs = 250;
@@ -19,6 +20,22 @@ const intervalMs = 250;
 export function findLateWaitMs({ launcher, path, writes, settleMs, limitMs }: Rehearsal): number {
   if (path?.expectation.timing.hasWorker) return settleMs + (writes?.withinMs ?? 0);
   return launcher === null ? 0 : limitMs;
+}
+
+/**
+ * Whether a late run of the write matters. It does if a difference in it can fail the trial (`isJudged`). The DELETE of
+ * a `transient` row, such as a job, matters too, because a job that stays in its table is reported.
+ */
+export const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
+  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
+
+/** Whether late writes carry the request's id. A queue's own scripts need not, as they know only the job's number. */
+export function isLateWorkTraceable({ writes }: Expectation): boolean {
+  const awaited = writes.filter((write) => isAwaited(write) && write.isRequired);
+  // A script has unknown effects (`opaque`), and its answer does not count the changed rows.
+  const isScript = ({ example }: ExpectedWrite): boolean => example.action === 'opaque' && !example.isCounted;
+  const withoutScripts = awaited.filter((write) => !isScript(write));
+  return awaited.some(({ isTraceable }) => isTraceable) && withoutScripts.every(({ isTraceable }) => isTraceable);
 }
 
 const listLostIds = ({ writes }: Rehearsal, run: TrialRun): readonly string[] =>
@@ -43,41 +60,81 @@ export function isDecided(rehearsal: Rehearsal, run: TrialRun): boolean {
 export const mayWriteLate = ({ path }: Rehearsal, { observation }: TrialRun): boolean =>
   path?.expectation.timing.hasWorker === true || observation.mayRetryLater === true;
 
+/** Whether a write of the fault is missing, or one of its jobs has not been removed. */
+const showsOpenWork = (rehearsal: Rehearsal, run: TrialRun): boolean =>
+  isIncomplete(rehearsal, run) || rehearsal.path?.expectation.mayHaveLeftJob(run.requests) === true;
+
 /** Whether a late write may still change the trial's verdict. */
 function awaitsLateWrite(rehearsal: Rehearsal, run: TrialRun): boolean {
   const { planned, endedAt, wait } = run;
   const isInTime = wait === 'pending' && performance.now() < endedAt + findLateWaitMs(rehearsal);
   if (!isInTime || isDecided(rehearsal, run)) return false;
-  const isCut = planned.point !== undefined;
-  if (isCut) return mayWriteLate(rehearsal, run);
-  return isIncomplete(rehearsal, run) || rehearsal.path?.expectation.mayHaveLeftJob(run.requests) === true;
+  const isFault = planned.point === undefined;
+  return mayWriteLate(rehearsal, run) || (isFault && isIncomplete(rehearsal, run));
 }
 
-/** Waits until nothing more is to be expected from these trials, or the application exits. */
-export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+/** Waits while `isOpen` holds for one of the trials that await a late write, or until the application exits. */
+async function waitForLateWrites(
+  rehearsal: Rehearsal,
+  runs: readonly TrialRun[],
+  isOpen: (run: TrialRun) => boolean = () => true,
+): Promise<void> {
   const { application, writes, path, signal, print } = rehearsal;
   if (writes === null || path === null) return;
-  const pending = runs.filter((run) => run.wait === 'pending' && !isDecided(rehearsal, run));
-  const requests = pending.flatMap((run) => run.requests);
+  const requests = runs.flatMap((run) => run.requests);
   const unread = requests.filter((request) => writes.tally([request]).unread > 0);
   await writes.readBack([...listIds(unread), ...writes.tally(requests).lostIds]);
 
-  const last = pending.findLast((run) => awaitsLateWrite(rehearsal, run));
-  if (last !== undefined) {
-    const timeoutMs = last.endedAt + findLateWaitMs(rehearsal) - performance.now();
-    const { hasWorker } = path.expectation.timing;
-    const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
-    print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
+  const needsWait = (run: TrialRun): boolean => awaitsLateWrite(rehearsal, run) && isOpen(run);
+  const last = runs.findLast(needsWait);
+  if (last === undefined) return;
+  const timeoutMs = last.endedAt + findLateWaitMs(rehearsal) - performance.now();
+  const { hasWorker } = path.expectation.timing;
+  const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
+  print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
 
-    const isSettled = async (): Promise<boolean> => {
-      await writes.log.rows.readPending();
-      await writes.readBack(writes.tally(requests).lostIds);
-      return application.hasExited() || !pending.some((run) => awaitsLateWrite(rehearsal, run));
-    };
-    await waitUntil(isSettled, { intervalMs, timeoutMs, signal });
-    signal.throwIfAborted();
-  }
+  const isSettled = async (): Promise<boolean> => {
+    await writes.log.rows.readPending();
+    await writes.readBack(writes.tally(requests).lostIds);
+    return application.hasExited() || !runs.some(needsWait);
+  };
+  await waitUntil(isSettled, { intervalMs, timeoutMs, signal });
+  signal.throwIfAborted();
+}
+
+/** Whether the trial's verdict is open, and its wait for late writes has not ended. */
+const isPending = (rehearsal: Rehearsal, run: TrialRun): boolean =>
+  run.wait === 'pending' && !isDecided(rehearsal, run);
+
+/** Waits until nothing more is to be expected from these trials, or the application exits. */
+export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const { application, writes, path } = rehearsal;
+  if (writes === null || path === null) return;
+  const pending = runs.filter((run) => isPending(rehearsal, run));
+  await waitForLateWrites(rehearsal, pending);
   if (!application.hasExited()) for (const run of pending) run.wait = 'over';
+}
+
+/**
+ * Waits only for the work that a fault visibly lacks. With a worker, the trial then stays pending, because a queue that
+ * keeps its finished jobs, or removes them in a script, does not show that it will deliver one again.
+ */
+async function settleOpenWork(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  if (!isPending(rehearsal, run)) return;
+  await waitForLateWrites(rehearsal, [run], () => showsOpenWork(rehearsal, run));
+  const mayBeDeliveredAgain = mayWriteLate(rehearsal, run) && !showsOpenWork(rehearsal, run);
+  if (!rehearsal.application.hasExited() && !mayBeDeliveredAgain) run.wait = 'over';
+}
+
+/**
+ * Waits for the late writes that cannot be awaited after all faults. A fault's requests are judged by their sum, which
+ * counts a late write without the id only until the next trial.
+ */
+export async function settleAfterFault(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  const { path } = rehearsal;
+  if (path === null) return;
+  if (isLateWorkTraceable(path.expectation)) await settleOpenWork(rehearsal, run);
+  else await settle(rehearsal, [run]);
 }
 
 function copyOwedWork(rehearsal: Rehearsal, run: TrialRun, until: OwedWork['until']): OwedWork {
@@ -89,7 +146,7 @@ export async function settleDuringFault(rehearsal: Rehearsal, run: TrialRun): Pr
   const { writes, path, heldFault, signal } = rehearsal;
   if (writes === null || path === null || run.planned.subject.kind === 'outage') return;
   if (!isIncomplete(rehearsal, run)) return;
-  await settle(rehearsal, [run]);
+  await settleOpenWork(rehearsal, run);
   if (run.wait !== 'over' || !isIncomplete(rehearsal, run)) return;
 
   run.owed = copyOwedWork(rehearsal, run, 'release');

@@ -22,7 +22,15 @@ import { lastingDamageError, sendCleanWrite } from './learn.ts';
 import { findCutContext } from './plan.ts';
 import { learnPairs } from './race-trial.ts';
 import type { TracedRequest } from './request-log.ts';
-import { findLateWaitMs, isDecided, mayWriteLate, recordOwedWork, settle, settleDuringFault } from './settle.ts';
+import {
+  findLateWaitMs,
+  isDecided,
+  mayWriteLate,
+  recordOwedWork,
+  settle,
+  settleAfterFault,
+  settleDuringFault,
+} from './settle.ts';
 import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
 import { listIds } from './writes.ts';
 
@@ -77,8 +85,7 @@ async function runAndRelease(rehearsal: Rehearsal, planned: PlannedTrial): Promi
     rehearsal.heldFault?.release();
     rehearsal.heldFault = null;
   });
-  // A fault's requests are judged by their sum, which counts late writes only until the next trial, so wait now.
-  if (isFault(planned)) await settle(rehearsal, [run]);
+  if (isFault(planned)) await settleAfterFault(rehearsal, run);
   return run;
 }
 
@@ -227,8 +234,8 @@ async function runAlone(rehearsal: Rehearsal, previous: TrialRun): Promise<Trial
   if (!runsSinceStart.includes(run)) return run;
 
   await settle(rehearsal, [run]);
-  // `settle` does not wait for a cut that has failed already.
-  if (!isFault(planned) && mayWriteLate(rehearsal, run)) {
+  // `settle` does not wait for a trial that has failed already.
+  if (mayWriteLate(rehearsal, run)) {
     const timeoutMs = Math.max(0, run.endedAt + findLateWaitMs(rehearsal) - performance.now());
     await waitUntil(() => application.hasExited(), { intervalMs, timeoutMs, signal });
   }
@@ -369,29 +376,32 @@ function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], do
     const confirmations = groups === 0 ? 0 : (groups * trials.length) / done + furtherCleanWrites / 2;
     const trialsMs = ((performance.now() - startedAt) / done) * (left + confirmations);
     const settleMs = rehearsal.path?.expectation.timing.hasWorker && subject?.kind !== 'race' ? rehearsal.settleMs : 0;
-    const laterMs = usualFaultMs * (plannedCount - runs.length - left);
+    const laterTrials = plannedCount - runs.length - left;
+    const laterMs = laterTrials > 0 ? usualFaultMs * laterTrials + settleMs : 0;
     parts.push(`(about ${formatElapsed(trialsMs + settleMs + laterMs)} left)`);
   }
   print(`  ${parts.filter(Boolean).join('  ')}`);
 }
 
 /**
- * Whether a broken application must be restarted. After the last fault, that is worth its time only for a read, a check
- * or a repetition.
+ * Whether a broken application must be restarted. After the last fault, that is worth its time only for a read, a check,
+ * a repetition, or an earlier fault's late writes.
  */
 function needsApplication(rehearsal: Rehearsal): boolean {
   const { runs, plannedCount, writes, verifyData } = rehearsal;
   const faults = runs.filter(({ planned }) => isFault(planned));
   const isAfterLastFault = runs.length >= plannedCount && faults.length > 0;
   if (!isAfterLastFault || writes?.hasRead || verifyData !== null) return true;
-  return needsClosingRestart(rehearsal) || faults.some((run) => showsDamage(rehearsal, run));
+  const awaitsWorker = (run: TrialRun): boolean =>
+    run.wait !== 'over' && mayWriteLate(rehearsal, run) && !isDecided(rehearsal, run);
+  return needsClosingRestart(rehearsal) || faults.some((run) => showsDamage(rehearsal, run) || awaitsWorker(run));
 }
 
 /** Gets the application working again, reads the trial's writes back, and runs the user's checks. */
 async function concludeTrial(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   await recover(rehearsal, run);
   if (run.planned.subject.kind === 'race') return rehearsal.onTrialEnded();
-  // If the application has survived a fault, `settle` has read that fault's requests back already.
+  // If a fault's wait is over, its requests have been read back already.
   const isRead = isFault(run.planned) && run.wait === 'over';
   if (!isRead) await rehearsal.writes?.readBack(listIds(run.requests));
   await verify(rehearsal, run, { mayBeLate: mayWriteLate(rehearsal, run) });

@@ -215,6 +215,30 @@ describe('a write without an id', () => {
   });
 });
 
+describe.each([
+  { name: 'keeps its finished jobs', lastQuery: "UPDATE jobs SET state = 'done' WHERE id = 1" },
+  { name: 'removes its jobs in a function', lastQuery: 'SELECT finish_job(1)' },
+])('a queue that $name', ({ lastQuery }) => {
+  const queue = { firstQuery: 'INSERT INTO jobs VALUES (1)', lastQuery, keepsJobs: true, retryMs: 30_000 };
+  const accepted = ['jobs', 'finish_job'];
+
+  describe.each([false, true])('hasId: %s', (hasId) => {
+    const shop = { ...queue, workerMs: 14, omitsId: !hasId };
+
+    test.each([[['demotion']], [['demotion', 'blackhole']]])('fails for a late duplicate in %j', async (only) => {
+      const buggy = { ...shop, insertsOnNewConnection: true };
+      const { verdict, outcomes, isDamaged } = await rehearseSimulatedShop(buggy, { hasId, accepted, only });
+      expect({ verdict, isDamaged }).toEqual({ verdict: 'failed', isDamaged: true });
+      expect(outcomes[0]).toBe('postgres:demotion repeated');
+    });
+
+    test('passes each fault if the first attempt is rolled back', async () => {
+      const result = await rehearseSimulatedShop({ ...shop, usesTransaction: true }, { hasId, accepted, only: faults });
+      expect(result).toMatchObject({ verdict: 'passed', outcomes: recovered, isDamaged: false });
+    });
+  });
+});
+
 test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }, { verify: 'check' }])(
   'a pass that relies on %o names the call whose effect is unknown',
   async (settings) => {
@@ -261,6 +285,16 @@ describe('beside a health check', () => {
     const shop = { retriesAtOnce: true, omitsId: true, healthQuery: writing };
     const result = await rehearseSimulatedShop(shop, { only: ['demotion'] });
     expect(result).toMatchObject({ outcomes: ['postgres:demotion recovered'], isDamaged: false });
+  });
+
+  test.each([
+    { traits: { omitsId: true, healthQuery: writing }, kind: 'demotion', isNamed: true },
+    { traits: { omitsId: true, healthQuery: writing }, kind: 'cut-before', isNamed: false },
+    { traits: { omitsId: true, healthQuery: reading }, kind: 'demotion', isNamed: false },
+    { traits: { omitsId: false, healthQuery: writing }, kind: 'demotion', isNamed: false },
+  ])('the report names a table only if a fault cannot find its duplicates: %j', async ({ traits, kind, isNamed }) => {
+    const { rehearsal } = await rehearseSimulatedShop({ retriesAtOnce: true, ...traits }, { only: [kind] });
+    expect(rehearsal?.remarks.some((remark) => /\borders\b/.test(remark))).toBe(isNamed);
   });
 
   test('that surplus does not hide a missing write', async () => {

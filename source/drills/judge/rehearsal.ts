@@ -43,6 +43,8 @@ export type RehearsedFault = {
   readonly unreadTables: readonly string[];
   /** The queues whose producer does not use the relay. */
   readonly unfedQueues: readonly string[];
+  /** The tables or keys that a health check writes, and that a request writes without its id. */
+  readonly sharedTargets: readonly string[];
   /** The tables in which two equal requests in sequence both store their id. */
   readonly doubledTables: readonly string[];
   readonly hasRaces: boolean;
@@ -111,13 +113,17 @@ function findSharedFailures({ trials }: RehearsedFault): readonly DrillReason[] 
 }
 
 function listCoverageNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): string[] {
-  const { unreadTables, unfedQueues, doubledTables, hasWrite, hasRaces } = fault;
+  const { unreadTables, unfedQueues, sharedTargets, doubledTables, hasWrite, hasRaces } = fault;
   const notes: string[] = [];
   if (unreadTables.length > 0)
     notes.push(`Only statements were judged where the rows could not be read: ${clip(unreadTables.join(', '), 400)}`);
   if (unfedQueues.length > 0)
     notes.push(
       `The command that adds the job to ${formatList(unfedQueues)} does not use the relay, so it was never cut`,
+    );
+  if (sharedTargets.length > 0)
+    notes.push(
+      `It is unknown whether a fault repeats a write to ${clip(formatList(sharedTargets), 200)}, because a health check writes there too; rehearse without that check, or store {id} in the same transaction`,
     );
   if (trials.some(({ outcome, why }) => outcome === 'refused' && /^HTTP 5/.test(why ?? '')))
     notes.push(

@@ -48,6 +48,7 @@ const fault: RehearsedFault = {
   backgroundTargets: [],
   unreadTables: [],
   unfedQueues: [],
+  sharedTargets: [],
   doubledTables: [],
   hasRaces: false,
   negligibleTrials: 0,
