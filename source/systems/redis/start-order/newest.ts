@@ -302,13 +302,32 @@ function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
 }
 
 /**
- * Returns when a replica last got data from its master; null if that is unknown. Its files change only with what it
- * gets, so their time tells, unless it has newer data in memory.
+ * Returns the latest time at which a replica can have got data from its master; null if that is unknown. That is the
+ * time of its files, unless it has newer data in memory.
  */
 function findLastCopyTime(node: NodeFacts): number | null {
   const files = filesOf(node);
   if (files?.isAppendOnly || !isLiveCopy(node)) return files?.modifiedAt ?? null;
   return node.state === 'running' ? ongoing : null;
+}
+
+/**
+ * Whether `rival` may have data that `copy` lacks, although its files are not newer. An outdated replica gets new files
+ * too, from a rewrite or from the snapshot at its shutdown. Only a command or a synchronisation proves new data.
+ */
+function mayBeBehind(copy: NodeFacts, rival: NodeFacts): boolean {
+  const files = filesOf(copy);
+  const copyTime = findLastCopyTime(copy);
+  if (files === null || copyTime === ongoing || comparePositions(copy, rival) !== null) return false;
+
+  const rivalTime = findLastCopyTime(rival) ?? 0;
+  // Replicas that get the same commands also rewrite their files together.
+  const areBothAppendOnly = files.isAppendOnly && filesOf(rival)?.isAppendOnly === true;
+  if (areBothAppendOnly && files.modifiedAt <= rivalTime + fileTimeErrorMs) return false;
+
+  const synchronisedAt = copy.history?.kind === 'copied' ? copy.history.at : 0;
+  const provenTime = Math.max(files.loggedAt ?? 0, synchronisedAt);
+  return provenTime + fileTimeErrorMs < rivalTime;
 }
 
 /**
@@ -323,5 +342,7 @@ function pickNewestCopy(nodes: readonly NodeFacts[], lastMaster: NodeFacts | nul
   const [node] = holders.toSorted(
     (a, b) => comparePositions(b, a) || (findLastCopyTime(b) ?? 0) - (findLastCopyTime(a) ?? 0) || endOf(b) - endOf(a),
   );
-  return node === undefined ? { kind: 'nothing' } : { kind: 'found', node, lastMaster };
+  if (node === undefined) return { kind: 'nothing' };
+  const rivals = holders.filter((other) => other !== node && mayBeBehind(node, other));
+  return rivals.length > 0 ? undecided([node, ...rivals]) : { kind: 'found', node, lastMaster };
 }

@@ -166,6 +166,25 @@ describe('a recorded conflict, after the containers were removed,', () => {
 });
 
 describe('a master without its data', () => {
+  const rewritten = (at: number): StoredData => ({ ...log(at), loggedAt: null });
+
+  test.each([
+    ['a rewrite', { r2: { data: log(100) }, r3: { data: rewritten(200) } }],
+    ['a snapshot in another stream', { r2: { data: snapshot(100, 'b', 9) }, r3: { data: snapshot(200, 'a', 1) } }],
+  ])('leaves the choice to the user if only %s makes a replica look newer', (_, replicas) => {
+    expect(order({ r1: lost, ...replicas })).toBe('choose r3 r2');
+    expect(order({ r1: lost, ...replicas }, undefined, 'r2')).toEqual(first('r2'));
+  });
+
+  test('follows a replica whose log shows that it synchronised after the other had stopped', () => {
+    const history = { kind: 'copied', at: seconds(199) } as const;
+    expect(order({ r1: lost, r3: { data: rewritten(200), history } })).toEqual(first('r3'));
+  });
+
+  test('follows one of two replicas that have rewritten their files together', () => {
+    expect(order({ r1: lost, r2: { data: rewritten(100) }, r3: { data: rewritten(100) } })).toEqual(first('r2'));
+  });
+
   test('follows the replica with the newest copy', () => {
     expect(order({ r1: lost, r2: { data: log(50) } })).toBe('r3 | r1 r2 | s1 s2 s3');
   });
