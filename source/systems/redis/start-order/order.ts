@@ -165,8 +165,20 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   if (order.dangers.length === 0) return order;
   // `dangers` are the reasons for a refusal, which the user may override. The included stack's nodes and fenced ones
   // never give up their data by themselves, so the stages must then appoint a master.
-  const appointed = isIncluded || nodes.some(isFenced) ? pickFallbackMaster(group) : undefined;
+  const appointed = isIncluded || nodes.some(isFenced) ? pickFallbackMaster(group) : pickHeir(order, nodes);
   return appointed === undefined ? order : { ...order, stages: listStages(appointed, group, 'chosen') };
+}
+
+/**
+ * Picks a candidate to lead in place of a declared master that has lost its data. A user who overrides the refusal
+ * gives up the differences between the candidates, but that master would erase all of their data.
+ */
+function pickHeir({ candidates }: StartOrder, nodes: readonly NodeFacts[]): NodeFacts | undefined {
+  const isEmptyMaster = (node: NodeFacts): boolean =>
+    node.isStarted && node.startsAsMaster === true && !holdsKeys(node) && hasLostData(node, nodes);
+  if (!nodes.some(isEmptyMaster) || nodes.some(isRunningMaster)) return undefined;
+  const canLead = (node: NodeFacts): boolean => isActive(node) && holdsKeys(node) && !node.needsDeclaredMaster;
+  return candidates.flatMap((name) => nodes.filter((node) => node.name === name)).find(canLead);
 }
 
 function orderByEvidence(group: GroupFacts): StartOrder {
@@ -213,7 +225,8 @@ function pickFallbackMaster(group: GroupFacts): NodeFacts | undefined {
   const nodes = !group.isIncluded && unfenced.some(holdsKeys) ? unfenced : active;
   const newest = findNewestData(nodes, findSavedMaster({ ...group, nodes }));
   const newestNode = newest.kind === 'found' ? newest.node : undefined;
-  return nodes.find(isRunningMaster) ?? newestNode ?? nodes.find(holdsKeys) ?? nodes[0];
+  const candidate = newest.kind === 'undecided' ? newest.nodes.find(holdsKeys) : undefined;
+  return nodes.find(isRunningMaster) ?? newestNode ?? candidate ?? nodes.find(holdsKeys) ?? nodes[0];
 }
 
 /** Applies `--leader` to the included stack, even if nothing starts: a running node may be waiting for that choice. */
@@ -246,7 +259,10 @@ const mayBePromoted = (node: NodeFacts): boolean => node.state === 'running' && 
 function describeAge({ name, state, data }: NodeFacts): string {
   if (state === 'suspended') return `${name} has its data in memory, but cannot be asked`;
   if (typeof data === 'string') return `${name}'s files are unknown`;
-  return `${name} last stored data at ${new Date(data.modifiedAt).toISOString().replace('.000', '')}`;
+  const time = new Date(data.modifiedAt).toISOString().replace('.000', '');
+  // A snapshot or a rewrite also renews the files of an outdated node.
+  if (data.loggedAt === null) return `${name} saved its files at ${time} but its data may be older`;
+  return `${name} last stored data at ${time}`;
 }
 
 function refuseUndecided(nodes: readonly NodeFacts[]): StartOrder {

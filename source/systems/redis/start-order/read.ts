@@ -145,14 +145,16 @@ async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeF
 
 /**
  * Reads the facts of a replication group's nodes. Asking running nodes for their offsets takes a discovery, so it is
- * done only to compare them with a stopped node's snapshot.
+ * done only to compare them with a stopped node's snapshot, or with each other after a node has lost its data.
  */
 export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly NodeFacts[]> {
   const nodes = await addConflicts(await Promise.all(setups.map(readNodeFacts)));
   const hasSnapshot = nodes.some(
     ({ state, data }) => state === 'stopped' && typeof data !== 'string' && !data.isAppendOnly,
   );
-  if (!hasSnapshot) return nodes;
+  const hasLoss = nodes.some(({ state, data }) => state === 'stopped' && data === 'missing');
+  const areSeveralRunning = nodes.filter(({ state }) => state === 'running').length > 1;
+  if (!hasSnapshot && !(hasLoss && areSeveralRunning)) return nodes;
 
   const positions = await Promise.all(setups.map(({ member }) => askPosition(member)));
   return nodes.map((node, index) => ({ ...node, livePosition: positions[index] ?? null }));

@@ -172,7 +172,9 @@ describe('a master without its data', () => {
     ['a rewrite', { r2: { data: log(100) }, r3: { data: rewritten(200) } }],
     ['a snapshot in another stream', { r2: { data: snapshot(100, 'b', 9) }, r3: { data: snapshot(200, 'a', 1) } }],
   ])('leaves the choice to the user if only %s makes a replica look newer', (_, replicas) => {
-    expect(order({ r1: lost, ...replicas })).toBe('choose r3 r2');
+    expect(decide({ r1: lost, ...replicas }).candidates).toEqual(['r3', 'r2']);
+    // An accepted loss must not let the empty master erase both replicas.
+    expect(order({ r1: lost, ...replicas })).toMatch(/^refused, or else r3 \|/);
     expect(order({ r1: lost, ...replicas }, undefined, 'r2')).toEqual(first('r2'));
   });
 
