@@ -9,8 +9,9 @@ import { toHealth } from './application.ts';
 import { isResent } from './evidence.ts';
 import { type Expectation, listMissing, waitForQuiet } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
-import { findLateWaitMs, isAwaited, isLateWorkTraceable } from './settle.ts';
+import { findLateWaitMs, isLateWorkTraceable } from './settle.ts';
 import type { Rehearsal } from './state.ts';
+import type { ExpectedWrite } from './trace/expected.ts';
 import { listStoredWrites } from './trace/stored.ts';
 import type { TestWrites } from './writes.ts';
 
@@ -52,7 +53,7 @@ async function tryCut(context: CutContext, trigger: string): Promise<TrialObserv
   await waitForQuiet(request, signal);
   await writes.log.rows.readPending();
   const mayWriteAgain = hasOpenWork(expectation, request);
-  const isTraceable = isLateWorkTraceable(expectation);
+  const isTraceable = isLateWorkTraceable(expectation, isAwaited);
   // A late write with the request's id can be awaited after all trials (settle.ts). One without it must be awaited now.
   if (mayWriteAgain && !isTraceable) await waitForLateWrite(context, request);
 
@@ -82,6 +83,13 @@ function hasOpenWork(expectation: Expectation, request: TracedRequest): boolean 
   const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
   return sent.some(({ text }) => important.some(({ example }) => example.statement.text === text));
 }
+
+/**
+ * Whether a late run of the write matters. It does if a difference in it can fail the trial (`isJudged`). The DELETE of
+ * a `transient` row, such as a job, matters too, because a job that stays in its table is reported.
+ */
+const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
+  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
 
 /** A late write without the id would be taken for the next request's, so no request is sent during this wait. */
 async function waitForLateWrite(context: CutContext, request: TracedRequest): Promise<void> {

@@ -104,7 +104,7 @@ export function compareRun(rehearsal: Rehearsal, run: TrialRun): WriteComparison
  */
 function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   const { owed, wait, requests } = run;
-  if (owed === null || rehearsal.writes === null) return {};
+  if (owed === null || rehearsal.writes === null) return wait === 'interrupted' ? { isInterrupted: true } : {};
   const current = rehearsal.writes.tally(requests);
   const lostIds = [...new Set([...owed.lostIds, ...current.lostIds])];
   if (wait === 'interrupted') return { lostIds, isInterrupted: true };
@@ -165,12 +165,13 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, { isRunning = false } = {}
 
 /**
  * Chooses which run to report for a trial that had to run again. That is the last run, unless it has no failure and an
- * earlier run has stored a duplicate in the meantime.
+ * earlier run has stored a duplicate, or may have.
  */
 function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
   function hasDuplicate(earlier: TrialRun): boolean {
     const { duplicatedIds, data } = toTrial(rehearsal, earlier);
-    return duplicatedIds.length > 0 || data?.result === 'repeated';
+    const isInDoubt = data?.differences.some(({ kind, weight }) => kind === 'repeated' && weight === 'unknown');
+    return duplicatedIds.length > 0 || data?.result === 'repeated' || isInDoubt === true;
   }
   const earlierRuns = rehearsal.replacedRuns.filter((earlier) => earlier !== run && earlier.planned === run.planned);
   const replaced = earlierRuns.find(hasDuplicate);

@@ -23,15 +23,11 @@ export function findLateWaitMs({ launcher, path, writes, settleMs, limitMs }: Re
 }
 
 /**
- * Whether a late run of the write matters. It does if a difference in it can fail the trial (`isJudged`). The DELETE of
- * a `transient` row, such as a job, matters too, because a job that stays in its table is reported.
+ * Whether the late writes that matter carry the request's id. A queue's own scripts need not, as they know only the
+ * job's number.
  */
-export const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
-  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
-
-/** Whether late writes carry the request's id. A queue's own scripts need not, as they know only the job's number. */
-export function isLateWorkTraceable({ writes }: Expectation): boolean {
-  const awaited = writes.filter((write) => isAwaited(write) && write.isRequired);
+export function isLateWorkTraceable({ writes }: Expectation, matters: (write: ExpectedWrite) => boolean): boolean {
+  const awaited = writes.filter((write) => matters(write) && write.isRequired);
   // A script has unknown effects (`opaque`), and its answer does not count the changed rows.
   const isScript = ({ example }: ExpectedWrite): boolean => example.action === 'opaque' && !example.isCounted;
   const withoutScripts = awaited.filter((write) => !isScript(write));
@@ -59,10 +55,6 @@ export function isDecided(rehearsal: Rehearsal, run: TrialRun): boolean {
 
 export const mayWriteLate = ({ path }: Rehearsal, { observation }: TrialRun): boolean =>
   path?.expectation.timing.hasWorker === true || observation.mayRetryLater === true;
-
-/** Whether a write of the fault is missing, or one of its jobs has not been removed. */
-const showsOpenWork = (rehearsal: Rehearsal, run: TrialRun): boolean =>
-  isIncomplete(rehearsal, run) || rehearsal.path?.expectation.mayHaveLeftJob(run.requests) === true;
 
 /** Whether a late write may still change the trial's verdict. */
 function awaitsLateWrite(rehearsal: Rehearsal, run: TrialRun): boolean {
@@ -116,13 +108,13 @@ export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
 }
 
 /**
- * Waits only for the work that a fault visibly lacks. With a worker, the trial then stays pending, because a queue that
- * keeps its finished jobs, or removes them in a script, does not show that it will deliver one again.
+ * Waits only while a fault visibly lacks work. With a worker, the trial then stays pending, because a queue that keeps
+ * its finished jobs, or removes them in a script, does not show that it will deliver one again.
  */
-async function settleOpenWork(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+async function settleOpenWork(rehearsal: Rehearsal, run: TrialRun, lacksWork: () => boolean): Promise<void> {
   if (!isPending(rehearsal, run)) return;
-  await waitForLateWrites(rehearsal, [run], () => showsOpenWork(rehearsal, run));
-  const mayBeDeliveredAgain = mayWriteLate(rehearsal, run) && !showsOpenWork(rehearsal, run);
+  await waitForLateWrites(rehearsal, [run], lacksWork);
+  const mayBeDeliveredAgain = mayWriteLate(rehearsal, run) && !lacksWork();
   if (!rehearsal.application.hasExited() && !mayBeDeliveredAgain) run.wait = 'over';
 }
 
@@ -133,8 +125,10 @@ async function settleOpenWork(rehearsal: Rehearsal, run: TrialRun): Promise<void
 export async function settleAfterFault(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const { path } = rehearsal;
   if (path === null) return;
-  if (isLateWorkTraceable(path.expectation)) await settleOpenWork(rehearsal, run);
-  else await settle(rehearsal, [run]);
+  const { expectation } = path;
+  if (!isLateWorkTraceable(expectation, ({ isJudged }) => isJudged)) return settle(rehearsal, [run]);
+  const lacksWork = (): boolean => isIncomplete(rehearsal, run) || expectation.mayHaveLeftJob(run.requests);
+  await settleOpenWork(rehearsal, run, lacksWork);
 }
 
 function copyOwedWork(rehearsal: Rehearsal, run: TrialRun, until: OwedWork['until']): OwedWork {
@@ -146,7 +140,9 @@ export async function settleDuringFault(rehearsal: Rehearsal, run: TrialRun): Pr
   const { writes, path, heldFault, signal } = rehearsal;
   if (writes === null || path === null || run.planned.subject.kind === 'outage') return;
   if (!isIncomplete(rehearsal, run)) return;
-  await settleOpenWork(rehearsal, run);
+  await settleOpenWork(rehearsal, run, () => isIncomplete(rehearsal, run));
+  // The release ends the attempts that still hang, so a worker's retries of them can only begin now.
+  if (run.wait === 'pending') run.endedAt = performance.now();
   if (run.wait !== 'over' || !isIncomplete(rehearsal, run)) return;
 
   run.owed = copyOwedWork(rehearsal, run, 'release');

@@ -72,7 +72,8 @@ export type TrialRun = {
   readonly planned: PlannedTrial;
   /** The request that was cut, if any, and those that checked the recovery. */
   readonly requests: readonly TracedRequest[];
-  readonly endedAt: number;
+  /** The wait for late writes counts from here. For a fault that was held, that is its release. */
+  endedAt: number;
   observation: TrialObservation;
   check: TrialCheck | null;
   /** `interrupted`: a restart came before the wait for its late writes was over. */

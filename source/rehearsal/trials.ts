@@ -122,7 +122,12 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   // Releasing a black hole closes the silent connections, which may break an application that had worked until then.
   const needsCheck = observation.health === 'working' && planned.subject.kind === 'blackhole';
   const { health } = needsCheck ? await application.checkHealth() : observation;
-  if (health !== 'working') return restart(rehearsal);
+  if (health !== 'working') {
+    await restart(rehearsal);
+    // A second run would end in the same restart, so the trial's wait goes on in the new process.
+    if (needsCheck && run.wait === 'interrupted' && run.owed === null) run.wait = 'pending';
+    return;
+  }
 
   const last = requests.at(-1);
   if (path === null || writes === null || last === undefined || isFault(planned)) return;
@@ -377,7 +382,8 @@ function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], do
     const trialsMs = ((performance.now() - startedAt) / done) * (left + confirmations);
     const settleMs = rehearsal.path?.expectation.timing.hasWorker && subject?.kind !== 'race' ? rehearsal.settleMs : 0;
     const laterTrials = plannedCount - runs.length - left;
-    const laterMs = laterTrials > 0 ? usualFaultMs * laterTrials + settleMs : 0;
+    const areFaultsLeft = laterTrials > 0 && !trials.some(isFault);
+    const laterMs = usualFaultMs * laterTrials + (areFaultsLeft ? settleMs : 0);
     parts.push(`(about ${formatElapsed(trialsMs + settleMs + laterMs)} left)`);
   }
   print(`  ${parts.filter(Boolean).join('  ')}`);

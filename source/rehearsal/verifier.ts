@@ -90,6 +90,14 @@ async function createCounterCheck(
   }
 
   const step = before.value - first.value;
+  const start = { value: before.value, requests: before.requests };
+
+  /** Whether the counter has moved without a new request, but by no more than the earlier failed requests allow. */
+  function mayCountFailedRequests(value: number): boolean {
+    const { requests } = writes.log;
+    if (!expectation.timing.hasWorker || requests.length > before.requests) return false;
+    return (value - start.value) / step <= requests.length - start.requests;
+  }
 
   async function compare(): Promise<TrialCheck> {
     const { value } = await readCounter();
@@ -99,6 +107,8 @@ async function createCounterCheck(
     const sent = writes.log.requests.slice(before.requests);
     const acknowledged = sent.filter(({ isAcknowledged }) => isAcknowledged).length;
     if (steps >= acknowledged && steps <= sent.length) return passed;
+    if (steps > 0 && mayCountFailedRequests(value))
+      return { result: 'unknown', why: 'the read counts a late write, which may be the job of a failed request' };
     return {
       result: 'failed',
       why: `the read counts ${steps} of ${sent.length} writes, with ${acknowledged} acknowledged`,

@@ -68,8 +68,14 @@ export type Shop = {
   readonly firstQuery?: string;
   /** It takes this long to report that failure, so that requests overlap. */
   readonly failureMs?: number;
+  /** The job of such a failed request has been queued, and is done after this time. */
+  readonly failedJobMs?: number;
   /** The work ends with this statement, whose failure counts as that of the writes. */
   readonly lastQuery?: string;
+  /** While an attempt hangs for this long, the queue delivers its job again. */
+  readonly redeliveryMs?: number;
+  /** It exits when a connection on which it has given up waiting is closed. */
+  readonly exitsAtLateClose?: boolean;
   /** It calls a function that charges the customer before it inserts the order, and does so again in each retry. */
   readonly chargesCustomer?: boolean;
 };
@@ -113,6 +119,10 @@ function simulateShop(shop: Shop) {
   async function waitForSilentServer(connection: Connection): Promise<void> {
     if (!shop.hasNoQueryTimeout) return pause(queryTimeoutMs);
     if (!shop.noticesClose) return new Promise(() => {});
+    await waitForClose(connection);
+  }
+
+  async function waitForClose(connection: Connection): Promise<void> {
     while (connection.state !== 'closed') await pause(100);
   }
 
@@ -140,7 +150,12 @@ function simulateShop(shop: Shop) {
       break;
     }
     if (answer === 'ok') unfinished.delete(id);
+    if (answer === 'silence' && shop.redeliveryMs !== undefined) void storeLater(id, shop.redeliveryMs, true);
     if (answer === 'silence') await waitForSilentServer(connection);
+    if (answer === 'silence' && shop.exitsAtLateClose) {
+      void waitForClose(connection).then(() => Object.assign(owner, { hasExited: true }));
+      return false;
+    }
     if (answer === 'silence' && shop.exitsAtTimeout && !shop.hasNoQueryTimeout) owner.hasExited = true;
 
     if (answer !== 'ok' && (shop.leavesStockLocked || shop.disablesStock)) isStockLocked = true;
@@ -178,6 +193,7 @@ function simulateShop(shop: Shop) {
   async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
     if (shop.firstQuery !== undefined && !(await sendOnNewConnection(shop.firstQuery))) {
       await pause(shop.failureMs ?? 0);
+      if (shop.failedJobMs !== undefined) void storeLater(id, shop.failedJobMs, true);
       return serverError;
     }
     if (shop.workerMs !== undefined) void storeLater(id, shop.workerMs, false);
@@ -226,7 +242,7 @@ function simulateShop(shop: Shop) {
       ({ rows, stockUpdates, charges, isAcknowledged }) =>
         rows > 1 || charges > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
     );
-  return { relay: server.relay, launcher, answer, isDamaged };
+  return { relay: server.relay, launcher, answer, isDamaged, countStarts: () => starts };
 }
 
 type Settings = Partial<RehearsalSettings> & {
@@ -242,7 +258,7 @@ type Settings = Partial<RehearsalSettings> & {
 };
 
 export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, links, ...settings }: Settings) {
-  const { relay, launcher, answer, isDamaged } = simulateShop(shop);
+  const { relay, launcher, answer, isDamaged, countStarts } = simulateShop(shop);
   const url = settings.hasId === false ? 'http://127.0.0.1/' : 'http://127.0.0.1/{id}';
   const read = { request: { url: settings.readsCounter ? 'http://127.0.0.1/count' : url }, withinMs: 0 };
   const checks = shop.healthQuery === undefined ? [] : [{ url: 'http://127.0.0.1/health' }];
@@ -275,11 +291,23 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
   const order = vi.spyOn(points, 'selectPoints').mockImplementation((...args) => reorder([...selectPoints(...args)]));
   try {
     return await runOnSimulatedClock(async () => {
+      const startedAt = performance.now();
       const { verdict, why, codes, rehearsal } = await reportRehearsal(options, String);
+      const durationMs = performance.now() - startedAt;
       await pause(600_000);
       const trials = rehearsal?.trials ?? [];
       const outcomes = trials.map(({ id, outcome }) => `${id.replace(/-\w{4}:/, ':')} ${outcome}`);
-      return { verdict, why, codes, trials, outcomes, rehearsal, isDamaged: isDamaged() };
+      return {
+        verdict,
+        why,
+        codes,
+        trials,
+        outcomes,
+        rehearsal,
+        durationMs,
+        starts: countStarts(),
+        isDamaged: isDamaged(),
+      };
     });
   } finally {
     spy.mockRestore();

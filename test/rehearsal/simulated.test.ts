@@ -239,6 +239,37 @@ describe.each([
   });
 });
 
+describe('the wait after the faults', () => {
+  const settleMs = 65_000;
+
+  test('finds the duplicate from an attempt that only the end of a black hole frees', async () => {
+    const shop = { workerMs: 14, hasNoQueryTimeout: true, noticesClose: true, redeliveryMs: 60_000, retryMs: 20_000 };
+    const result = await rehearseSimulatedShop(shop, { only: ['blackhole'] });
+    expect(result).toMatchObject({ verdict: 'failed', isDamaged: true, trials: [{ data: { result: 'repeated' } }] });
+  });
+
+  test('is one for all faults, although the removal of a job lacks the id', async () => {
+    const queue = { firstQuery: 'INSERT INTO jobs VALUES (1)', lastQuery: 'DELETE FROM jobs WHERE id = 1' };
+    const shop = { ...queue, workerMs: 14, retryMs: 100, isIdempotent: true };
+    const { outcomes, durationMs } = await rehearseSimulatedShop(shop, { only: faults });
+    expect(outcomes).toEqual(recovered);
+    expect(Math.floor(durationMs / settleMs)).toBe(1);
+  });
+
+  test("does not fail for a counter that a failed request's late job has moved", async () => {
+    const shop = { firstQuery: 'SELECT 1', workerMs: 14, retryMs: 100, failedJobMs: 30_000 };
+    const result = await rehearseSimulatedShop(shop, { only: ['outage'], hasRead: true, readsCounter: true });
+    expect(result).toMatchObject({ verdict: 'inconclusive', isDamaged: false });
+  });
+
+  test('does not repeat a black hole whose end needs a restart', async () => {
+    const shop = { workerMs: 14, retryMs: 100, exitsAtLateClose: true };
+    const { starts, trials } = await rehearseSimulatedShop(shop, { only: ['blackhole'], hasRead: true });
+    expect(trials[0]).not.toHaveProperty('isInterrupted');
+    expect(starts).toBeLessThanOrEqual(2);
+  });
+});
+
 test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }, { verify: 'check' }])(
   'a pass that relies on %o names the call whose effect is unknown',
   async (settings) => {
