@@ -170,13 +170,13 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
 }
 
 /**
- * Picks a candidate to lead in place of a declared master that has lost its data. A user who overrides the refusal
- * gives up the differences between the candidates, but that master would erase all of their data.
+ * Picks a candidate to lead if a node that is no candidate may start as the master. A user who overrides the refusal
+ * gives up only the differences between the candidates, but that node would replace their data with older data, or none.
  */
 function pickHeir({ candidates }: StartOrder, nodes: readonly NodeFacts[]): NodeFacts | undefined {
-  const isEmptyMaster = (node: NodeFacts): boolean =>
-    node.isStarted && node.startsAsMaster === true && !holdsKeys(node) && hasLostData(node, nodes);
-  if (!nodes.some(isEmptyMaster) || nodes.some(isRunningMaster)) return undefined;
+  const isOutdatedMaster = ({ name, isStarted, startsAsMaster }: NodeFacts): boolean =>
+    isStarted && startsAsMaster !== false && !candidates.includes(name);
+  if (!nodes.some(isOutdatedMaster) || nodes.some(isRunningMaster)) return undefined;
   const canLead = (node: NodeFacts): boolean => isActive(node) && holdsKeys(node) && !node.needsDeclaredMaster;
   return candidates.flatMap((name) => nodes.filter((node) => node.name === name)).find(canLead);
 }

@@ -178,6 +178,15 @@ describe('a master without its data', () => {
     expect(order({ r1: lost, ...replicas }, undefined, 'r2')).toEqual(first('r2'));
   });
 
+  test.each([
+    ['its role is unknown', { ...lost, startsAsMaster: null }],
+    ['it has crashed with an old snapshot', { ...crashed, data: snapshot(10, 'a', 1) }],
+  ])('does not lead after an overridden refusal if %s', (_, r1) => {
+    const history = { kind: 'copied', at: seconds(50) } as const;
+    const replicas = { r2: { data: snapshot(100, 'b', 9), history }, r3: { data: snapshot(200, 'a', 5), history } };
+    expect(order({ r1, ...replicas })).toMatch(/^refused, or else r3 \|/);
+  });
+
   test('follows a replica whose log shows that it synchronised after the other had stopped', () => {
     const history = { kind: 'copied', at: seconds(199) } as const;
     expect(order({ r1: lost, r3: { data: rewritten(200), history } })).toEqual(first('r3'));
@@ -339,14 +348,14 @@ describe('if no setting, log or Sentinel shows the last master', () => {
   });
 
   test('the user decides if only the replicas have files, also without Sentinels', () => {
-    expect(withFiles({}, { hasMountedFiles: true }, [])).toBe('choose r2 r3');
-    expect(withFiles({}, { likelyData: log(100) }, [])).toBe('choose r2 r3');
+    expect(withFiles({}, { hasMountedFiles: true }, [])).toBe('refused, or else r2 | r1 r3 | ');
+    expect(withFiles({}, { likelyData: log(100) }, [])).toBe('refused, or else r2 | r1 r3 | ');
   });
 
   test('the user decides if a replica may have later writes', () => {
     expect(withFiles({ likelyData: log(50) }, { likelyData: log(100) })).toBe('choose r1 r2 r3');
     expect(withFiles(crashed, crashed)).toBe('choose r1 r2 r3');
-    expect(withFiles(lost, { likelyData: log(100) })).toBe('choose r2 r3');
+    expect(withFiles(lost, { likelyData: log(100) })).toBe('refused, or else r2 | r1 r3 | s1 s2 s3');
   });
 });
 
