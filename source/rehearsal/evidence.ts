@@ -98,13 +98,23 @@ export function compareRun(rehearsal: Rehearsal, run: TrialRun): WriteComparison
   return current?.result === 'repeated' ? current : beforeRestart;
 }
 
+export function hasProvenDuplicate(rehearsal: Rehearsal, run: TrialRun): boolean {
+  // A race sends one id twice, which may rightly be stored twice, so the read does not judge it.
+  const requests = run.planned.subject.kind === 'race' ? [] : run.requests;
+  const duplicatedIds = rehearsal.writes?.tally(requests).duplicatedIds ?? [];
+  return duplicatedIds.length > 0 || compareRun(rehearsal, run)?.result === 'repeated';
+}
+
 /**
  * Reports the writes that were still missing when the fault was released or the application was restarted. They count
  * as lost whatever later reads find. If they did arrive afterwards, the result says which of the two events it took.
  */
 function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   const { owed, wait, requests } = run;
-  if (owed === null || rehearsal.writes === null) return wait === 'interrupted' ? { isInterrupted: true } : {};
+  if (owed === null || rehearsal.writes === null) {
+    const isUndecided = wait === 'interrupted' && !hasProvenDuplicate(rehearsal, run);
+    return isUndecided ? { isInterrupted: true } : {};
+  }
   const current = rehearsal.writes.tally(requests);
   const lostIds = [...new Set([...owed.lostIds, ...current.lostIds])];
   if (wait === 'interrupted') return { lostIds, isInterrupted: true };
@@ -165,19 +175,22 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, { isRunning = false } = {}
 
 /**
  * Chooses which run to report for a trial that had to run again. That is the last run, unless it has no failure and an
- * earlier run has stored a duplicate, or may have.
+ * earlier run has stored a duplicate. A possible duplicate in an earlier run replaces only a pass.
  */
 function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
-  function hasDuplicate(earlier: TrialRun): boolean {
-    const { duplicatedIds, data } = toTrial(rehearsal, earlier);
-    const isInDoubt = data?.differences.some(({ kind, weight }) => kind === 'repeated' && weight === 'unknown');
-    return duplicatedIds.length > 0 || data?.result === 'repeated' || isInDoubt === true;
-  }
   const earlierRuns = rehearsal.replacedRuns.filter((earlier) => earlier !== run && earlier.planned === run.planned);
-  const replaced = earlierRuns.find(hasDuplicate);
+  if (earlierRuns.length === 0) return run;
+  const { failures, doubts } = judgeTrial(toTrial(rehearsal, run));
+  if (failures.length > 0) return run;
+
+  function hasPossibleDuplicate(earlier: TrialRun): boolean {
+    const differences = compareRun(rehearsal, earlier)?.differences ?? [];
+    return differences.some(({ kind, weight }) => kind === 'repeated' && weight === 'unknown');
+  }
+  const proven = earlierRuns.find((earlier) => hasProvenDuplicate(rehearsal, earlier));
+  const possible = doubts.length === 0 ? earlierRuns.find(hasPossibleDuplicate) : undefined;
+  const replaced = proven ?? possible;
   if (replaced === undefined) return run;
-  const hasFailed = judgeTrial(toTrial(rehearsal, run)).failures.length > 0;
-  if (hasFailed) return run;
   // The exit that ended the earlier run may have been another trial's.
   const observation = replaced.observation.health === 'exited' ? run.observation : replaced.observation;
   return { ...replaced, observation, repetition: run };

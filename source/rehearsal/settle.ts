@@ -5,7 +5,7 @@
  */
 import { formatSeconds } from '../base/format.ts';
 import { waitUntil } from '../base/wait.ts';
-import { compareRun } from './evidence.ts';
+import { compareRun, hasProvenDuplicate } from './evidence.ts';
 import { type Expectation, listMissing } from './expectation.ts';
 import type { OwedWork, Rehearsal, TrialRun } from './state.ts';
 import type { ExpectedWrite } from './trace/expected.ts';
@@ -49,8 +49,7 @@ const isStillIncomplete = (rehearsal: Rehearsal, run: TrialRun): boolean =>
 /** Whether no late write can change the verdict: the trial is a race, broke the application, or stored a duplicate. */
 export function isDecided(rehearsal: Rehearsal, run: TrialRun): boolean {
   if (run.observation.health !== 'working' || run.planned.subject.kind === 'race') return true;
-  const duplicatedIds = rehearsal.writes?.tally(run.requests).duplicatedIds ?? [];
-  return duplicatedIds.length > 0 || compareRun(rehearsal, run)?.result === 'repeated';
+  return hasProvenDuplicate(rehearsal, run);
 }
 
 export const mayWriteLate = ({ path }: Rehearsal, { observation }: TrialRun): boolean =>
@@ -78,9 +77,10 @@ async function waitForLateWrites(
   await writes.readBack([...listIds(unread), ...writes.tally(requests).lostIds]);
 
   const needsWait = (run: TrialRun): boolean => awaitsLateWrite(rehearsal, run) && isOpen(run);
-  const last = runs.findLast(needsWait);
-  if (last === undefined) return;
-  const timeoutMs = last.endedAt + findLateWaitMs(rehearsal) - performance.now();
+  // A trial that has run again keeps its place in the list, so the last one need not be the latest.
+  const endTimes = runs.filter(needsWait).map(({ endedAt }) => endedAt);
+  if (endTimes.length === 0) return;
+  const timeoutMs = Math.max(...endTimes) + findLateWaitMs(rehearsal) - performance.now();
   const { hasWorker } = path.expectation.timing;
   const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
   print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);

@@ -115,19 +115,27 @@ async function observeRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<
   return run;
 }
 
+/**
+ * Releasing a black hole closes the silent connections, which may break an application that had worked until then. That
+ * fails the trial, unless an outage has shown the same failure at a closed connection.
+ */
+async function checkAfterBlackHole(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  const found = await rehearsal.application.checkHealth();
+  if (found.health === 'working') return;
+  const outages = rehearsal.runs.filter(({ planned }) => planned.subject.kind === 'outage');
+  const isReported = outages.some(({ observation }) => observation.health === found.health);
+  if (!isReported) run.observation = { ...run.observation, ...found, recoveryMs: null };
+  await restart(rehearsal);
+  // A second run would end in the same restart, so the trial's wait goes on in the new process.
+  if (run.wait === 'interrupted' && run.owed === null) run.wait = 'pending';
+}
+
 /** Leaves the application working, so that the next trial is not blamed for this one. @throws StackError `precondition` */
 async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const { planned, observation, requests } = run;
   const { application, path, writes } = rehearsal;
-  // Releasing a black hole closes the silent connections, which may break an application that had worked until then.
-  const needsCheck = observation.health === 'working' && planned.subject.kind === 'blackhole';
-  const { health } = needsCheck ? await application.checkHealth() : observation;
-  if (health !== 'working') {
-    await restart(rehearsal);
-    // A second run would end in the same restart, so the trial's wait goes on in the new process.
-    if (needsCheck && run.wait === 'interrupted' && run.owed === null) run.wait = 'pending';
-    return;
-  }
+  if (observation.health !== 'working') return restart(rehearsal);
+  if (planned.subject.kind === 'blackhole') return checkAfterBlackHole(rehearsal, run);
 
   const last = requests.at(-1);
   if (path === null || writes === null || last === undefined || isFault(planned)) return;

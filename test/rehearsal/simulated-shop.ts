@@ -31,6 +31,8 @@ export type Shop = {
   readonly commitsBeforeStock?: boolean;
   /** It exits if a statement that begins with this text fails. */
   readonly exitsAt?: string | undefined;
+  /** It exits if a statement fails because its connection is closed. */
+  readonly exitsAtClose?: boolean;
   readonly exitsAtTimeout?: boolean;
   /** At its start, it does the work that it has acknowledged, and not finished. */
   readonly resumesAtStart?: boolean;
@@ -146,6 +148,7 @@ function simulateShop(shop: Shop) {
       if (isApart) server.close(used);
       if (answer === 'ok') continue;
       failedTexts.set(id, query.text);
+      if (answer === 'closed' && shop.exitsAtClose) owner.hasExited = true;
       if (shop.exitsAt !== undefined && query.text.startsWith(shop.exitsAt)) owner.hasExited = true;
       break;
     }

@@ -261,12 +261,26 @@ describe('the wait after the faults', () => {
     const result = await rehearseSimulatedShop(shop, { only: ['outage'], hasRead: true, readsCounter: true });
     expect(result).toMatchObject({ verdict: 'inconclusive', isDamaged: false });
   });
+});
 
-  test('does not repeat a black hole whose end needs a restart', async () => {
-    const shop = { workerMs: 14, retryMs: 100, exitsAtLateClose: true };
-    const { starts, trials } = await rehearseSimulatedShop(shop, { only: ['blackhole'], hasRead: true });
-    expect(trials[0]).not.toHaveProperty('isInterrupted');
-    expect(starts).toBeLessThanOrEqual(2);
+describe('an application that exits at the end of a black hole', () => {
+  const shop = { workerMs: 14, retryMs: 30_000, exitsAtLateClose: true };
+
+  test.each([true, false])('fails that trial, and no other (hasRead: %s)', async (hasRead) => {
+    const { verdict, outcomes } = await rehearseSimulatedShop(shop, { only: faults, hasRead });
+    expect(verdict).toBe('failed');
+    expect(outcomes).toEqual(['postgres:outage recovered', 'postgres:demotion recovered', 'postgres:blackhole exited']);
+  });
+
+  test('fails only the outage if every closed connection makes it exit', async () => {
+    const { outcomes } = await rehearseSimulatedShop({ ...shop, exitsAtClose: true }, { only: faults });
+    expect(outcomes).toEqual(['postgres:outage exited', 'postgres:demotion recovered', 'postgres:blackhole recovered']);
+  });
+
+  test('gets the whole wait for the demotion that the restart has interrupted', async () => {
+    const { durationMs } = await rehearseSimulatedShop({ ...shop, exitsAtClose: true }, { only: faults });
+    // The demotion, the black hole and the second demotion each wait for a retry. The whole of --settle follows.
+    expect(durationMs).toBeGreaterThan(3 * shop.retryMs + 65_000);
   });
 });
 

@@ -130,7 +130,7 @@ type TrialData = {
   readonly needsRestart?: boolean;
   /** Its missing work was done only after paws-top had ended the demotion or the black hole. */
   readonly needsRelease?: boolean;
-  /** Another trial's failure ended the wait for this trial's missing writes, and this trial could not be repeated. */
+  /** Another trial's failure ended the wait for this trial's late writes, and this trial could not be repeated. */
   readonly isInterrupted?: boolean;
 };
 
