@@ -305,7 +305,7 @@ function wasWrittenLater(copy: NodeFacts, master: StoredData): boolean {
  * Returns the latest time at which a replica can have got data from its master; null if that is unknown. That is the
  * time of its files, unless it has newer data in memory.
  */
-function findLastCopyTime(node: NodeFacts): number | null {
+export function findLastCopyTime(node: NodeFacts): number | null {
   const files = filesOf(node);
   if (files?.isAppendOnly || !isLiveCopy(node)) return files?.modifiedAt ?? null;
   return node.state === 'running' ? ongoing : null;

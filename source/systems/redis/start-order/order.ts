@@ -24,6 +24,7 @@ import { mergeOverlappingGroups } from '../../contract/clusters.ts';
 import type { StoredState } from './foreign-writes.ts';
 import {
   comparePositions,
+  findLastCopyTime,
   findNewestData,
   hasLostData,
   holdsKeys,
@@ -166,19 +167,27 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   // `dangers` are the reasons for a refusal, which the user may override. The included stack's nodes and fenced ones
   // never give up their data by themselves, so the stages must then appoint a master.
   const appointed = isIncluded || nodes.some(isFenced) ? pickFallbackMaster(group) : pickHeir(order, nodes);
-  return appointed === undefined ? order : { ...order, stages: listStages(appointed, group, 'chosen') };
+  if (appointed === undefined) return order;
+  const effects = [...order.effects, `Makes ${appointed.name} the Redis master. The other nodes copy it.`];
+  return { ...order, stages: listStages(appointed, group, 'chosen'), effects };
 }
 
 /**
- * Picks a candidate to lead if a node that is no candidate may start as the master. A user who overrides the refusal
- * gives up only the differences between the candidates, but that node would replace their data with older data, or none.
+ * Picks the candidate with the latest data to lead, if a node that is empty or older may start as the master. A user who
+ * overrides the refusal gives up only the differences between the candidates, but that node would overwrite them all.
  */
 function pickHeir({ candidates }: StartOrder, nodes: readonly NodeFacts[]): NodeFacts | undefined {
-  const isOutdatedMaster = ({ name, isStarted, startsAsMaster }: NodeFacts): boolean =>
-    isStarted && startsAsMaster !== false && !candidates.includes(name);
-  if (!nodes.some(isOutdatedMaster) || nodes.some(isRunningMaster)) return undefined;
+  if (nodes.some(isRunningMaster)) return undefined;
   const canLead = (node: NodeFacts): boolean => isActive(node) && holdsKeys(node) && !node.needsDeclaredMaster;
-  return candidates.flatMap((name) => nodes.filter((node) => node.name === name)).find(canLead);
+  const possibleHeirs = candidates.flatMap((name) => nodes.filter((node) => node.name === name)).filter(canLead);
+  const [heir] = possibleHeirs.toSorted((a, b) => (findLastCopyTime(b) ?? 0) - (findLastCopyTime(a) ?? 0));
+  if (heir === undefined) return undefined;
+
+  const mayStartAsMaster = ({ isStarted, startsAsMaster }: NodeFacts): boolean => isStarted && startsAsMaster !== false;
+  const isOutdated = (node: NodeFacts): boolean =>
+    !holdsKeys(node) || (findLastCopyTime(node) ?? 0) < (findLastCopyTime(heir) ?? Infinity);
+  const others = nodes.filter(({ name }) => !candidates.includes(name));
+  return others.filter(mayStartAsMaster).some(isOutdated) ? heir : undefined;
 }
 
 function orderByEvidence(group: GroupFacts): StartOrder {

@@ -152,6 +152,19 @@ describe('after a failover', () => {
   });
 });
 
+describe('an overridden refusal after two failovers', () => {
+  const promotions = { r2: { history: promoted(20), data: log(70) }, r3: { history: promoted(60), data: log(1_000) } };
+  const history = { kind: 'copied', at: seconds(61) } as const;
+
+  test('leaves a declared master with a current copy in its role', () => {
+    expect(order({ ...promotions, r1: { history, data: log(1_000) } }, forgotten)).toBe('choose r2 r3');
+  });
+
+  test('puts the candidate with the latest data before a declared master with an old copy', () => {
+    expect(order({ ...promotions, r1: { history, data: log(65) } }, forgotten)).toMatch(/^refused, or else r3 \|/);
+  });
+});
+
 describe('a recorded conflict, after the containers were removed,', () => {
   const changes = { r1: { ...removed, data: log(200), hasConflict: true }, r2: removed, r3: removed };
 
