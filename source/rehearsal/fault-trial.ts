@@ -16,7 +16,7 @@ import type { TestWrites } from './writes.ts';
 
 const outageMs = 2_000;
 /** Lets an application close the connection of its last request, or notice that the relay has closed one. */
-const closingMs = 150;
+export const closingMs = 150;
 
 type FaultContext = {
   readonly application: Application;

@@ -28,9 +28,9 @@ const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
 };
 
 function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | null {
-  if (kind === 'demotion' || kind === 'blackhole') return kind;
   // The libraries' fixes for a crash add a listener, which does not help against an unhandled rejection.
-  return outcome === 'exited' && output?.some(isUnhandledErrorEvent) ? 'crash' : null;
+  if (outcome === 'exited' && output?.some(isUnhandledErrorEvent)) return 'crash';
+  return kind === 'demotion' || kind === 'blackhole' ? kind : null;
 }
 
 export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {

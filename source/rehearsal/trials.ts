@@ -12,12 +12,13 @@
 import { hasIdPlaceholder } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { clip, formatElapsed } from '../base/format.ts';
-import { waitUntil } from '../base/wait.ts';
+import { pause, waitUntil } from '../base/wait.ts';
 import { nameStatement } from '../drills/judge/trial.ts';
 import { groupByDamage } from '../drills/judge/trial-groups.ts';
 import { isDamaged } from '../model/drills/rehearsal.ts';
 import type { Health } from './application.ts';
 import { compareRun, findCutRequest } from './evidence.ts';
+import { closingMs } from './fault-trial.ts';
 import { lastingDamageError, sendCleanWrite } from './learn.ts';
 import { findCutContext } from './plan.ts';
 import { learnPairs } from './race-trial.ts';
@@ -115,19 +116,14 @@ async function observeRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<
   return run;
 }
 
-/**
- * Releasing a black hole closes the silent connections, which may break an application that had worked until then. That
- * fails the trial, unless an outage has shown the same failure at a closed connection.
- */
+/** Releasing a black hole closes the silent connections. The trial fails if that breaks the application. */
 async function checkAfterBlackHole(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  await pause(closingMs, rehearsal.signal);
   const found = await rehearsal.application.checkHealth();
   if (found.health === 'working') return;
-  const outages = rehearsal.runs.filter(({ planned }) => planned.subject.kind === 'outage');
-  const isReported = outages.some(({ observation }) => observation.health === found.health);
-  if (!isReported) run.observation = { ...run.observation, ...found, recoveryMs: null };
+  // The restart comes first, because it records missing work only for a trial that has not failed yet.
   await restart(rehearsal);
-  // A second run would end in the same restart, so the trial's wait goes on in the new process.
-  if (run.wait === 'interrupted' && run.owed === null) run.wait = 'pending';
+  run.observation = { ...run.observation, ...found, recoveryMs: null };
 }
 
 /** Leaves the application working, so that the next trial is not blamed for this one. @throws StackError `precondition` */

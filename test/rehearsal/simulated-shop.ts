@@ -31,8 +31,8 @@ export type Shop = {
   readonly commitsBeforeStock?: boolean;
   /** It exits if a statement that begins with this text fails. */
   readonly exitsAt?: string | undefined;
-  /** It exits if a statement fails because its connection is closed. */
-  readonly exitsAtClose?: boolean;
+  /** It exits if a server rejects a write as read-only. */
+  readonly exitsAtReadOnly?: boolean;
   readonly exitsAtTimeout?: boolean;
   /** At its start, it does the work that it has acknowledged, and not finished. */
   readonly resumesAtStart?: boolean;
@@ -94,6 +94,9 @@ function simulateShop(shop: Shop) {
   const failedTexts = new Map<string, string>();
   let isStockLocked = false;
   let starts = 0;
+  let lastWriteAt = 0;
+  /** For each start, the time since the last write request. */
+  const idleTimesMs: number[] = [];
   let process = { hasExited: true, failures: 0 };
 
   function findOrder(id: string) {
@@ -148,7 +151,7 @@ function simulateShop(shop: Shop) {
       if (isApart) server.close(used);
       if (answer === 'ok') continue;
       failedTexts.set(id, query.text);
-      if (answer === 'closed' && shop.exitsAtClose) owner.hasExited = true;
+      if (answer === 'read-only' && shop.exitsAtReadOnly) owner.hasExited = true;
       if (shop.exitsAt !== undefined && query.text.startsWith(shop.exitsAt)) owner.hasExited = true;
       break;
     }
@@ -194,6 +197,7 @@ function simulateShop(shop: Shop) {
   }
 
   async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
+    lastWriteAt = performance.now();
     if (shop.firstQuery !== undefined && !(await sendOnNewConnection(shop.firstQuery))) {
       await pause(shop.failureMs ?? 0);
       if (shop.failedJobMs !== undefined) void storeLater(id, shop.failedJobMs, true);
@@ -228,6 +232,7 @@ function simulateShop(shop: Shop) {
   const launcher = {
     async start() {
       starts++;
+      idleTimesMs.push(performance.now() - lastWriteAt);
       process.hasExited = true;
       if (shop.disablesStock) isStockLocked = false;
       for (const connection of pool.splice(0)) server.close(connection);
@@ -245,7 +250,7 @@ function simulateShop(shop: Shop) {
       ({ rows, stockUpdates, charges, isAcknowledged }) =>
         rows > 1 || charges > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
     );
-  return { relay: server.relay, launcher, answer, isDamaged, countStarts: () => starts };
+  return { relay: server.relay, launcher, answer, isDamaged, idleTimesMs };
 }
 
 type Settings = Partial<RehearsalSettings> & {
@@ -261,7 +266,7 @@ type Settings = Partial<RehearsalSettings> & {
 };
 
 export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, links, ...settings }: Settings) {
-  const { relay, launcher, answer, isDamaged, countStarts } = simulateShop(shop);
+  const { relay, launcher, answer, isDamaged, idleTimesMs } = simulateShop(shop);
   const url = settings.hasId === false ? 'http://127.0.0.1/' : 'http://127.0.0.1/{id}';
   const read = { request: { url: settings.readsCounter ? 'http://127.0.0.1/count' : url }, withinMs: 0 };
   const checks = shop.healthQuery === undefined ? [] : [{ url: 'http://127.0.0.1/health' }];
@@ -308,7 +313,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
         outcomes,
         rehearsal,
         durationMs,
-        starts: countStarts(),
+        idleTimesMs,
         isDamaged: isDamaged(),
       };
     });

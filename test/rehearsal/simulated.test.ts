@@ -261,27 +261,29 @@ describe('the wait after the faults', () => {
     const result = await rehearseSimulatedShop(shop, { only: ['outage'], hasRead: true, readsCounter: true });
     expect(result).toMatchObject({ verdict: 'inconclusive', isDamaged: false });
   });
+
+  test('lasts from the second run of a fault that a restart has interrupted', async () => {
+    const shop = { workerMs: 14, retryMs: 30_000, exitsAtReadOnly: true };
+    const { outcomes, idleTimesMs } = await rehearseSimulatedShop(shop, { only: faults });
+    expect(outcomes).toEqual(['postgres:outage recovered', 'postgres:demotion exited', 'postgres:blackhole recovered']);
+    // The last start is the restart that follows the wait.
+    expect(idleTimesMs.at(-1)).toBeGreaterThanOrEqual(settleMs);
+  });
 });
 
-describe('an application that exits at the end of a black hole', () => {
-  const shop = { workerMs: 14, retryMs: 30_000, exitsAtLateClose: true };
-
-  test.each([true, false])('fails that trial, and no other (hasRead: %s)', async (hasRead) => {
+describe.each([true, false])('an exit at the end of a black hole, with hasRead: %s', (hasRead) => {
+  test.each([{}, { workerMs: 14, retryMs: 30_000 }])('fails that trial, and no other: %o', async (traits) => {
+    const shop = { ...traits, exitsAtLateClose: true };
     const { verdict, outcomes } = await rehearseSimulatedShop(shop, { only: faults, hasRead });
     expect(verdict).toBe('failed');
     expect(outcomes).toEqual(['postgres:outage recovered', 'postgres:demotion recovered', 'postgres:blackhole exited']);
   });
+});
 
-  test('fails only the outage if every closed connection makes it exit', async () => {
-    const { outcomes } = await rehearseSimulatedShop({ ...shop, exitsAtClose: true }, { only: faults });
-    expect(outcomes).toEqual(['postgres:outage exited', 'postgres:demotion recovered', 'postgres:blackhole recovered']);
-  });
-
-  test('gets the whole wait for the demotion that the restart has interrupted', async () => {
-    const { durationMs } = await rehearseSimulatedShop({ ...shop, exitsAtClose: true }, { only: faults });
-    // The demotion, the black hole and the second demotion each wait for a retry. The whole of --settle follows.
-    expect(durationMs).toBeGreaterThan(3 * shop.retryMs + 65_000);
-  });
+test('an exit at the end of a black hole does not hide that only the restart has done its work', async () => {
+  const shop = { workerMs: 14, exitsAtLateClose: true, resumesAtStart: true };
+  const { trials } = await rehearseSimulatedShop(shop, { only: ['blackhole'], hasRead: true });
+  expect(trials).toMatchObject([{ outcome: 'exited', needsRestart: true }]);
 });
 
 test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }, { verify: 'check' }])(
