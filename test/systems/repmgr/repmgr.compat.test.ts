@@ -103,7 +103,8 @@ test('a killed primary is replaced, and the downtime is within 300 ms of what an
   const report: DrillReport = JSON.parse(stdout);
   const [result] = report.systems;
   process.stdout.write(`repmgr: ${result?.outageMs} ms, independent writer ${Math.round(gapMs)} ms. ${report.why}\n`);
-  expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
+  const logs = await stack.compose('logs', '--timestamps', '--tail', '40');
+  expect(report, `${stdout}\n${logs}`).toMatchObject({ verdict: 'passed', healed: true });
   expect(result).toMatchObject({ leaderBefore: 'node1', leaderAfter: expect.stringMatching(/node[23]/) });
   expect(Math.abs((result?.outageMs ?? 0) - gapMs)).toBeLessThanOrEqual(300);
 });
