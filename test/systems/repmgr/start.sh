@@ -15,7 +15,11 @@ follow_command='repmgr standby follow -f $PWD/repmgr.conf --upstream-node-id=%n'
 pg_basebackup_options='--checkpoint=fast --no-sync'
 EOF
 run() { repmgr -f "$PWD/repmgr.conf" "$@"; }
-is_primary() { [ "$(psql -At "host=$1 user=repmgr connect_timeout=2" -c "select not pg_is_in_recovery() from repmgr.nodes limit 1")" = t ]; }
+# A promoted server leaves recovery before repmgr records it as the primary, and cloning relies on that record.
+is_primary() {
+  query="select not pg_is_in_recovery() from repmgr.nodes where node_name = '$1' and type = 'primary' and active"
+  [ "$(psql -At "host=$1 user=repmgr connect_timeout=2" -c "$query")" = t ]
+}
 
 if [ "$HOSTNAME" = node1 ] && [ ! -d data ]; then
   initdb -N -A trust data
