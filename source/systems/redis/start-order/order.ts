@@ -146,6 +146,9 @@ const awaitsChoice = (nodes: readonly NodeFacts[]): boolean =>
 const isFenced = ({ history, hasConflict }: NodeFacts): boolean =>
   hasConflict === true || (history?.kind === 'led' && history.isFenced === true);
 
+const describeAppointment = ({ name }: NodeFacts): string =>
+  `Makes ${name} the Redis master. The other nodes replace their data with a copy of it.`;
+
 /**
  * Orders one replication group by the user's choice of `leader`, or else by the evidence. Pure, apart from the tasks
  * that it returns.
@@ -168,7 +171,7 @@ export function orderGroup(group: GroupFacts, leader: string | null): StartOrder
   // never give up their data by themselves, so the stages must then appoint a master.
   const appointed = isIncluded || nodes.some(isFenced) ? pickFallbackMaster(group) : pickHeir(order, nodes);
   if (appointed === undefined) return order;
-  const effects = [...order.effects, `Makes ${appointed.name} the Redis master. The other nodes copy it.`];
+  const effects = [...order.effects, describeAppointment(appointed)];
   return { ...order, stages: listStages(appointed, group, 'chosen'), effects };
 }
 
@@ -244,7 +247,7 @@ function orderAfterChoice(chosen: NodeFacts, group: GroupFacts): StartOrder {
   const isRival = (node: NodeFacts) => isRunningMaster(node) || (mayBePromoted(node) && !isRunningMaster(chosen));
   const rivals = group.nodes.filter((node) => node !== chosen && isRival(node));
   if (rivals.length > 0) return refuseChoice(chosen, rivals);
-  const effects = [`Makes ${chosen.name} the Redis master. The other nodes replace their data with a copy of it.`];
+  const effects = [describeAppointment(chosen)];
   return { ...anyOrder, stages: listStages(chosen, group, 'chosen'), effects };
 }
 
