@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 type Node = {
   kind: string;
   written?: number;
+  copied?: number;
   follows?: string;
   since?: number;
   phase?: string;
@@ -23,19 +24,20 @@ type Situation = {
 };
 
 async function run({ me, nodes, sentinels = 'absent', variables = '' }: Situation, command: string): Promise<string> {
-  const lines = ['declare -A kind written since is_untouched follows phase gaps run_id sentinel_ids'];
+  const lines = ['declare -A kind written copied since is_untouched follows phase gaps run_id sentinel_ids'];
   const presence = [`sentinel-${typeof sentinels === 'string' ? sentinels : 'answers'}`];
   for (const name of ['r1', 'r2', 'r3']) {
     const {
       kind = 'absent',
       written = 0,
+      copied = written,
       follows = 'none',
       since = 0,
       phase,
       gaps = 'none',
       isUntouched,
     } = nodes[name] ?? {};
-    const fields = { kind, written, follows, since, phase, gaps, is_untouched: isUntouched ? 1 : 0 };
+    const fields = { kind, written, copied, follows, since, phase, gaps, is_untouched: isUntouched ? 1 : 0 };
     lines.push(...Object.entries(fields).map(([field, value]) => `${field}[${name}]=${value}`));
     if (name !== me) presence.push(`node-${kind}`);
   }
@@ -58,6 +60,8 @@ const decide = (situation: Situation): Promise<string> =>
   run(situation, 'decide; : "$reason"; ((is_guess)) && target+=" unconfirmed"; echo "$action $target"');
 
 const waiting = (written: number, follows = 'none'): Node => ({ kind: 'waiting', written, follows });
+const rewritten = (written: number, copied: number): Node => ({ ...waiting(written, 'r1'), copied });
+const running = (copied: number): Node => ({ kind: 'replica', written: 1e17, copied, follows: 'r1' });
 /** r1 had its last write at `written`, and became master at 100. */
 const master = (phase: string, written: number): Node => ({
   kind: 'master',
@@ -104,6 +108,22 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Situation, string]>([
     { me: 'r1', nodes: { r1: waiting(0, 'r1'), r2: { kind: 'silent' }, r3: waiting(0) }, sentinels: elected('r1') },
     'wait r1',
   ],
+  ...(
+    [
+      ['has a later command', waiting(30, 'r1'), waiting(20, 'r1'), 'lead'],
+      ['has synchronised later', rewritten(30, 31), rewritten(20, 21), 'lead'],
+      ['was rewritten after the same commands', rewritten(30, 20), waiting(20, 'r1'), 'lead'],
+      ['was rewritten, beside an empty one', rewritten(30, 10), waiting(0), 'lead'],
+      ['was only rewritten later', rewritten(30, 10), waiting(20, 'r1'), 'wait'],
+      ['was rewritten just after the other', rewritten(31, 10), rewritten(30, 10), 'wait'],
+      ['kept running, and lost the master last', running(30), waiting(20, 'r1'), 'lead'],
+      ['kept running, but lost the master first', running(10), waiting(20, 'r1'), 'wait'],
+    ] as const
+  ).map(([title, r2, r3, action]): [string, Situation, string] => [
+    `an empty master whose newest replica ${title}`,
+    { me: 'r1', nodes: { r1: waiting(0), r2, r3 }, sentinels: elected('r1') },
+    `${action} r2`,
+  ]),
   ['two empty nodes without the third', { me: 'r1', nodes: { r1: waiting(0), r2: waiting(0) } }, 'wait r1'],
   ['the initial master alone and empty', { me: 'r1', nodes: { r1: waiting(0) } }, 'lead r1 unconfirmed'],
   ['the initial master alone', { me: 'r1', nodes: { r1: waiting(10, 'r1') } }, 'lead r1 unconfirmed'],

@@ -85,6 +85,71 @@ describe('Redis', { timeout }, () => {
     await expectMasterWithNewData(stack, 'redis3');
   });
 
+  async function rewriteFiles(stack: PlainCompose, node: string): Promise<void> {
+    await stack.exec(node, 'redis-cli', 'bgrewriteaof');
+    const isOver = /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/;
+    await eventually(async () => expect(await stack.exec(node, 'redis-cli', 'info')).toMatch(isOver), withinMs);
+  }
+
+  /** Leaves redis2 running with the old value, and redis3 with the new one. */
+  async function startWithOutdatedReplica(): Promise<PlainCompose> {
+    const stack = await startWithData();
+    // The Sentinels would promote a replica that keeps running.
+    await stack.compose('kill', ...sentinels);
+    await stack.exec('redis2', 'redis-cli', 'config', 'set', 'masterauth', 'wrong');
+    await stack.exec('redis2', 'redis-cli', 'client', 'kill', 'type', 'master');
+    // The script allows for the rounding of this time.
+    const isLongDown = /master_link_down_since_seconds:([4-9]|\d\d)/;
+    await eventually(async () => expect(await stack.exec('redis2', 'redis-cli', 'info')).toMatch(isLongDown), withinMs);
+    await write(stack, 'redis1', 'new', ['redis3']);
+    return stack;
+  }
+
+  /** Expects that no node leads, and then promotes `node` with the logged command. */
+  async function promoteAsLogged(stack: PlainCompose, node: string): Promise<void> {
+    const [, command = ''] = await stack.waitForLog(node, /start: waiting.*in its container: (.*)/);
+    await stack.waitForLog('redis1', /start: waiting.*in its container/);
+    expect([await read(stack, 'redis2'), await read(stack, 'redis3')]).toEqual(['old', 'new']);
+    await stack.exec(node, 'sh', '-c', command);
+  }
+
+  test.each([[['redis2']], [['redis3', 'redis2']]])(
+    'an outdated replica does not replace an empty master after a rewrite on %j',
+    async (rewritten) => {
+      const stack = await startWithOutdatedReplica();
+      for (const node of rewritten) await rewriteFiles(stack, node);
+      await stack.compose('kill');
+      await stack.deleteVolumes('redis1');
+      await stack.up(...nodes, ...sentinels);
+      await promoteAsLogged(stack, 'redis3');
+      await expectMasterWithNewData(stack, 'redis3');
+    },
+  );
+
+  test('an outdated replica that kept running does not replace an empty master', async () => {
+    const stack = await startWithOutdatedReplica();
+    await stack.compose('kill', 'redis1', 'redis3');
+    await stack.deleteVolumes('redis1');
+    await stack.up(...nodes);
+    await promoteAsLogged(stack, 'redis3');
+    await stack.compose('kill', 'redis2');
+    await expectMasterWithNewData(stack, 'redis3');
+  });
+
+  test('replicas without a write since their synchronisation replace an empty master by themselves', async () => {
+    const stack = await startWithData();
+    await write(stack, 'redis1', 'new', nodes);
+    await stack.deleteVolumes('redis2', 'redis3');
+    await expectMasterWithNewData(stack, 'redis1');
+    for (const node of ['redis2', 'redis3'])
+      await eventually(() => stack.exec(node, 'test', '-s', '/data/copied'), withinMs);
+    await stack.compose('kill');
+    await stack.deleteVolumes('redis1');
+    await stack.up(...nodes, ...sentinels);
+    expect(await waitForMaster(stack)).not.toBe('redis1');
+    expect(await Promise.all(nodes.map((node) => read(stack, node)))).toEqual(['new', 'new', 'new']);
+  });
+
   test('an empty node that became master alone gives way to the data', async () => {
     const stack = await startWithData();
     await stack.compose('stop', 'redis3');

@@ -321,10 +321,6 @@ function mayBeBehind(copy: NodeFacts, rival: NodeFacts): boolean {
   if (files === null || copyTime === ongoing || comparePositions(copy, rival) !== null) return false;
 
   const rivalTime = findLastCopyTime(rival) ?? 0;
-  // Replicas that get the same commands also rewrite their files together.
-  const areBothAppendOnly = files.isAppendOnly && filesOf(rival)?.isAppendOnly === true;
-  if (areBothAppendOnly && files.modifiedAt <= rivalTime + fileTimeErrorMs) return false;
-
   const synchronisedAt = copy.history?.kind === 'copied' ? copy.history.at : 0;
   const provenTime = Math.max(files.loggedAt ?? 0, synchronisedAt);
   return provenTime + fileTimeErrorMs < rivalTime;

@@ -205,8 +205,14 @@ describe('a master without its data', () => {
     expect(order({ r1: lost, r3: { data: rewritten(200), history } })).toEqual(first('r3'));
   });
 
-  test('follows one of two replicas that have rewritten their files together', () => {
-    expect(order({ r1: lost, r2: { data: rewritten(100) }, r3: { data: rewritten(100) } })).toEqual(first('r2'));
+  test('follows one of two replicas that have synchronised together', () => {
+    const replica = { data: rewritten(100), history: { kind: 'copied', at: seconds(100) } } as const;
+    expect(order({ r1: lost, r2: replica, r3: replica })).toEqual(first('r2'));
+  });
+
+  test('leaves the choice to the user if both replicas were rewritten together, as one may have been cut off', () => {
+    const replica = { data: rewritten(100), history: { kind: 'copied', at: seconds(10) } } as const;
+    expect(decide({ r1: lost, r2: replica, r3: replica }).candidates).toEqual(['r2', 'r3']);
   });
 
   test('follows the replica with the newest copy', () => {
