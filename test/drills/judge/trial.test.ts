@@ -9,6 +9,7 @@ import {
   listTrialProblems,
   listTrialTables,
 } from '../../../source/drills/report/rehearsal-view.ts';
+import { formatAdvice } from '../../../source/model/drills/client-libraries.ts';
 import type { Trial, WriteComparison } from '../../../source/model/drills/rehearsal.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { listFixes } from '../../../source/rehearsal/fixes.ts';
@@ -251,6 +252,27 @@ test.each([
   Object.assign(other.data?.differences[0] ?? {}, { kind: 'unexpected', weight: 'unknown', reason });
   const fixes = judge({ trials: [other] }).rehearsal.trials.flatMap((result) => listFixes(result, []));
   expect(fixes).toHaveLength(count);
+});
+
+test.each([
+  ['outage', 'event', 'crash'],
+  ['demotion', 'event', 'crash'],
+  ['blackhole', 'event', 'crash'],
+  ['demotion', 'rejection', 'demotion'],
+  ['blackhole', 'rejection', 'blackhole'],
+] as const)('an exit in the trial %s, at an unhandled %s, gets the advice for a %s', (kind, cause, advised) => {
+  const library = {
+    name: 'driver',
+    runtime: 'node',
+    source: 'its manual',
+    sign: /driver/,
+    places: { setup: 'at the start' },
+    changes: { crash: { setup: 'listen()' }, demotion: { setup: 'reconnect()' }, blackhole: { setup: 'timeOut()' } },
+  } as const;
+  const output = [cause === 'event' ? "Emitted 'error' event on Pool instance at:" : 'Error: Connection terminated'];
+  const { rehearsal } = judge({ trials: [{ ...trial, kind, health: 'exited', why: 'exited with 1', output }] });
+  const fixes = rehearsal.trials.flatMap((result) => listFixes(result, [library]));
+  expect(fixes).toEqual([expect.stringContaining(formatAdvice(library, advised) ?? 'no advice')]);
 });
 
 test.each([
