@@ -74,6 +74,8 @@ export type TrialRun = {
   readonly requests: readonly TracedRequest[];
   /** The wait for late writes counts from here. For a fault that was held, that is its release. */
   endedAt: number;
+  /** The application still had one of the fault's connections when the fault was released. */
+  hasKeptConnection: boolean;
   observation: TrialObservation;
   check: TrialCheck | null;
   /** `interrupted`: a restart came before the wait for its late writes was over. */

@@ -11,7 +11,7 @@
 
 import { hasIdPlaceholder } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
-import { clip, formatElapsed } from '../base/format.ts';
+import { clip, formatElapsed, formatSeconds } from '../base/format.ts';
 import { pause, waitUntil } from '../base/wait.ts';
 import { nameStatement } from '../drills/judge/trial.ts';
 import { groupByDamage } from '../drills/judge/trial-groups.ts';
@@ -106,6 +106,7 @@ async function observeRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<
     observation,
     requests,
     endedAt: performance.now(),
+    hasKeptConnection: false,
     check: null,
     wait: 'pending',
     owed: null,
@@ -113,13 +114,21 @@ async function observeRun(rehearsal: Rehearsal, planned: PlannedTrial): Promise<
   };
   rehearsal.runsSinceStart.push(run);
   if (isFault(planned)) await settleDuringFault(rehearsal, run);
+  run.hasKeptConnection = rehearsal.heldFault?.hasOpenConnection() ?? false;
   return run;
 }
 
 /** Releasing a black hole closes the silent connections. The trial fails if that breaks the application. */
 async function checkAfterBlackHole(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
-  await pause(closingMs, rehearsal.signal);
-  const found = await rehearsal.application.checkHealth();
+  const { application, launcher, limitMs, signal } = rehearsal;
+  await pause(closingMs, signal);
+  let found = await application.checkHealth();
+  // An application may go on answering while it shuts down, or until a timer notices the closed connection.
+  if (found.health === 'working' && run.hasKeptConnection && launcher !== null) {
+    rehearsal.print(`waiting ${formatSeconds(limitMs)} to see whether the application survives the closed connections`);
+    await waitUntil(() => application.hasExited(), { intervalMs, timeoutMs: limitMs, signal });
+    found = await application.checkHealth();
+  }
   if (found.health === 'working') return;
   // The restart comes first, because it records missing work only for a trial that has not failed yet.
   await restart(rehearsal);

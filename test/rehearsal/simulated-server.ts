@@ -91,6 +91,7 @@ export function simulateServer() {
     return {
       connections: affected.length,
       wasMet: () => setbacks > setbacksBefore,
+      hasOpenConnection: () => affected.some(({ state }) => state !== 'closed'),
       release() {
         isDown = false;
         for (const connection of affected) {

@@ -78,6 +78,8 @@ export type Shop = {
   readonly redeliveryMs?: number;
   /** It exits when a connection on which it has given up waiting is closed. */
   readonly exitsAtLateClose?: boolean;
+  /** It goes on working for this long before that exit. */
+  readonly shutdownMs?: number;
   /** It calls a function that charges the customer before it inserts the order, and does so again in each retry. */
   readonly chargesCustomer?: boolean;
 };
@@ -131,6 +133,12 @@ function simulateShop(shop: Shop) {
     while (connection.state !== 'closed') await pause(100);
   }
 
+  async function exitAfterClose(connection: Connection, owner: typeof process): Promise<void> {
+    await waitForClose(connection);
+    await pause(shop.shutdownMs ?? 0);
+    owner.hasExited = true;
+  }
+
   async function sendOnNewConnection(text: string): Promise<boolean> {
     const connection = server.connect();
     const answer = await server.send(connection, { text, rows: 1 });
@@ -159,7 +167,7 @@ function simulateShop(shop: Shop) {
     if (answer === 'silence' && shop.redeliveryMs !== undefined) void storeLater(id, shop.redeliveryMs, true);
     if (answer === 'silence') await waitForSilentServer(connection);
     if (answer === 'silence' && shop.exitsAtLateClose) {
-      void waitForClose(connection).then(() => Object.assign(owner, { hasExited: true }));
+      void exitAfterClose(connection, owner);
       return false;
     }
     if (answer === 'silence' && shop.exitsAtTimeout && !shop.hasNoQueryTimeout) owner.hasExited = true;

@@ -272,7 +272,10 @@ describe('the wait after the faults', () => {
 });
 
 describe.each([true, false])('an exit at the end of a black hole, with hasRead: %s', (hasRead) => {
-  test.each([{}, { workerMs: 14, retryMs: 30_000 }])('fails that trial, and no other: %o', async (traits) => {
+  const worker = { workerMs: 14, retryMs: 30_000 };
+  const shops = [{}, worker, { shutdownMs: 9_000 }, { ...worker, shutdownMs: 9_000 }];
+
+  test.each(shops)('fails that trial, and no other: %o', async (traits) => {
     const shop = { ...traits, exitsAtLateClose: true };
     const { verdict, outcomes } = await rehearseSimulatedShop(shop, { only: faults, hasRead });
     expect(verdict).toBe('failed');

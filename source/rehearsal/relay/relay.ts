@@ -21,6 +21,8 @@ export type HeldRelayFault = {
   readonly connections: number;
   /** Whether a client has run into the fault. */
   wasMet(): boolean;
+  /** Whether a client has kept one of those connections. */
+  hasOpenConnection(): boolean;
   release(): void;
 };
 
@@ -81,6 +83,7 @@ export function createRelay(system: string, name: string, target: ProtocolReader
     return {
       connections: affected.length,
       wasMet: () => countHits() > hitsBefore,
+      hasOpenConnection: () => affected.some((connection) => connections.has(connection)),
       release() {
         isDown = false;
         for (const connection of affected) effects[fault].undo(connection);
