@@ -50,6 +50,19 @@ describe.concurrent('paws-top rehearse', { timeout: 300_000 }, () => {
     expect(findings, report.why).toEqual(['postgres demotion failing']);
   });
 
+  test.for([
+    ['buggy', 1, ['postgres blackhole exited']],
+    ['correct', 0, []],
+  ] as const)(
+    'waits for an exit after the last black hole of a %s shop',
+    async ([version, ...expected], { expect }) => {
+      const { start, origin, command } = await prepareShop(servers, { name: 'slow-shutdown' }, version);
+      const flags = ['--app-write', `${origin}/{id}`, '--only', 'blackhole', '--timeout', '6s'];
+      const { code, findings, report } = await rehearse([...start, ...flags, '--', ...command]);
+      expect([code, findings], report.why).toEqual(expected);
+    },
+  );
+
   test.for(plantedBugs)('finds the bug of $name at its statement', async (shop, { expect }) => {
     const { code, findings, trials, report, query } = await rehearseShop(servers, shop, 'buggy', [
       ...onlyCuts,

@@ -167,6 +167,12 @@ const shops = {
     const store = (id) => pool.query('INSERT INTO orders VALUES ($1, $1)', [id]);
     return { write: (id) => store(id).catch(() => void setTimeout(store, 2_000, id)) };
   },
+  /** It shuts down in its own time if its spare connection is closed. */
+  async 'slow-shutdown'() {
+    const spare = new pg.Client(login).on('error', isBuggy ? () => setTimeout(process.exit, 2_000, 1) : ignore);
+    await spare.connect();
+    return { write: (id) => queryOnce(insertOnce, [id]) };
+  },
   'varying-text'() {
     const store = (id) => pool.query(`INSERT INTO orders AS t_${crypto.randomUUID().slice(0, 8)} VALUES ($1)`, [id]);
     return {
