@@ -116,8 +116,8 @@ test.runIf(Number(bashVersion) >= 4).each<[string, Situation, string]>([
       ['was rewritten, beside an empty one', rewritten(30, 10), waiting(0), 'lead'],
       ['was only rewritten later', rewritten(30, 10), waiting(20, 'r1'), 'wait'],
       ['was rewritten just after the other', rewritten(31, 10), rewritten(30, 10), 'wait'],
-      ['kept running, and lost the master last', running(30), waiting(20, 'r1'), 'lead'],
-      ['kept running, but lost the master first', running(10), waiting(20, 'r1'), 'wait'],
+      ['synchronised last, and kept running', running(30), waiting(20, 'r1'), 'lead'],
+      ['kept running, and may have been cut off', running(10), waiting(20, 'r1'), 'wait'],
     ] as const
   ).map(([title, r2, r3, action]): [string, Situation, string] => [
     `an empty master whose newest replica ${title}`,

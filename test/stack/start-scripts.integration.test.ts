@@ -98,9 +98,6 @@ describe('Redis', { timeout }, () => {
     await stack.compose('kill', ...sentinels);
     await stack.exec('redis2', 'redis-cli', 'config', 'set', 'masterauth', 'wrong');
     await stack.exec('redis2', 'redis-cli', 'client', 'kill', 'type', 'master');
-    // The script allows for the rounding of this time.
-    const isLongDown = /master_link_down_since_seconds:([4-9]|\d\d)/;
-    await eventually(async () => expect(await stack.exec('redis2', 'redis-cli', 'info')).toMatch(isLongDown), withinMs);
     await write(stack, 'redis1', 'new', ['redis3']);
     return stack;
   }
@@ -139,10 +136,12 @@ describe('Redis', { timeout }, () => {
   test('replicas without a write since their synchronisation replace an empty master by themselves', async () => {
     const stack = await startWithData();
     await write(stack, 'redis1', 'new', nodes);
-    await stack.deleteVolumes('redis2', 'redis3');
-    await expectMasterWithNewData(stack, 'redis1');
-    for (const node of ['redis2', 'redis3'])
-      await eventually(() => stack.exec(node, 'test', '-s', '/data/copied'), withinMs);
+    // The running replicas copy a restarted master in full. The Sentinels would replace it instead.
+    await stack.compose('kill', ...sentinels);
+    await stack.compose('restart', 'redis1');
+    const isRecorded = `cd /data && ! find appendonlydir -name '*.incr.aof' -size +0 | grep . &&
+      test "$(cat copied)" -ge "$(date -r appendonlydir/*.base.rdb +%s%3N)"`;
+    for (const node of ['redis2', 'redis3']) await eventually(() => stack.exec(node, 'sh', '-c', isRecorded), withinMs);
     await stack.compose('kill');
     await stack.deleteVolumes('redis1');
     await stack.up(...nodes, ...sentinels);
