@@ -111,13 +111,13 @@ export function hasProvenDuplicate(rehearsal: Rehearsal, run: TrialRun): boolean
  */
 function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   const { owed, wait, requests } = run;
-  if (owed === null || rehearsal.writes === null) {
-    const isUndecided = wait === 'interrupted' && !hasProvenDuplicate(rehearsal, run);
-    return isUndecided ? { isInterrupted: true } : {};
-  }
+  const hasFailed = run.observation.health !== 'working' || hasProvenDuplicate(rehearsal, run);
+  const isInterrupted = wait === 'interrupted' && !hasFailed;
+  if (owed === null || rehearsal.writes === null) return isInterrupted ? { isInterrupted } : {};
+
   const current = rehearsal.writes.tally(requests);
   const lostIds = [...new Set([...owed.lostIds, ...current.lostIds])];
-  if (wait === 'interrupted') return { lostIds, isInterrupted: true };
+  if (isInterrupted) return { lostIds, isInterrupted };
 
   const wasIncomplete = owed.lostIds.length > 0 || isDamaged(compareRun(rehearsal, run));
   const isComplete = current.lostIds.length + current.unread === 0 && !isDamaged(compareRequests(rehearsal, run));

@@ -277,9 +277,11 @@ describe.each([true, false])('an exit at the end of a black hole, with hasRead: 
 
   test.each(shops)('fails that trial, and no other: %o', async (traits) => {
     const shop = { ...traits, exitsAtLateClose: true };
-    const { verdict, outcomes } = await rehearseSimulatedShop(shop, { only: faults, hasRead });
+    const { verdict, outcomes, trials } = await rehearseSimulatedShop(shop, { only: faults, hasRead });
     expect(verdict).toBe('failed');
     expect(outcomes).toEqual(['postgres:outage recovered', 'postgres:demotion recovered', 'postgres:blackhole exited']);
+    expect(trials.filter(({ isInterrupted }) => isInterrupted)).toEqual([]);
+    expect(trials.at(-1)?.fixes).toHaveLength(1);
   });
 });
 
