@@ -312,18 +312,19 @@ export function findLastCopyTime(node: NodeFacts): number | null {
 }
 
 /**
- * Whether `rival` may have data that `copy` lacks, although its files are not newer. An outdated replica gets new files
- * too, from a rewrite or from the snapshot at its shutdown. Only a command or a synchronisation proves new data.
+ * Returns the latest time at which the node certainly got data. Only a command or a synchronisation proves that, because
+ * an outdated replica gets new files too, from a rewrite or from the snapshot at its shutdown.
  */
-function mayBeBehind(copy: NodeFacts, rival: NodeFacts): boolean {
-  const files = filesOf(copy);
-  const copyTime = findLastCopyTime(copy);
-  if (files === null || copyTime === ongoing || comparePositions(copy, rival) !== null) return false;
+export function findProvenCopyTime(node: NodeFacts): number {
+  const synchronisedAt = node.history?.kind === 'copied' ? node.history.at : 0;
+  return Math.max(filesOf(node)?.loggedAt ?? 0, synchronisedAt);
+}
 
-  const rivalTime = findLastCopyTime(rival) ?? 0;
-  const synchronisedAt = copy.history?.kind === 'copied' ? copy.history.at : 0;
-  const provenTime = Math.max(files.loggedAt ?? 0, synchronisedAt);
-  return provenTime + fileTimeErrorMs < rivalTime;
+/** Whether `rival` may have data that `copy` lacks, although its files are not newer. */
+function mayBeBehind(copy: NodeFacts, rival: NodeFacts): boolean {
+  const copyTime = findLastCopyTime(copy);
+  if (filesOf(copy) === null || copyTime === ongoing || comparePositions(copy, rival) !== null) return false;
+  return findProvenCopyTime(copy) + fileTimeErrorMs < (findLastCopyTime(rival) ?? 0);
 }
 
 /**

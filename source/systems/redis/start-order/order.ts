@@ -26,6 +26,7 @@ import {
   comparePositions,
   findLastCopyTime,
   findNewestData,
+  findProvenCopyTime,
   hasLostData,
   holdsKeys,
   isLiveCopy,
@@ -188,7 +189,7 @@ function pickHeir({ candidates }: StartOrder, nodes: readonly NodeFacts[]): Node
 
   const mayStartAsMaster = ({ isStarted, startsAsMaster }: NodeFacts): boolean => isStarted && startsAsMaster !== false;
   const isOutdated = (node: NodeFacts): boolean =>
-    !holdsKeys(node) || (findLastCopyTime(node) ?? 0) < (findLastCopyTime(heir) ?? Infinity);
+    !holdsKeys(node) || findProvenCopyTime(node) < (findLastCopyTime(heir) ?? Infinity);
   const others = nodes.filter(({ name }) => !candidates.includes(name));
   return others.filter(mayStartAsMaster).some(isOutdated) ? heir : undefined;
 }

@@ -200,6 +200,17 @@ describe('a master without its data', () => {
     expect(order({ r1, ...replicas })).toMatch(/^refused, or else r3 \|/);
   });
 
+  test('is no different from an outdated declared master whose files were rewritten last', () => {
+    const promoted = (at: number) =>
+      ({ kind: 'led', since: seconds(at), promotedAt: seconds(at), isMaster: true, emptyAt: null }) as const;
+    const nodes = {
+      r1: { data: rewritten(1001), history: { kind: 'copied', at: seconds(21) } },
+      r2: { data: log(70), history: promoted(20) },
+      r3: { data: log(1000), history: promoted(60) },
+    } as const;
+    expect(order(nodes, [])).toMatch(/^refused, or else r3 \|/);
+  });
+
   test('follows a replica whose log shows that it synchronised after the other had stopped', () => {
     const history = { kind: 'copied', at: seconds(199) } as const;
     expect(order({ r1: lost, r3: { data: rewritten(200), history } })).toEqual(first('r3'));
