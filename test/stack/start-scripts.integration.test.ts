@@ -104,7 +104,7 @@ describe('Redis', { timeout }, () => {
 
   /** Expects that no node leads, and then promotes `node` with the logged command. */
   async function promoteAsLogged(stack: PlainCompose, node: string): Promise<void> {
-    const [, command = ''] = await stack.waitForLog(node, /start: waiting.*in its container: (.*)/);
+    const [, command = ''] = await stack.waitForLog('redis3', /start: waiting.*in its container: (.*)/);
     await stack.waitForLog('redis1', /start: waiting.*in its container/);
     expect([await read(stack, 'redis2'), await read(stack, 'redis3')]).toEqual(['old', 'new']);
     await stack.exec(node, 'sh', '-c', command);
@@ -123,14 +123,15 @@ describe('Redis', { timeout }, () => {
     },
   );
 
-  test('an outdated replica that kept running does not replace an empty master', async () => {
+  test('an outdated replica that kept running replaces an empty master only by the logged command', async () => {
     const stack = await startWithOutdatedReplica();
     await stack.compose('kill', 'redis1', 'redis3');
     await stack.deleteVolumes('redis1');
     await stack.up(...nodes);
-    await promoteAsLogged(stack, 'redis3');
-    await stack.compose('kill', 'redis2');
-    await expectMasterWithNewData(stack, 'redis3');
+    await promoteAsLogged(stack, 'redis2');
+    await stack.exec('redis2', 'sh', '-c', 'redis-cli config set masterauth "$REDIS_PASSWORD"');
+    await write(stack, 'redis2', 'new', nodes);
+    await expectMasterWithNewData(stack, 'redis2');
   });
 
   test('replicas without a write since their synchronisation replace an empty master by themselves', async () => {
