@@ -112,7 +112,9 @@ export function hasProvenDuplicate(rehearsal: Rehearsal, run: TrialRun): boolean
 function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
   const { owed, wait, requests } = run;
   const hasFailed = run.observation.health !== 'working' || hasProvenDuplicate(rehearsal, run);
-  const isInterrupted = wait === 'interrupted' && !hasFailed;
+  const isInterrupted = wait === 'interrupted';
+  // The shortened wait proves no loss, and does not weaken the failure.
+  if (isInterrupted && hasFailed) return {};
   if (owed === null || rehearsal.writes === null) return isInterrupted ? { isInterrupted } : {};
 
   const current = rehearsal.writes.tally(requests);
