@@ -315,9 +315,19 @@ export function findLastCopyTime(node: NodeFacts): number | null {
  * Returns the latest time at which the node certainly got data. Only a command or a synchronisation proves that, because
  * an outdated replica gets new files too, from a rewrite or from the snapshot at its shutdown.
  */
-export function findProvenCopyTime(node: NodeFacts): number {
+function findProvenCopyTime(node: NodeFacts): number {
   const synchronisedAt = node.history?.kind === 'copied' ? node.history.at : 0;
   return Math.max(filesOf(node)?.loggedAt ?? 0, synchronisedAt);
+}
+
+/** Whether `node` would erase data of `source` if it led. */
+export function isOutdated(node: NodeFacts, source: NodeFacts): boolean {
+  if (!holdsKeys(node)) return true;
+  const leadBytes = comparePositions(node, source);
+  if (leadBytes !== null) return leadBytes < 0;
+  // A snapshot may lack writes that the copies of its node have, so their later files count. An append-only file has all.
+  const time = filesOf(source)?.isAppendOnly ? findProvenCopyTime(node) : (findLastCopyTime(node) ?? 0);
+  return time < (findLastCopyTime(source) ?? Infinity);
 }
 
 /** Whether `rival` may have data that `copy` lacks, although its files are not newer. */

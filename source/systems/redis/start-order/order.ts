@@ -26,10 +26,10 @@ import {
   comparePositions,
   findLastCopyTime,
   findNewestData,
-  findProvenCopyTime,
   hasLostData,
   holdsKeys,
   isLiveCopy,
+  isOutdated,
   listDisputedNodes,
   mayHideNewerData,
   type NewestData,
@@ -188,10 +188,8 @@ function pickHeir({ candidates }: StartOrder, nodes: readonly NodeFacts[]): Node
   if (heir === undefined) return undefined;
 
   const mayStartAsMaster = ({ isStarted, startsAsMaster }: NodeFacts): boolean => isStarted && startsAsMaster !== false;
-  const isOutdated = (node: NodeFacts): boolean =>
-    !holdsKeys(node) || findProvenCopyTime(node) < (findLastCopyTime(heir) ?? Infinity);
   const others = nodes.filter(({ name }) => !candidates.includes(name));
-  return others.filter(mayStartAsMaster).some(isOutdated) ? heir : undefined;
+  return others.some((node) => mayStartAsMaster(node) && isOutdated(node, heir)) ? heir : undefined;
 }
 
 function orderByEvidence(group: GroupFacts): StartOrder {

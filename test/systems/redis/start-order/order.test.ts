@@ -200,9 +200,20 @@ describe('a master without its data', () => {
     expect(order({ r1, ...replicas })).toMatch(/^refused, or else r3 \|/);
   });
 
+  const promoted = (at: number) =>
+    ({ kind: 'led', since: seconds(at), promotedAt: seconds(at), isMaster: true, emptyAt: null }) as const;
+
+  test.each(['a', 'b'])('is not mistaken for a declared master with a later snapshot in stream %s', (id) => {
+    const nodes = {
+      r1: { data: snapshot(1000, id, 9000), history: { kind: 'copied', at: seconds(61) } },
+      r2: { data: log(70), history: promoted(20) },
+      r3: { ...crashed, data: snapshot(100, 'b', 100), history: promoted(60) },
+    } as const;
+    expect(decide(nodes, []).stages).toEqual([]);
+    expect(decide(nodes, []).candidates).toEqual(['r2', 'r3']);
+  });
+
   test('is no different from an outdated declared master whose files were rewritten last', () => {
-    const promoted = (at: number) =>
-      ({ kind: 'led', since: seconds(at), promotedAt: seconds(at), isMaster: true, emptyAt: null }) as const;
     const nodes = {
       r1: { data: rewritten(1001), history: { kind: 'copied', at: seconds(21) } },
       r2: { data: log(70), history: promoted(20) },
