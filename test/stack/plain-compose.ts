@@ -24,7 +24,11 @@ export function openPlainCompose(block: AddressBlock) {
   const compose = (...args: readonly string[]) => docker('compose', '--file', composeFile, ...args);
   const containerOf = (service: string): string => `${block.project}-${service}-1`;
   const logins = ['--env', `REDISCLI_AUTH=${password}`, '--env', `PGPASSWORD=${password}`];
-  onTestFinished(async () => void (await compose('down', '--volumes', '--timeout', '0')), 120_000);
+  onTestFinished(async ({ task }) => {
+    // Only the members' logs show which decision went wrong.
+    if (task.result?.state === 'fail') process.stderr.write(`${await compose('logs', '--timestamps', '--tail=150')}\n`);
+    await compose('down', '--volumes', '--timeout', '0');
+  }, 120_000);
 
   return {
     docker,
