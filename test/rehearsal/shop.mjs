@@ -171,7 +171,8 @@ const shops = {
   async 'slow-shutdown'() {
     const spare = new pg.Client(login).on('error', isBuggy ? () => setTimeout(process.exit, 2_000, 1) : ignore);
     await spare.connect();
-    return { write: (id) => queryOnce(insertOnce, [id]) };
+    const orders = new pg.Pool({ ...login, query_timeout: timeoutMs, max: 1 }).on('error', ignore);
+    return { write: (id) => retry(() => orders.query(insertOnce, [id])) };
   },
   'varying-text'() {
     const store = (id) => pool.query(`INSERT INTO orders AS t_${crypto.randomUUID().slice(0, 8)} VALUES ($1)`, [id]);
