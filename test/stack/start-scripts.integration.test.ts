@@ -161,6 +161,31 @@ describe('Redis', { timeout }, () => {
     await expectMasterWithNewData(stack, 'redis2');
   });
 
+  /** Replaces `sleep`, and holds the start script between two of its surveys. */
+  const heldPause = `#!/bin/sh
+    [ "$1" = 0.3 ] || exec /usr/bin/sleep "$@"
+    touch /tmp/held
+    until [ -e /tmp/released ]; do /usr/bin/sleep 0.1; done`;
+
+  test('a node that has copied a former master moves to the current one', async () => {
+    const stack = await startWithData();
+    await write(stack, 'redis1', 'new', nodes);
+    await stack.compose('kill');
+    await stack.deleteVolumes('redis1', 'redis3');
+    await stack.compose('create', 'redis3');
+    await stack.installProgram('redis3', 'sleep', heldPause);
+    await stack.up('redis3');
+    await eventually(() => stack.exec('redis3', 'test', '-e', '/tmp/held'), withinMs);
+    await stack.up('redis1', 'redis2');
+    await eventually(async () => expect(await read(stack, 'redis3')).toBe('new'), withinMs);
+    const readRole = () => stack.exec('redis3', 'redis-cli', 'role');
+    expect(await readRole()).toContain(addressOf('redis1'));
+
+    await stack.exec('redis3', 'touch', '/tmp/released');
+    await eventually(async () => expect(await readRole()).toContain(addressOf('redis2')), withinMs);
+    await expectMasterWithNewData(stack, 'redis2');
+  });
+
   test('a failover outlives the volumes of all Sentinels', async () => {
     const stack = await startWithData();
     await stack.compose('stop', 'redis3');
