@@ -325,8 +325,9 @@ export function isOutdated(node: NodeFacts, source: NodeFacts): boolean {
   if (!holdsKeys(node)) return true;
   const leadBytes = comparePositions(node, source);
   if (leadBytes !== null) return leadBytes < 0;
-  // A snapshot may lack writes that the copies of its node have, so their later files count. An append-only file has all.
-  const time = filesOf(source)?.isAppendOnly ? findProvenCopyTime(node) : (findLastCopyTime(node) ?? 0);
+  // After a crash, a snapshot may lack writes that the copies of its node have, so their later files count.
+  const mayLackWrites = !filesOf(source)?.isAppendOnly && source.run?.isCleanExit === false;
+  const time = mayLackWrites ? (findLastCopyTime(node) ?? 0) : findProvenCopyTime(node);
   return time < (findLastCopyTime(source) ?? Infinity);
 }
 

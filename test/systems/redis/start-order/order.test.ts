@@ -213,11 +213,14 @@ describe('a master without its data', () => {
     expect(decide(nodes, []).candidates).toEqual(['r2', 'r3']);
   });
 
-  test('is no different from an outdated declared master whose files were rewritten last', () => {
+  test.each([
+    ['were rewritten', rewritten(1001), log(1000)],
+    ['were saved at its shutdown', snapshot(1001, 'a', 5), snapshot(1000, 'b', 900)],
+  ])('is no different from an outdated declared master whose files %s last', (_, outdated, latest) => {
     const nodes = {
-      r1: { data: rewritten(1001), history: { kind: 'copied', at: seconds(21) } },
+      r1: { data: outdated, history: { kind: 'copied', at: seconds(21) } },
       r2: { data: log(70), history: promoted(20) },
-      r3: { data: log(1000), history: promoted(60) },
+      r3: { data: latest, history: promoted(60) },
     } as const;
     expect(order(nodes, [])).toMatch(/^refused, or else r3 \|/);
   });
