@@ -10,6 +10,7 @@ import { cli } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 import { listen, node, published } from '../stack/services/project.ts';
 import { measure } from './measure.ts';
+import { createOwnCache } from './own-cache.ts';
 import { quantile } from './quantile.ts';
 import { printRequestCounts } from './requests.ts';
 
@@ -31,10 +32,10 @@ function printRow(name: string, [before = 0, after = 0]: readonly number[]): voi
 
 /** The first round fills the caches. The order alternates, so that a drift in the machine's speed cancels out. */
 async function timeStatus(): Promise<readonly number[]> {
-  const subjects = builds.map((path) => ({ path, times: [] as number[] }));
+  const subjects = builds.map((path) => ({ path, env: createOwnCache(), times: [] as number[] }));
   for (let round = 0; round <= rounds; round++) {
-    for (const { path, times } of round % 2 === 0 ? subjects : subjects.toReversed()) {
-      const { durationMs } = await execa(process.execPath, [path, 'status', '--project', project]);
+    for (const { path, env, times } of round % 2 === 0 ? subjects : subjects.toReversed()) {
+      const { durationMs } = await execa(process.execPath, [path, 'status', '--project', project], { env });
       if (round > 0) times.push(durationMs);
     }
   }

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import { execa } from 'execa';
 import { cli, openTerminal } from '../helpers/pty.ts';
 import { ensureStack, project, projectArgs } from '../helpers/stack.ts';
+import { createOwnCache } from './own-cache.ts';
 import { quantile } from './quantile.ts';
 import { printRequestCounts } from './requests.ts';
 
@@ -21,12 +22,18 @@ if (against === undefined || !(rounds > 0)) {
 }
 
 /** Prints the median times. Any verdict but ok ends the benchmark. */
-async function compare(name: string, baseline: Command, measured: Command, goal: number): Promise<void> {
-  const subjects = [baseline, measured].map((command) => ({ command, times: [] as number[] }));
+async function compare(
+  name: string,
+  baseline: Command,
+  measured: Command,
+  goal: number,
+  createEnv: () => NodeJS.ProcessEnv,
+): Promise<void> {
+  const subjects = [baseline, measured].map((command) => ({ command, env: createEnv(), times: [] as number[] }));
   // The first round fills the caches. The order alternates, so that a drift in the machine's speed cancels out.
   for (let round = 0; round <= rounds; round++) {
-    for (const { command, times } of round % 2 === 0 ? subjects : subjects.toReversed()) {
-      const { durationMs } = await execa(command[0], command.slice(1));
+    for (const { command, env, times } of round % 2 === 0 ? subjects : subjects.toReversed()) {
+      const { durationMs } = await execa(command[0], command.slice(1), { env });
       if (round > 0) times.push(durationMs);
     }
   }
@@ -43,7 +50,7 @@ const statusOf = (path: string): Command => [process.execPath, path, 'status', .
 
 await ensureStack();
 process.stdout.write('| command | baseline | measured | ratio | goal |\n| --- | --- | --- | --- | --- |\n');
-await compare('status', statusOf(against), statusOf(cli), 0.6);
+await compare('status', statusOf(against), statusOf(cli), 0.6, createOwnCache);
 
 const screen = openTerminal({ args: projectArgs });
 try {
@@ -53,6 +60,8 @@ try {
     ['docker', 'compose', '--project-name', project, 'ps'],
     [...statusOf(cli), '--line'],
     2,
+    // It finds the screen in the usual cache folder.
+    () => ({}),
   );
 } finally {
   await screen.quit();
