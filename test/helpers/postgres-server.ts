@@ -55,6 +55,8 @@ export async function startPostgres({
     /** Runs SQL on a new connection and returns the rows of its last statement. */
     async query(sql: string, database = 'postgres'): Promise<Record<string, unknown>[]> {
       const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', password: postgresPassword, database });
+      // A test may stop the server at any time. The connection's error then also rejects the query.
+      client.on('error', () => {});
       await client.connect();
       try {
         return [await client.query(sql)].flat().at(-1)?.rows ?? [];

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { ensureStack, eventually, project } from '../../helpers/stack.ts';
+import { ensureStack, eventually, project, projectArgs } from '../../helpers/stack.ts';
 import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
@@ -59,7 +59,7 @@ test('without UTF-8 and with NO_COLOR, the screen shows the verdict and the role
 test('prints a single report instead of the UI when there is no terminal', async () => {
   // On a busy machine a member may time out once.
   await eventually(async () => {
-    const { code, stdout } = await runCli([]);
+    const { code, stdout } = await runCli(projectArgs);
     expect(stdout).toContain('patroni1');
     expect(stdout).not.toContain('\x1b');
     expect({ code, verdict: stdout.split(' ')[0] }, stdout).toEqual({ code: 0, verdict: 'OK' });
