@@ -11,7 +11,7 @@ const firstLines = (platform) =>
 
 /** Returns the text of dist/cli.js. */
 export const formatLauncher = (platform) => `${firstLines(platform)}
-// Without the dashes, Node.js would itself read our --env-file, and obey an application's NODE_OPTIONS in it.
+// Without the dashes, Node.js would itself read an --env-file before we can refuse it, and obey the NODE_OPTIONS in it.
 if (Number(process.versions.node.split('.')[0]) >= 22) {
   // Added in Node.js 22.1.
   if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);

@@ -26,7 +26,6 @@ const flagNames = Object.keys(flagTable) as FlagName[];
 const namesBySpelling = new Map<string, FlagName>([
   ...flagNames.map((name) => [`--${toKebabCase(name)}`, name] as const),
   ...flagNames.filter(isSwitch).map((name) => [`--no-${toKebabCase(name)}`, name] as const),
-  ['--vars-file', 'envFile'],
 ]);
 
 /** Whether an argument is a flag. A single dash and a negative number are not; they count as words. */

@@ -94,7 +94,7 @@ export function parseArguments(
   checkNotifyChannels(command, notify);
 
   const { host, startAddresses } = parseStackSelection(command, flags, addresses);
-  const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [], envFile = [] } = flags;
+  const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [], varsFile = [] } = flags;
   const pull = parsePullPolicy(tokens.flags);
   const logFlags = parseLogFlags(command, flags);
   const convertedFlags = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
@@ -105,7 +105,7 @@ export function parseArguments(
     flags: {
       ...flags,
       ...convertedFlags,
-      envFile,
+      varsFile,
       pull,
       settle: resolveValue('settle'),
       listen: resolveValue('listen'),
@@ -179,7 +179,7 @@ function parseStackSelection(
   const startAddresses = [...addresses];
   if (flags.patroniConfig !== undefined) startAddresses.push(toFileAddress(flags.patroniConfig));
   const usesAddresses = startAddresses.length > 0 || hasAddressFile(command, flags);
-  if (usesAddresses && (flags.envFile?.length ?? 0) > 1)
+  if (usesAddresses && (flags.varsFile?.length ?? 0) > 1)
     throw new StackError('usage.duplicate-flag', '--vars-file was given more than once');
   // `rehearse` may combine an address with --config, since it then reads only its request and settings from the file.
   const conflictsWithConfig = flags.config !== undefined && command !== 'rehearse';
@@ -189,7 +189,7 @@ function parseStackSelection(
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(
     (name) => flags[name] !== undefined,
   );
-  if (kubernetesFlag !== undefined && (usesAddresses || flags.envFile?.length || hostFlag !== undefined))
+  if (kubernetesFlag !== undefined && (usesAddresses || flags.varsFile?.length || hostFlag !== undefined))
     throw conflictingFlagsError(
       `cannot use ${formatFlagName(kubernetesFlag, command)} with an address, --vars-file, --patroni-config or --host`,
     );
@@ -200,12 +200,12 @@ function parseStackSelection(
  * Whether `--vars-file` may supply addresses, as opposed to variables for Compose. For a command that only watches the
  * stack, `isEnvFileForCompose` later reads a single file to settle that.
  */
-function hasAddressFile(command: string | null, { envFile = [], composeFile, config }: RawFlags): boolean {
-  if (envFile.length === 0) return false;
+function hasAddressFile(command: string | null, { varsFile = [], composeFile, config }: RawFlags): boolean {
+  if (varsFile.length === 0) return false;
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
   if (command === null && composeFile !== undefined) return false;
   if (command === 'up' || command === 'down' || command === 'profile') return false;
-  if (envFile.length === 1) return true;
+  if (varsFile.length === 1) return true;
   // Several files are for Compose if the command only watches. Otherwise `parseStackSelection` rejects them.
   return !watchingCommands.includes(command);
 }
@@ -356,7 +356,9 @@ function checkFlags(command: string | null, tokens: readonly FlagToken[]): void 
   const allowed = [...new Set([...globalFlagNames, ...commandFlags].map((name) => formatFlagName(name, command)))];
   for (const { spelling } of tokens) {
     if (allowed.includes(spelling) || isUnlistedFlag(spelling, commandFlags)) continue;
-    const hint = `available flags: ${allowed.join(' ')} --version --help`;
+    // Users of Compose know --vars-file by this name.
+    const isEnvFile = spelling === '--env-file';
+    const hint = isEnvFile ? 'use --vars-file' : `available flags: ${allowed.join(' ')} --version --help`;
     throw new StackError('usage.unknown-flag', `unknown flag ${spelling}; ${hint}`);
   }
 
@@ -370,5 +372,5 @@ function checkFlags(command: string | null, tokens: readonly FlagToken[]): void 
 /** Whether the flag is valid but not listed in the help, such as `--color`, which only restates a default. */
 function isUnlistedFlag(flag: string, commandFlags: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(flag)) return commandFlags.includes('follow');
-  return /^--(heal|client-probes|color|mouse|dead-man|kube-context|env-file)$/.test(flag);
+  return /^--(heal|client-probes|color|mouse|dead-man|kube-context)$/.test(flag);
 }

@@ -45,7 +45,7 @@ const flagNamesBySpelling = new Map(
     [`--${toKebabCase(name)}`, name],
     [`--no-${toKebabCase(name)}`, name],
   ]),
-).set('--vars-file', 'envFile');
+);
 
 const splitFlagAndValue = (token: string): readonly string[] => /^(--[^=]+)=(.*)$/s.exec(token)?.slice(1) ?? [token];
 

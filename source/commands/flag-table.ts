@@ -43,14 +43,13 @@ export const flagTable = {
     description: 'read member addresses from this file, and use no container engine',
     completion: 'file',
   },
-  envFile: {
+  // Not Compose's --env-file, because Node.js itself reads a file with that flag, even in a package manager.
+  varsFile: {
     type: 'string',
-    // Named --vars-file because Node.js itself reads --env-file, even in a package manager. Both names are accepted.
-    spelling: 'vars-file',
     isMultiple: true,
     placeholder: 'FILE',
     description:
-      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable; also --env-file)',
+      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
     completion: 'file',
   },
   patroniConfig: {

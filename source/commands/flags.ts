@@ -13,7 +13,7 @@ type ParsedFlags = {
   readonly tail: number | undefined;
   readonly level: LogLevel | undefined;
   readonly pull: (typeof pullPolicies)[number] | undefined;
-  readonly envFile: readonly string[];
+  readonly varsFile: readonly string[];
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly attach: readonly string[];
@@ -40,7 +40,7 @@ export const defaultFlags = {
     Object.entries(flagDefinitions).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
   ),
   timeout: 120_000,
-  envFile: [],
+  varsFile: [],
   app: [],
   attach: [],
   service: [],
@@ -56,7 +56,7 @@ export const globalFlagNames = [
   'project',
   'cluster',
   'config',
-  'envFile',
+  'varsFile',
   'patroniConfig',
   'host',
   'kubeContext',

@@ -140,11 +140,11 @@ export async function selectStartAddresses(
   const { registerStartAddress } = await import('../config/start-address.ts');
   let addressesInFile: readonly string[] = [];
   let envFileVariables: NodeJS.ProcessEnv = {};
-  const [envFile] = flags.envFile;
-  if (envFile !== undefined) {
+  const [varsFile] = flags.varsFile;
+  if (varsFile !== undefined) {
     const { loadEnvFile, readAddressVariables } = await import('../platform/static/env-addresses.ts');
-    envFileVariables = await readAddressVariables(envFile, env);
-    addressesInFile = await loadEnvFile(envFile, env, envFileVariables);
+    envFileVariables = await readAddressVariables(varsFile, env);
+    addressesInFile = await loadEnvFile(varsFile, env, envFileVariables);
   }
 
   const typedAddresses = [...typed, ...addressesInFile];

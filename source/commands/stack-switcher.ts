@@ -18,7 +18,7 @@ const selectingFlags: readonly FlagName[] = [
   'kubeconfig',
   'project',
   'composeFile',
-  'envFile',
+  'varsFile',
   'cluster',
   'config',
 ];

@@ -157,14 +157,14 @@ test.each([
     ['postgres://u:file@a/db', 'redis://b'],
   ],
   ['PGHOST=a\nDATABASE_URL=mysql://a\nnot a line', ['postgres://']],
-])('--env-file takes the addresses from %j, and none from the shell', async (text, addresses) => {
+])('--vars-file takes the addresses from %j, and none from the shell', async (text, addresses) => {
   const env = { PGSERVICE: 'production', PGPASSWORD: 'shell', REDIS_URL: 'redis://production' };
   expect(await loadEnvFile(write('env', `PGPASSWORD=file\nDOCKER_HOST=x\n${text}`), env)).toEqual(addresses);
   const PGHOST = text.startsWith('PGHOST') ? 'a' : undefined;
   expect(env).toEqual({ PGHOST, PGPASSWORD: 'file', REDIS_URL: 'redis://production' });
 });
 
-test.each(['PORT=80', 'DATABASE_URL="postgres://u:hunter2@a'])('--env-file rejects %s', async (text) => {
+test.each(['PORT=80', 'DATABASE_URL="postgres://u:hunter2@a'])('--vars-file rejects %s', async (text) => {
   const refusal = { code: 'usage.invalid-env-file', message: expect.not.stringContaining('hunter2') };
   await expect(loadEnvFile(write('env', text), {})).rejects.toMatchObject(refusal);
 });

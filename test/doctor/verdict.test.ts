@@ -248,12 +248,12 @@ test.each([
 });
 
 const projectFacts = { profiles: [], inactiveServices: [] };
-const ownProject = { project: { ...projectFacts, upCommand: 'paws-top up . --env-file ci.env' } };
+const ownProject = { project: { ...projectFacts, upCommand: 'paws-top up . --vars-file ci.env' } };
 const includedStack = { stack: 'second', profile: 'proxy', project: { ...projectFacts, isShipped: true } } as const;
 
 test.each([
-  ['redis2', ownProject, 'Create it again: paws-top up . --env-file ci.env --service redis2'],
-  ['backend', ownProject, 'Create it again: paws-top up . --env-file ci.env --service backend'],
+  ['redis2', ownProject, 'Create it again: paws-top up . --vars-file ci.env --service redis2'],
+  ['backend', ownProject, 'Create it again: paws-top up . --vars-file ci.env --service backend'],
   ['redis2', includedStack, 'Create it again: paws-top up proxy --project second'],
   ['redis2', {}, 'Create its container again.'],
 ])('the fix for a missing %s selects the watched project: %j', (member, fields, fix) => {
@@ -262,7 +262,7 @@ test.each([
 });
 
 test.each([
-  ['paws-top up .', ownProject, 'paws-top up . --env-file ci.env'],
+  ['paws-top up .', ownProject, 'paws-top up . --vars-file ci.env'],
   ['paws-top up', includedStack, 'paws-top up proxy --project second'],
 ])('"%s" in a general fix selects the watched project, once', (general, fields, command) => {
   for (const fix of [general, command])

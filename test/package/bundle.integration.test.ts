@@ -81,7 +81,10 @@ test('on native Windows, the command advises WSL first, and still does what it c
 
 test('paws-top/test keeps Node.js from reading --env-file itself', async () => {
   const { runDrill } = await import(join(root, 'dist/testing/index.mjs'));
-  const args = ['--env-file', join(root, 'no-such.env'), '--no-such-flag'];
+  const args = ['--env-file', join(root, 'no-such.env')];
   // Node.js would exit with 9 for the missing file, before paws-top could reject the flag.
-  await expect(runDrill('redis-master-kill', { args })).rejects.toMatchObject({ code: 'usage.unknown-flag' });
+  await expect(runDrill('redis-master-kill', { args })).rejects.toMatchObject({
+    code: 'usage.unknown-flag',
+    message: expect.stringContaining('use --vars-file'),
+  });
 });

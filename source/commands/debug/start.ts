@@ -17,7 +17,7 @@ const shownFlags: readonly (keyof Flags)[] = [
   'project',
   'cluster',
   'config',
-  'envFile',
+  'varsFile',
   'patroniConfig',
   'kubeContext',
   'namespace',

@@ -59,7 +59,7 @@ export function parseStackArgument(
       '--dry-run': flags.dryRun,
       '--leader': flags.leader !== undefined,
       '--reset-variables': flags.resetVariables,
-      '--vars-file': flags.envFile.length > 0,
+      '--vars-file': flags.varsFile.length > 0,
     }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });
   if (composeOnly !== undefined && (flags.swarm || platformTraitsAt(flags.host).hasDeployer))
     throw conflictingFlagsError(`${composeOnly} works only with Compose, not on Swarm or Kubernetes`);

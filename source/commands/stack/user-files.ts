@@ -20,12 +20,12 @@ const isRegularFile = (path: string): boolean => existsSync(path) && statSync(pa
 
 /** Validates the flags that select a Compose project, and stores them in `env`. @throws StackError `usage` */
 export function applyComposeFlags(
-  { project, composeFile, envFile, resetFiles }: Flags,
+  { project, composeFile, varsFile, resetFiles }: Flags,
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): void {
   // Require regular files, because Compose reads them several times, and a pipe can be read only once.
-  const unusable = envFile.find((path) => !isRegularFile(path));
+  const unusable = varsFile.find((path) => !isRegularFile(path));
   if (unusable !== undefined)
     throw new StackError(
       'usage.invalid-env-file',
@@ -39,7 +39,7 @@ export function applyComposeFlags(
       sanitizeLine(`cannot use ${composeFile} for --compose-file: it does not exist, or is not a regular file`),
     );
 
-  const envFiles = envFile.length === 0 ? undefined : envFile.map((path) => resolve(path));
+  const envFiles = varsFile.length === 0 ? undefined : varsFile.map((path) => resolve(path));
   setComposeFlags(env, { project, composeFile: composeFile && resolve(composeFile), envFiles, resetFiles });
 }
 
@@ -49,7 +49,7 @@ export async function isEnvFileForCompose(
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
-  const [path = ''] = flags.envFile;
+  const [path = ''] = flags.varsFile;
   if (!watchingCommands.includes(command) || !isRegularFile(path)) return false;
 
   const { hasAddresses } = await import('../../platform/static/env-addresses.ts');

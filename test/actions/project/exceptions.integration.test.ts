@@ -151,7 +151,7 @@ if (runsLongScenarios()) {
     const web = { ...server, environment: { DB: variable('DB') } };
     const project = projectOf({ 'compose.yaml': { services: { web } }, 'local.env': 'DB=local' });
     await project.paws('up .', { DB: 'staging' });
-    await expectChange(project, 'up . --env-file local.env --yes', { 'web-1': replaced });
+    await expectChange(project, 'up . --vars-file local.env --yes', { 'web-1': replaced });
     expect(await project.variablesOf('web')).toContain('DB=local');
   });
 
@@ -171,7 +171,7 @@ if (runsLongScenarios()) {
       'compose.yaml': { services: { web } },
       'stage.env': 'NODE_OPTIONS=--require /app/tracing.js',
     });
-    await execa(cli, ['up', '.', '--env-file', 'stage.env'], { cwd: project.folder });
+    await execa(cli, ['up', '.', '--vars-file', 'stage.env'], { cwd: project.folder });
     await expectChange(project, 'up . --reset-files', {});
     project.write('stage.env', 'DB=staging');
     expect(await expectChange(project, 'up . --yes', {})).not.toContain('stage.env');

@@ -18,13 +18,18 @@ test('an unknown pull policy is rejected', () => {
 });
 
 test.each([
-  ['up . --env-file a --env-file b', false],
-  ['profile tools --env-file a', false],
-  ['--compose-file c.yaml --env-file a', false],
-  ['backup --compose-file c.yaml --env-file a', true],
-  ['status --env-file a --env-file b', false],
-  ['status --env-file a', true],
-  ['backup --env-file a', true],
+  ['up . --vars-file a --vars-file b', false],
+  ['profile tools --vars-file a', false],
+  ['--compose-file c.yaml --vars-file a', false],
+  ['backup --compose-file c.yaml --vars-file a', true],
+  ['status --vars-file a --vars-file b', false],
+  ['status --vars-file a', true],
+  ['backup --vars-file a', true],
 ])('whether %s reads addresses', (line, expected) => {
   expect('startAddresses' in parse(line)).toBe(expected);
+});
+
+test.each(['status --env-file a', 'up . --env-file=a', '--env-file'])('%s is refused with the right flag', (line) => {
+  const refusal = { code: 'usage.unknown-flag', message: 'unknown flag --env-file; use --vars-file' };
+  expect(() => parse(line)).toThrow(expect.objectContaining(refusal));
 });

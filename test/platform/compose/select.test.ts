@@ -105,7 +105,7 @@ test.each<[string, Situation, string | null, 'notice'?]>([
     { running: [`${plain} a.env`], env: { COMPOSE_ENV_FILES: 'b.env' } },
     `${plain} b.env`,
   ],
-  ['--env-file beats its variable', { envFile: 'a.env', env: { COMPOSE_ENV_FILES: 'b.env' } }, `${plain} a.env`],
+  ['--vars-file beats its variable', { envFile: 'a.env', env: { COMPOSE_ENV_FILES: 'b.env' } }, `${plain} a.env`],
   [
     'COMPOSE_FILE keeps the env files',
     { running: [`${prod} a.env`], env: { COMPOSE_FILE: 'compose.yaml' } },

@@ -100,12 +100,12 @@ test.for([
   expect(result.role, result.output).toBe(role);
 });
 
-test('PostgreSQL and Redis are watched together, from addresses or from --env-file', async () => {
+test('PostgreSQL and Redis are watched together, from addresses or from --vars-file', async () => {
   const port = await freePort();
   await startRedis(servers, { title: 'Redis', build: { from: 'conda-forge', version: '8.8' } }, port, ['save ""']);
   const urls = [`postgres://app:hunter2@127.0.0.1:${server.port}/app`, `redis://:${redisPassword}@127.0.0.1:${port}/0`];
   const files = { '.env': `DATABASE_URL=${urls[0]}\nREDIS_URL=${urls[1]}\n` };
-  for (const args of [urls, ['--env-file', '.env'], ['--vars-file', '.env']]) {
+  for (const args of [urls, ['--vars-file', '.env']]) {
     const { role, report, output } = await runPawsTop(server, { address: '', files }, ['status', ...args]);
     expect([role, report?.redis?.master], output).toEqual(['app', `127.0.0.1:${port}`]);
   }

@@ -35,15 +35,15 @@ async function press(screen: PtyTerminal, key: string, expected: RegExp): Promis
   await screen.waitFor(expected, timeoutMs);
 }
 
-test('the screen applies --compose-file and --env-file to their own project', async () => {
+test('the screen applies --compose-file and --vars-file to their own project', async () => {
   const mine = projectOf({ 'compose.local.yaml': define(variable('API')), 'a.env': 'HOST=a', 'b.env': 'API=$HOST-b' });
-  const screen = openScreen(mine, ['--compose-file=compose.local.yaml', '--env-file=a.env', '--env-file=b.env']);
+  const screen = openScreen(mine, ['--compose-file=compose.local.yaml', '--vars-file=a.env', '--vars-file=b.env']);
   await screen.waitFor(/web +not started/, timeoutMs);
   await press(screen, 'u', new RegExp(`${mine.name}-web-1`));
   const { events } = await other.watch(() => press(screen, 'Enter', /Done after/));
   expect(events).toEqual({});
   expect(await mine.variablesOf('web')).toContain('API=a-b');
-  for (const line of ['status --json', 'status --json --env-file b.env'])
+  for (const line of ['status --json', 'status --json --vars-file b.env'])
     expect(JSON.parse(await run(mine, line))).toMatchObject({ stack: mine.name });
 });
 
