@@ -34,8 +34,7 @@ export type Alert = {
   /** The worst level since the last notification, and the reasons for it. */
   readonly peak: Level;
   readonly reasons: readonly string[];
-  /** Absent in alerts saved by older versions. */
-  readonly reasonCodes?: readonly string[];
+  readonly reasonCodes: readonly string[];
   /** The level last sent to the receiver; null if nothing has been sent yet. */
   readonly told: Level | null;
   readonly cause: (NonNullable<Incident['cause']> & { readonly at: number }) | null;
@@ -164,6 +163,7 @@ function assignComponent(alerts: readonly Alert[], part: StackComponent, now: nu
     levelSince: now,
     peak: 'unknown',
     reasons: [],
+    reasonCodes: [],
     told: null,
     cause: null,
     members: [],

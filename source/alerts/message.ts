@@ -59,7 +59,7 @@ export function toAlertMessage({ event, alert }: AlertNotification, stack: strin
     causeCode: cause?.code ?? null,
     by: cause?.by == null ? null : sanitize(cause.by),
     reasons: alert.reasons.map(sanitize),
-    reasonCodes: alert.reasonCodes ?? [],
+    reasonCodes: alert.reasonCodes,
     systems: alert.parts,
     members: alert.members.map(sanitize),
     from: iso(from),

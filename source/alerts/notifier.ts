@@ -99,7 +99,7 @@ async function acquireSenderLock(
       const lock = await writeInStateDir(folder, () => tryLock(join(folder, 'lock')));
       // `tryLock` returns either the lock, or the process that holds it.
       if ('release' in lock) {
-        await adoptLegacyQueue(join(projectStateDir(env, encodedStack), subfolder), folder);
+        await adoptSharedQueue(join(projectStateDir(env, encodedStack), subfolder), folder);
         return { stack, folder, lock };
       }
 
@@ -113,17 +113,10 @@ async function acquireSenderLock(
 }
 
 /** Takes over the queue that version 0.1.0 shared among all container engines. It is moved, so that nothing is sent twice. */
-async function adoptLegacyQueue(legacy: string, folder: string): Promise<void> {
-  const from = join(legacy, outboxName);
+async function adoptSharedQueue(shared: string, folder: string): Promise<void> {
   const to = join(folder, outboxName);
-  if (!existsSync(from) || existsSync(to)) return;
-
-  const lock = await tryLock(join(legacy, 'lock'));
-  if ('heldBy' in lock) return; // an older paws-top is still sending from it
-
-  try {
-    if (existsSync(from)) await rename(from, to);
-  } finally {
-    await lock.release();
-  }
+  if (existsSync(to)) return;
+  await rename(join(shared, outboxName), to).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
 }

@@ -127,7 +127,9 @@ async function readOutboxFile(path: string, log: AlertOutboxOptions['log']): Pro
       .then(JSON.parse)
       .catch(ignoreError('read the alert queue', null));
     const { version, alerts, queue } = contents ?? {};
-    if (version === 1 && Array.isArray(alerts) && Array.isArray(queue)) return { alerts, queue };
+    // Version 0.1.0 saved its alerts without codes.
+    if (version === 1 && Array.isArray(alerts) && Array.isArray(queue))
+      return { alerts: alerts.map((alert) => ({ reasonCodes: [], ...alert })), queue };
 
     await rename(path, `${path}.unread`);
     log(`the alert queue is corrupt or was written by a newer paws-top; moved it to ${path}.unread`, 'warning');

@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Alert, updateAlerts } from '../../source/alerts/alert.ts';
-import { toAlertMessage } from '../../source/alerts/message.ts';
 import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
-import { type AlertScenarioStep, simulateAlertMessages, simulateMonitorViews } from './scenario.ts';
+import { type AlertScenarioStep, simulateAlertMessages } from './scenario.ts';
 
 const summarize = (...scenes: readonly AlertScenarioStep[]): string[] =>
   simulateAlertMessages(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
@@ -89,18 +87,6 @@ test('without a cause, the text does not repeat the title, and the closing title
   expect(opened).toMatchObject({ cause: null, title: `paws: down – ${opened?.reasons[0]}` });
   expect(opened?.text).not.toContain('no leader');
   expect(closed?.title).toMatch(/^paws: patroni recovered after \d+ s \(was: no leader\)$/);
-});
-
-test('an alert saved by a version without codes is still closed', () => {
-  const views = [...simulateMonitorViews([6, stopped('redis3')], [20])];
-  let alerts: readonly Alert[] = [];
-  const messages = views.flatMap((view) => {
-    const saved = JSON.parse(JSON.stringify(alerts, (key, value) => (key === 'reasonCodes' ? undefined : value)));
-    const next = updateAlerts(saved, view, view.at);
-    alerts = next.alerts;
-    return next.notifications.map((notification) => toAlertMessage(notification, 'paws'));
-  });
-  expect(messages.at(-1)).toMatchObject({ event: 'closed', reasons: [expect.any(String)], reasonCodes: [] });
 });
 
 test('losing the engine does not close open alerts', () => {

@@ -221,3 +221,11 @@ test.each([
   expect(error).toMatchObject({ code, message: expect.stringContaining(hint) });
   expect(String(error)).not.toContain('s3cret');
 });
+
+test('an open alert that version 0.1.0 saved without codes is continued', async () => {
+  const path = newPath();
+  const alert = { id: 'open', reasons: ['redis3 is not running'] };
+  writeFileSync(path, JSON.stringify({ version: 1, alerts: [alert], queue: [] }));
+  const outbox = await outboxFor(webhook(await startWebhookReceiver()), { path });
+  expect(outbox.restoredAlerts).toEqual([{ ...alert, reasonCodes: [] }]);
+});

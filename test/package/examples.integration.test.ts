@@ -76,15 +76,15 @@ test('on Node.js 22, require loads one file, which holds faults, runs drills and
       await fault[Symbol.asyncDispose]();
       await fault.release();
       const { verdict } = await runDrill('redis-master-kill', stack);
-      const paths = ['package.json', 'dist/cli.js'].map((path) => require.resolve('paws-top/' + path));
-      console.log(JSON.stringify({ loaded, error, targets: fault.targets, verdict, paths }));
+      const manifest = require.resolve('paws-top/package.json');
+      console.log(JSON.stringify({ loaded, error, targets: fault.targets, verdict, manifest }));
     })();`;
   expect(JSON.parse(await runOrFail(node22, ['--eval', script]))).toEqual({
     loaded: [join(modules, 'paws-top/dist/testing/index.cjs')],
     error: 'usage.invalid-value',
     targets: ['db'],
     verdict: 'not-run',
-    paths: [join(modules, 'paws-top/package.json'), join(modules, 'paws-top/dist/cli.js')],
+    manifest: join(modules, 'paws-top/package.json'),
   });
   expect(await readState()).toBe('running');
 });

@@ -162,7 +162,7 @@ export async function checkTarball(workspace: Workspace): Promise<void> {
   const install = readCommands('From a tarball, in a project');
   expectDemoReport(await run(`umask 022\ncp '${clone}'/*.tgz .\n${install}`, project));
   expectNoTraceOfClone(join(project, 'node_modules', 'paws-top'));
-  const exported = ['paws-top/test', 'paws-top/dist/cli', 'paws-top/compose/compose.yaml', 'paws-top/package.json'];
+  const exported = ['paws-top/test', 'paws-top/package.json'];
   expectSuccess(await run(`node -e 'for (const name of ${JSON.stringify(exported)}) require.resolve(name)'`, project));
 }
 

@@ -9,7 +9,7 @@ import { findLockHolder, tryLock } from '../../base/process/lock.ts';
 import { startDaemon } from '../../base/process/supervise.ts';
 import { waitUntil } from '../../base/wait.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
-import { projectStateDir, stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
+import { stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
 
 /** Must match compose/observe/prometheus.yml. */
 export const metricsPort = 9465;
@@ -50,8 +50,6 @@ export async function startMetricsProcess(options: {
 }): Promise<number> {
   const { env, project, host, address } = options;
   await stopMetricsProcess(env, project);
-  // Also stop a metrics process of paws-top 0.1.0, which kept its lock in this directory.
-  await stopHolder(join(projectStateDir(env, project), 'watcher'));
 
   const folder = stackStateDir(env, project);
   const path = join(folder, 'watcher.log');
@@ -76,11 +74,8 @@ export async function startMetricsProcess(options: {
   throw new StackError('rejected.metrics-not-started', `paws-top metrics did not start: ${output}`);
 }
 
-export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Promise<void> =>
-  stopHolder(lockPath(env, project));
-
-async function stopHolder(lock: string): Promise<void> {
-  const holder = await findLockHolder(lock);
+export async function stopMetricsProcess(env: NodeJS.ProcessEnv, project: string): Promise<void> {
+  const holder = await findLockHolder(lockPath(env, project));
   if (holder === null) return;
   signalUnlessExited(holder.pid, 'SIGTERM');
   const hasExited = async () => !(await isProcessAlive(holder));

@@ -1,12 +1,5 @@
-import type {
-  HeartbeatConnection,
-  HeartbeatOutcome,
-  OpenHeartbeatConnection,
-  OpenWriteTest,
-} from '../contract/heartbeat.ts';
-import type { PostgresClient } from './client.ts';
+import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../contract/heartbeat.ts';
 import { openMemberPostgresClient } from './drills/ledger.ts';
-import { dropLegacyTable } from './drills/marker-storage.ts';
 import { createTestWriteMarkerStore, isPostgresWritable } from './markers.ts';
 
 /** A marker is overwritten in place, so every value must have the same length. */
@@ -39,7 +32,6 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
         const isOwn = marker.text.startsWith(prefix);
         if (!isOwn && (await isAbandoned(decodeURIComponent(owner), Number(value)))) await markers.delete([marker]);
       }
-      await sweepLegacyTable(client, isAbandoned);
     },
     remove: async () => markers.delete(await markers.list('heartbeat', prefix)),
     isDead: () => client.isDead?.() ?? false,
@@ -47,18 +39,6 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
     close: () => client.close(),
   };
 };
-
-/** Drops the table left by a killed paws-top 0.1.0. It never deletes single rows, as logical replication would publish that. */
-async function sweepLegacyTable(
-  client: PostgresClient,
-  isAbandoned: Parameters<HeartbeatConnection['sweep']>[0],
-): Promise<void> {
-  await dropLegacyTable(client, 'heartbeat', async () => {
-    const rows = await client.query<{ id: string; beat: string }>('select id, beat from paws_top.heartbeat');
-    const abandoned = await Promise.all(rows.map(({ id, beat }) => isAbandoned(id, Number(beat))));
-    return abandoned.every(Boolean);
-  });
-}
 
 export const openPostgresWriteTest: OpenWriteTest = (access) => {
   const client = openMemberPostgresClient(access, 'heartbeat');

@@ -46,14 +46,10 @@ async function cleanUp(): Promise<void> {
   await inDatabase(leader, 'drop table if exists wares');
 }
 
-/** Strips the parts of a dump that always differ: tokens, salts, monitor heartbeats and the application's new rows. */
+/** Strips the parts of a dump that always differ: tokens, salts and the application's new rows. */
 const comparable = (dump: string): string =>
   dump
     .replaceAll(/^\\(un)?restrict .*$/gm, '')
-    .replaceAll(
-      /^--\n-- (Data for )?Name: ([^\n]*; Schema: paws_top|paws_top; Type: SCHEMA);[\s\S]*?\n(?=--\n-- )/gm,
-      '',
-    )
     .replaceAll(/ PASSWORD 'SCRAM[^']*'/g, '')
     .replaceAll(/^COPY public\.students [\s\S]*?^\\\.$/gm, '');
 

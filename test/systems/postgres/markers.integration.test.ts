@@ -230,17 +230,3 @@ test('writes through a proxy are read back and cleaned up in the database that t
   await deleteTestWrites('patroni', 'rproxy', [accessAs()], 'pooled');
   expect(await server.query(markersSql('ledger'), 'pooled')).toEqual([]);
 });
-
-test('tables that version 0.1.0 left behind are removed with their schema, unless they are in use', async () => {
-  await server.query(`create schema paws_top;
-    create table paws_top.ledger_old (id text primary key);
-    create table paws_top.heartbeat (id text primary key, beat bigint not null);
-    insert into paws_top.heartbeat values ('host/1/2', 1)`);
-  const tables = () => server.query("select tablename from pg_tables where schemaname = 'paws_top'");
-  await deleteTestWrites('patroni', 'old', [accessAs()]);
-  const heartbeat = await openHeartbeat('new');
-  await heartbeat.sweep(async () => false);
-  expect(await tables()).toEqual([{ tablename: 'heartbeat' }]);
-  await heartbeat.sweep(async () => true);
-  expect(await server.query("select from pg_namespace where nspname = 'paws_top'")).toEqual([]);
-});

@@ -87,7 +87,6 @@ auth_type = scram-sha-256\npool_mode = transaction\ndefault_pool_size = 1`;
   });
 
   test('the ledger writes, reads and cleans, whatever PGOPTIONS says', async () => {
-    await (await connectAsApplication(server.port)).query('create schema paws_top create table ledger_pooled ()');
     vi.stubEnv('PGOPTIONS', '-c statement_timeout=1');
     onTestFinished(() => void vi.unstubAllEnvs());
     const ledger = openPostgresLedgerStore([access], 'pooled');
@@ -103,7 +102,6 @@ auth_type = scram-sha-256\npool_mode = transaction\ndefault_pool_size = 1`;
     await ledger.clean();
     vi.unstubAllEnvs();
     expect(await server.query('select from pg_largeobject_metadata', 'shop')).toEqual([]);
-    expect(await server.query("select from pg_namespace where nspname = 'paws_top'", 'shop')).toEqual([]);
     await expectCleanSession();
   });
 

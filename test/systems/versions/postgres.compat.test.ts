@@ -170,7 +170,6 @@ describeRows(
     test('heartbeats and ledgers are written on the primary, are refused on the standby, and leave nothing behind', async () => {
       const { stack, port } = started();
       const [primary, standby] = [await stack.access('patroni', 'pg1'), await stack.access('patroni', 'pg2')];
-      await runSql(port, 'create schema paws_top; create table paws_top.heartbeat (id text, beat bigint)');
       const [own, other] = [openPostgresHeartbeat(primary, 'own'), openPostgresHeartbeat(primary, 'other')];
       expect([await own.check(), await other.check()]).toEqual([true, true]);
       expect([await own.write(1), await own.write(2), await other.write(3)]).toEqual(
@@ -192,8 +191,7 @@ describeRows(
       await refused.ready();
       expect(await refused.write()).toMatchObject({ outcome: 'failed', readOnly: true });
       for (const connection of [own, other, writer, refused]) connection.close();
-      const left = "select from pg_largeobject_metadata union all select from pg_namespace where nspname = 'paws_top'";
-      expect(await runSql(port, left)).toEqual([]);
+      expect(await runSql(port, 'select from pg_largeobject_metadata')).toEqual([]);
     });
 
     test(`a backup is ${version === '12' ? 'saved, and its restore is refused' : 'saved and restored'}`, async () => {

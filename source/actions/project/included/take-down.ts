@@ -26,10 +26,7 @@ export type Stack = {
 export const isStandIn = ({ engine, name, containers }: Stack, project: ComposeProject): boolean =>
   project.isShipped && containers.length === 0 && !existsSync(secretsFilePath(engine.env, name));
 
-/**
- * Whether everything with the project's label may be removed. That is so for the included stack, where it covers the
- * containers and networks that only an earlier release declared.
- */
+/** Whether everything with the project's label may be removed. That is so for the included stack. */
 export const ownsAllLabelled = ({ containers }: Stack, project: ComposeProject | undefined): boolean =>
   project?.isShipped ?? containers.some(({ origin }) => origin.isShipped);
 

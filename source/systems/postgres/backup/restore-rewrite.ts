@@ -14,11 +14,7 @@ import { createPathSwitch } from './restore-search-path.ts';
 import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
 import { finishLoadSql, loadedName, type RestorePlan } from './restore-sql.ts';
 
-/** Matches `-- Name: t; Type: TABLE; Schema: public; Owner: app` (pg_backup_archiver.c, _printTocEntry). */
-const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
 const blankCommentOrCommand = /^\s*$|^(--|\\)/;
-/** Earlier paws-top versions kept tables in this schema. A restore skips them, because they disturb publications. */
-const pawsTopSchema = 'paws_top';
 
 /** The first release of each older major version whose psql has `\restrict` (CVE-2025-8714). */
 const firstWithRestrict: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 14, 16: 10, 17: 6 };
@@ -45,9 +41,6 @@ export class DumpRewriter {
   #unrestrict = '';
   /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
   #database: SelectedDatabase | undefined;
-  /** The current object is in `pawsTopSchema`, so its SQL and rows are omitted. */
-  #isPawsTopObject = false;
-  #previousLine = '';
   /** No SQL has followed the last rows of a COPY. */
   #endsWithRows = false;
 
@@ -73,7 +66,7 @@ export class DumpRewriter {
           const line = this.#rewriteLine(piece.text) ?? keepOnlyNewlines(piece.text);
           if (!blankCommentOrCommand.test(line)) this.#endsWithRows = false;
           lines += `${line}\n`;
-        } else if (this.#database !== undefined && !this.#isPawsTopObject) {
+        } else if (this.#database !== undefined) {
           output.push(Buffer.from(lines, 'latin1'), piece.bytes);
           lines = '';
           this.#endsWithRows = true;
@@ -101,22 +94,10 @@ export class DumpRewriter {
     return databases.find((database) => format !== 'cluster' || database.name === name);
   }
 
-  /** An object's SQL reaches from its comment to the next object's comment, a psql command or the end of the database. */
-  #trackPawsTopObject(text: string): void {
-    const comment = this.#previousLine === '--' ? objectComment.exec(text) : null;
-    if (comment !== null) {
-      const [, name, type, schema] = comment;
-      this.#isPawsTopObject =
-        schema === pawsTopSchema || name === `SCHEMA ${pawsTopSchema}` || (type === 'SCHEMA' && name === pawsTopSchema);
-    } else if (text.startsWith('\\') || text.startsWith('-- PostgreSQL database ')) this.#isPawsTopObject = false;
-    this.#previousLine = text;
-  }
-
   /** Returns null if the line must be omitted. */
   #rewriteLine(line: string): string | null {
     const text =
       this.#database === undefined ? line : replaceMissingOwners(this.#confiner.push(line), this.#plan.selection);
-    this.#trackPawsTopObject(text);
     if (text.startsWith('\\')) return this.#rewriteCommand(text);
 
     const statement = parseDatabaseStatement(text);
@@ -132,8 +113,6 @@ export class DumpRewriter {
     }
 
     if (this.#database === undefined) return null;
-    // Keep a SET that follows an omitted object, because it applies to the objects after it.
-    if (this.#isPawsTopObject && !text.startsWith('SET ')) return null;
     return this.#switchPath(text, this.#database.contents) + adaptStatement(text, this.#plan.server.version);
   }
 

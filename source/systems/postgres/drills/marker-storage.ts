@@ -1,5 +1,4 @@
 import type { LossUnknown } from '../../../model/drills/outage.ts';
-import { systemErrorCodeOf } from '../../clients/failures.ts';
 import type { PostgresClient } from '../client.ts';
 import {
   avoidsLargeObjectsSql,
@@ -89,30 +88,7 @@ export function createMarkerStorage(run: string): TestWriteStorage {
         await markers.delete(remaining.slice(index, index + maxMarkersPerDelete), { waitsForStandbys: false });
       }
 
-      await dropLegacyTable(client, `ledger_${run}`);
       if (remaining.length > 0) await confirmWrite(markers, 'the removal of the test writes was not confirmed');
     },
   };
-}
-
-const dependentObjects = '2BP01';
-
-/** Drops a table left by paws-top 0.1.0, then the paws_top schema if it is empty. Sends no DDL if there is no table. */
-export async function dropLegacyTable(
-  client: PostgresClient,
-  name: string,
-  isUnused: () => Promise<boolean> = async () => true,
-): Promise<void> {
-  const tables = await client.query(
-    "select from pg_catalog.pg_tables where schemaname = 'paws_top' and tablename = $1",
-    [name],
-  );
-  if (tables.length === 0 || !(await isUnused())) return;
-
-  // A write that still waits for a standby holds a lock on the table.
-  const settings = "set local lock_timeout = '3s'; set local synchronous_commit = local";
-  await client.query(`${settings}; drop table if exists paws_top."${name}"`);
-  await client.query(`${settings}; drop schema if exists paws_top restrict`).catch((error: unknown) => {
-    if (systemErrorCodeOf(error) !== dependentObjects) throw error;
-  });
 }

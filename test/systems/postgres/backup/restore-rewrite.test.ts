@@ -216,27 +216,6 @@ test('passes COPY rows through unchanged for any content and chunk size', () => 
   );
 });
 
-test('omits the legacy paws_top schema and nothing else', () => {
-  const objectHeader = (name: string, type: string, schema: string, data = '') =>
-    `--\n-- ${data}Name: ${name}; Type: ${type}; Schema: ${schema}; Owner: postgres\n--\n\n`;
-  const database = (text: string) =>
-    `--\n-- Databases\n--\n\n--\n-- Database "postgres" dump\n--\n\n\\connect postgres\n\n${text}`;
-  const own = [
-    `${objectHeader('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\nSET default_tablespace = fast;\n\n`,
-    `${objectHeader('heartbeat', 'TABLE', 'paws_top')}CREATE TABLE paws_top.heartbeat (\n    id text NOT NULL\n);\n\n`,
-    `${objectHeader('heartbeat', 'TABLE DATA', 'paws_top', 'Data for ')}COPY paws_top.heartbeat (id) FROM stdin;\nme\n\\.\n\n`,
-  ];
-  const theirs = [
-    `${objectHeader('users', 'TABLE', 'public')}CREATE TABLE public.users (\n    id text\n);\n\n`,
-    `${objectHeader('users', 'TABLE DATA', 'public', 'Data for ')}COPY public.users (id) FROM stdin;\npaws_top\n\\.\n\n`,
-    `${objectHeader('f()', 'FUNCTION', 'public')}CREATE FUNCTION public.f() AS $$\n-- Name: x; Type: TABLE; Schema: paws_top; Owner: me\n$$;\n\n`,
-  ];
-  const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), [7, 100]);
-  expect(out).not.toMatch(/heartbeat|SCHEMA paws_top/);
-  expect(out).toContain('SET default_tablespace = fast;');
-  for (const object of theirs) expect(out).toContain(object.slice(object.indexOf('\n\n') + 2).trim());
-});
-
 test('a backup replaces the settings of postgres only if it has them, which earlier releases did not write', () => {
   const title = '-- paws-top backup, version 1: settings of the database postgres in shop';
   const current = sampleDump().replace('CREATE SCHEMA mine;', title);
