@@ -7,7 +7,6 @@ import { oneOrManySchema, validateYamlDocument } from '../config/files/validate.
 import { readText } from '../config/text-file.ts';
 import { addUserKeys } from '../keys/user-keys.ts';
 import { ansiColours } from '../text/theme.ts';
-import { trustModes } from '../trust/strictness.ts';
 import type { Flags, ScreenFlags } from './flags.ts';
 
 const colour = z.enum(ansiColours).optional();
@@ -23,7 +22,8 @@ export const userSettingsSchema = z.strictObject({
       color: z.boolean().optional(),
     })
     .nullish(),
-  trust: z.enum(trustModes).optional(),
+  // Settings files of version 1 may have this key. It has no effect.
+  trust: z.unknown().optional(),
 });
 
 /**

@@ -34,8 +34,6 @@ export const startupEnvVarNames = {
   /** The project file that listed the hosts. */
   hostsFile: 'PAWS_TOP_HOSTS_FILE',
   configFile: 'PAWS_TOP_CONFIG_FILE',
-  /** Set if a person is at the terminal. */
-  hasUser: 'PAWS_TOP_HAS_USER',
   startPasswords: 'PAWS_TOP_START_PASSWORDS',
 } as const;
 

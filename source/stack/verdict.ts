@@ -40,7 +40,8 @@ function explainNoTargets(snapshot: Snapshot): readonly Finding[] {
 
 function createUntrustedReason(path: string): Finding {
   const text = sanitizeLine(`the members in ${path} are not checked, because the file is not trusted`);
-  const fix = sanitizeLine(`See what it would contact, and decide: paws-top trust allow ${quoteForShell(path)}`);
+  const advice = 'To watch only those members, name the file with --config. Or see what it would contact, and decide';
+  const fix = sanitizeLine(`${advice}: paws-top trust allow ${quoteForShell(path)}`);
   return createReason('engine.untrusted-file', 'unknown', null, text, fix);
 }
 

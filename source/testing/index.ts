@@ -150,12 +150,6 @@ function startCli(
     stderr += text;
   });
 
-  // A test does not see the command's stderr, so pass on the warnings about trust, which name this variable.
-  createInterface({ input: child.stderr }).on('line', (line) => {
-    if (line.includes('PAWS_TOP_TRUST'))
-      process.emitWarning(line.replace(/^paws-top: warning: /, ''), 'PawsTopWarning');
-  });
-
   const result = new Promise<Result>((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ exitCode: code ?? signal, stdout, stderr }));

@@ -81,17 +81,16 @@ export async function requireTrustedCertificate(socket: TLSSocket, server: Serve
   const isFirst = !checkedServers.has(name);
   checkedServers.add(name);
 
-  const risk = `the certificate of ${name} cannot be verified: ${problem}`;
-  const decision =
-    problem === null ? 'allow' : await seekConsent({ question, digests, mayAsk: mayAsk && isFirst, risk });
-  if (decision === 'allow') verifiedServers.add(name);
-  else verifiedServers.delete(name);
-
-  if (decision === 'refuse') {
+  const isAllowed = problem === null || (await seekConsent({ question, digests, mayAsk: mayAsk && isFirst }));
+  if (!isAllowed) {
+    verifiedServers.delete(name);
     refused.set(name, question);
-    const hint = `give its CA with --sslrootcert, or check it with: ${formatAllowCommand(question)}`;
-    throw new StackError('precondition.tls-not-accepted', showControls(`${risk}; ${hint}`));
+    const failure = `the certificate of ${name} cannot be verified: ${problem}`;
+    const flags = 'give its CA with --sslrootcert, skip the check with --sslmode require';
+    const hint = `${flags}, or accept it with: ${formatAllowCommand(question)}`;
+    throw new StackError('precondition.tls-not-accepted', showControls(`${failure}; ${hint}`));
   }
+  verifiedServers.add(name);
   checkedSockets.add(socket);
 }
 

@@ -1,14 +1,12 @@
-/** Gathers the facts for `decideTrust` about a project file or a certificate, then asks, warns and stores the answer. */
+/** Gathers the facts for `decideTrust` about a project file or a certificate, then asks and stores the answer. */
 
 import process from 'node:process';
 import { debug } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { quoteForShell } from '../base/shell.ts';
 import { areWarningsRedirected, warnOnce } from '../base/warnings.ts';
-import { startupEnvVarNames } from '../config/startup.ts';
 import { type Answer, answerPath, readAnswer, type Subject, saveAnswer } from './answers.ts';
 import { decideTrust, type TrustDecision, type TrustFacts } from './decide.ts';
-import { isTrustStrict, trustVariable } from './strictness.ts';
 import { askYesOrNo, findTerminal, mayAskNow, showControls } from './terminal.ts';
 
 /** All that the user is shown about a subject, and that their answer then covers. */
@@ -19,8 +17,6 @@ export type ConsentRequest = {
   /** The hashes of the addresses, commands or certificate that need consent now: a subset of `question.digests`. */
   readonly digests: readonly string[];
   readonly mayAsk: boolean;
-  /** What is about to happen, for the warning in a script. It has no secrets, because CI keeps its logs. */
-  readonly risk: string;
 };
 
 /** The answers that could not be written, keyed by their file's path. They apply until this process ends. */
@@ -43,7 +39,7 @@ async function recall(subject: Subject, env: NodeJS.ProcessEnv): Promise<TrustFa
 
   const problem = answer.problem === 'newer' ? 'is from a newer paws-top' : 'is damaged';
   warnOnce(showControls(`the answer about ${subject.name} in ${answer.path} ${problem}, so it allows nothing`));
-  return 'unreadable';
+  return null;
 }
 
 /** Stores an answer. If that fails, it warns, and the answer holds for this process. */
@@ -67,45 +63,35 @@ export async function ask(question: Question, env: NodeJS.ProcessEnv): Promise<b
 /** Another certificate at a known address is the main sign of an interception. */
 async function hasChanged(question: Question, env: NodeJS.ProcessEnv): Promise<boolean> {
   const answer = await recall(question, env);
-  if (answer === null || answer === 'unreadable') return false;
+  if (answer === null) return false;
   return question.digests.some((digest) => !answer.digests.includes(digest));
 }
 
 /** Returns the decision, without acting on it. */
 export async function previewConsent(
-  { question, digests, mayAsk }: Omit<ConsentRequest, 'risk'>,
+  { question, digests, mayAsk }: ConsentRequest,
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<TrustDecision> {
-  // The user is `ready` for a question, `busy` if one would disturb the screen or a command, or `absent`. Warnings are
-  // redirected while the screen has the terminal.
-  const presence = mayAsk && mayAskNow() && !areWarningsRedirected() ? 'ready' : 'busy';
-  // A watchdog has no terminal, but must not go on where the process that started it would refuse.
-  const withoutTerminal = env[startupEnvVarNames.hasUser] ? 'busy' : 'absent';
-  const user = findTerminal(env) === null ? withoutTerminal : presence;
+  // Warnings are redirected while the screen has the terminal.
+  const canAsk = mayAsk && mayAskNow() && !areWarningsRedirected() && findTerminal(env) !== null;
   const answer = digests.length === 0 ? null : await recall(question, env);
-  const isStrict = digests.length > 0 && user === 'absent' && (await isTrustStrict(env));
-  return decideTrust({ digests, answer, user, isStrict });
+  return decideTrust({ digests, answer, canAsk });
 }
 
-async function resolveRequest(request: ConsentRequest, env: NodeJS.ProcessEnv): Promise<TrustDecision> {
-  const { question, risk } = request;
+async function resolveRequest(request: ConsentRequest, env: NodeJS.ProcessEnv): Promise<boolean> {
+  const { question } = request;
   const decision = await previewConsent(request, env);
   debug?.writeIfNew('login', `trust in the ${question.kind} ${question.name}: ${decision}`);
-  if (decision === 'warn') {
-    const choices = `Check it with "${formatAllowCommand(question)}", or set ${trustVariable}=strict to refuse it`;
-    const change = (await hasChanged(question, env)) ? `; the ${question.kind} has CHANGED since you allowed it` : '';
-    warnOnce(showControls(`${risk}${change}; continuing, because there is no terminal to ask on. ${choices}`));
-  }
-  if (decision !== 'ask') return decision;
+  if (decision !== 'ask') return decision === 'allow';
 
   const isAllowed = await ask(question, env);
   if (isAllowed !== null) await remember(toAnswer(question, isAllowed), env);
-  return isAllowed ? 'allow' : 'refuse';
+  return isAllowed === true;
 }
 
-/** Asks, warns or remembers, as `decideTrust` says. Never returns `ask`. */
-export function seekConsent(request: ConsentRequest, env: NodeJS.ProcessEnv = process.env): Promise<TrustDecision> {
-  const resolve = (): Promise<TrustDecision> => resolveRequest(request, env);
+/** Returns whether the request is allowed. If `decideTrust` says to ask, it asks, and remembers the answer. */
+export function seekConsent(request: ConsentRequest, env: NodeJS.ProcessEnv = process.env): Promise<boolean> {
+  const resolve = (): Promise<boolean> => resolveRequest(request, env);
   const decision = lastRequest.then(resolve, resolve);
   lastRequest = decision;
   return decision;

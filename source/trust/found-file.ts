@@ -76,10 +76,16 @@ export async function isUseAllowed(file: ProjectFile, use: FileUse, env: NodeJS.
   const needed = listNeedingConsent(file, [use], env);
   if (needed.length === 0) return true;
 
-  const question = createFileQuestion(file, env);
-  const risk = `${question.name} is not trusted, and asks for ${[...new Set(needed.map(summarize))].join('; ')}`;
-  return (await seekConsent({ question, digests: needed.map(digestOf), mayAsk, risk }, env)) !== 'refuse';
+  return seekConsent({ question: createFileQuestion(file, env), digests: needed.map(digestOf), mayAsk }, env);
 }
+
+/** The flag with which the user can choose the same for one run. `--config` replaces the engine, so it does not fit all. */
+const explicitFlags: Partial<Record<FileUse, string>> = {
+  hosts: '--host',
+  kubernetes: '--config',
+  app: '--app',
+  rehearse: '--config',
+};
 
 /** @throws StackError `usage` unless the user allows these uses */
 export async function requireTrustedUses(
@@ -91,10 +97,9 @@ export async function requireTrustedUses(
     if (await isUseAllowed(file, use, env)) continue;
     const subject = identifyFile(file.path);
     const problem = `cannot use "${use}" in ${subject.name}, because the file is not trusted`;
-    throw new StackError(
-      'usage.untrusted-file',
-      showControls(`${problem}; to check it, run: ${formatAllowCommand(subject)}`),
-    );
+    const flag = explicitFlags[use];
+    const hint = `${flag === undefined ? '' : `use ${flag}, or `}check and allow it with: ${formatAllowCommand(subject)}`;
+    throw new StackError('usage.untrusted-file', showControls(`${problem}; ${hint}`));
   }
 }
 

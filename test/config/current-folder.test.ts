@@ -12,6 +12,7 @@ import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts'
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { labelled } from '../platform/containers.ts';
 import { errorWith } from '../platform/error-with.ts';
+import { allowFile } from '../trust/allow-file.ts';
 
 let root: string;
 let warnings: string[] = [];
@@ -27,6 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.restoreAllMocks();
+  vi.unstubAllEnvs();
   rmSync(root, { recursive: true });
 });
 
@@ -47,6 +49,8 @@ async function discoverStack(project: string, ...all: ContainerDetails[]) {
 describe('.paws-top.yaml in the current directory', () => {
   test('applies to the included stack and overrides a file in the package', async () => {
     writeFileSync(otherFolder('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
+    vi.stubEnv('XDG_STATE_HOME', here('state'));
+    await allowFile(otherFolder('.paws-top.yaml'));
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
     expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);

@@ -94,7 +94,6 @@ test.for([undo, testWrites])('$name stays in the journal while a member cannot b
 });
 
 test('an undo stays in the journal while the members of its project file are not trusted', async () => {
-  vi.stubEnv('PAWS_TOP_TRUST', 'strict');
   enter('own', 'redis: { members: ["127.0.0.1:1"] }');
   await journal().write(entry);
   await expect(heal({})).rejects.toMatchObject({ code: 'usage.untrusted-file' });

@@ -91,6 +91,12 @@ test('no drill runs on a stack that does not become ok', async () => {
   expect(result.calls.map(([command]) => command)).toEqual(['up', 'status']);
 });
 
+test('a project file is allowed only if the workflow names it, and before anything reads it', async () => {
+  const { calls } = await runDrillStep({ trust: 'my shop/.paws-top.yaml', project: 'shop' });
+  expect(calls[0]).toEqual(['trust', 'allow', 'my shop/.paws-top.yaml', '--yes']);
+  expect(calls.map(([command]) => command)).toEqual(['trust', 'status', 'drill']);
+});
+
 test('quotes group the words of flags, and nothing is expanded', async () => {
   const flags = `--workload "echo '$HOME' *"\n--app-text='a  b' $(pwd)`;
   const { calls } = await runDrillStep({ file: 'my drill.yaml', wait: '0', 'drill-flags': flags });

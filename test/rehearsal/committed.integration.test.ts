@@ -113,6 +113,7 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
     const app = { write: { url: `${origin}/private`, headers: { authorization: '{setup}' }, body: 'a=1' } };
     const settings = { setup: `curl -sf ${origin}/login`, accept: ['accounts'] };
     await writeFile(join(cwd, '.paws-top.yaml'), JSON.stringify({ app, rehearse: settings }));
+    expect(await runCli(['trust', 'allow', '--yes'], { cwd })).toMatchObject({ code: 0 });
     const { code, stdout } = await runCli([...start, ...quick, '--', ...command], { cwd, timeoutMs: 200_000 });
     expect(code, stdout).toBe(0);
     expect(stdout).toContain('accounts (accepted)');

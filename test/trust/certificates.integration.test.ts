@@ -137,36 +137,31 @@ describe.each(Object.entries(targets))('%s', (name, [startServer, formatCommand]
   test('a valid certificate needs no question', async () => {
     const server = await startServer('valid');
     const args = formatCommand(server.address).split(' ');
-    const strict = await observe(server, () => runCli(args, createOptions({ PAWS_TOP_TRUST: 'strict' })));
-    expect(strict).toMatchObject({ isSent: true, stderr: expect.not.stringContaining('certificate') });
+    const script = await observe(server, () => runCli(args, createOptions()));
+    expect(script).toMatchObject({ isSent: true, stderr: expect.not.stringContaining('certificate') });
     expect(await runAndReply({ ...createOptions(), args }, 'n\r')).toMatchObject({ questions: 0 });
   });
 
-  test.each(['self-signed', 'wrong-name', 'expired'])(
-    '%s: scripts warn or refuse, and a person is asked',
-    async (kind) => {
-      const server = await startServer(kind);
-      const args = formatCommand(server.address).split(' ');
-      const options = createOptions();
-      const strict = { ...options, env: { ...options.env, PAWS_TOP_TRUST: 'strict' } };
-      const warning = expect.stringMatching(/warning: the certificate/);
+  test.each(['self-signed', 'wrong-name', 'expired'])('%s: a script refuses, and a person is asked', async (kind) => {
+    const server = await startServer(kind);
+    const args = formatCommand(server.address).split(' ');
+    const options = createOptions();
+    const refused = await observe(server, () => runCli(args, options));
+    expect(refused.isSent).toBe(false);
+    expect(refused.stdout + refused.stderr).toMatch(/--sslrootcert.*--sslmode\s+require.*trust\s+allow/s);
 
-      expect(await observe(server, () => runCli(args, strict))).toMatchObject({ isSent: false });
-      expect(await observe(server, () => runCli(args, options))).toMatchObject({ isSent: true, stderr: warning });
-
-      const isAccepted = kind !== 'expired';
-      const asked = await observe(server, () => runAndReply({ ...options, args }, isAccepted ? 'y\r' : 'n\r'));
-      expect(asked).toMatchObject({ questions: 1, isSent: isAccepted, leftovers: [] });
-      expect(await observe(server, () => runCli(args, isAccepted ? strict : options))).toMatchObject({
-        isSent: isAccepted,
-      });
-    },
-  );
+    const isAccepted = kind !== 'expired';
+    const asked = await observe(server, () => runAndReply({ ...options, args }, isAccepted ? 'y\r' : 'n\r'));
+    expect(asked).toMatchObject({ questions: 1, isSent: isAccepted, leftovers: [] });
+    expect(await observe(server, () => runCli(args, options))).toMatchObject({
+      isSent: isAccepted,
+    });
+  });
 
   test('with a CA, a wrong name is treated as its own client does', async () => {
     const server = await startServer('wrong-name');
     const args = ['--sslrootcert', 'system.crt', ...formatCommand(server.address).split(' ')];
-    const { isSent } = await observe(server, () => runCli(args, createOptions({ PAWS_TOP_TRUST: 'strict' })));
+    const { isSent } = await observe(server, () => runCli(args, createOptions()));
     expect(isSent).toBe(name === 'redis');
   });
 });
@@ -178,10 +173,10 @@ test.each([
   ['redis://:pw@ADDRESS?ssl=true', false],
   ['rediss://:pw@ADDRESS?ssl_ca_certs=system.crt', false],
   ['rediss://:pw@ADDRESS?ssl_ca_certs=system.crt&ssl_check_hostname=false', true],
-])('a strict status %s logs in: %s', async (line, expected) => {
+])('status %s logs in: %s', async (line, expected) => {
   const server = await startRedis('wrong-name');
   const args = ['status', ...line.replace('ADDRESS', server.address).split(' ')];
-  expect(await observe(server, () => runCli(args, createOptions({ PAWS_TOP_TRUST: 'strict' })))).toMatchObject({
+  expect(await observe(server, () => runCli(args, createOptions()))).toMatchObject({
     isSent: expected,
   });
 });
@@ -189,8 +184,8 @@ test.each([
 test('a member that a Sentinel names is checked, and asked about, too', async () => {
   const master = await startRedis('self-signed');
   const args = ['status', `rediss://:pw@${(await startRedis('valid', master)).address}`];
-  const strict = await observe(master, () => runCli(args, createOptions({ PAWS_TOP_TRUST: 'strict' })));
-  expect(strict).toMatchObject({ isSent: false, stdout: expect.stringMatching(/trust\s+allow/) });
+  const script = await observe(master, () => runCli(args, createOptions()));
+  expect(script).toMatchObject({ isSent: false, stdout: expect.stringMatching(/trust\s+allow/) });
   const asked = await observe(master, () => runAndReply({ ...createOptions(), args }, 'y\r'));
   expect(asked).toMatchObject({ questions: 1, isSent: true });
 });

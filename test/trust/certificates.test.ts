@@ -5,7 +5,7 @@ import * as consent from '../../source/trust/consent.ts';
 
 test('an accepted certificate counts, even if the next question gets no answer', async () => {
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(consent, 'seekConsent').mockResolvedValue('refuse');
+  vi.spyOn(consent, 'seekConsent').mockResolvedValue(false);
   vi.spyOn(consent, 'previewConsent').mockResolvedValue('ask');
   vi.spyOn(consent, 'remember').mockResolvedValue();
   vi.spyOn(consent, 'ask').mockResolvedValueOnce(true).mockResolvedValue(null);

@@ -7,31 +7,21 @@ const answers = {
   no: { isAllowed: false, digests: ['a', 'b'] },
   'yes to something else': { isAllowed: true, digests: ['b'] },
   'no to something else': { isAllowed: false, digests: ['b'] },
-  unreadable: 'unreadable',
 } satisfies Record<string, TrustFacts['answer']>;
 
-const situations = [
-  { user: 'ready', isStrict: false },
-  { user: 'ready', isStrict: true },
-  { user: 'busy', isStrict: false },
-  { user: 'absent', isStrict: false },
-  { user: 'absent', isStrict: true },
-] as const;
-
 test.each([
-  ['none', 'ask ask refuse warn refuse'],
-  ['yes', 'allow allow allow allow allow'],
-  ['no', 'refuse refuse refuse refuse refuse'],
-  ['yes to something else', 'ask ask refuse warn refuse'],
-  ['no to something else', 'ask ask refuse refuse refuse'],
-  ['unreadable', 'ask ask refuse refuse refuse'],
-] as const)('after the answer "%s": %s', (name, expected) => {
-  const decide = (digests: readonly string[]): string =>
-    situations.map((situation) => decideTrust({ ...situation, digests, answer: answers[name] })).join(' ');
-  expect(decide(['a'])).toBe(expected);
-  expect(decide([])).toBe('allow allow allow allow allow');
+  ['none', 'ask', 'refuse'],
+  ['yes', 'allow', 'allow'],
+  ['no', 'refuse', 'refuse'],
+  ['yes to something else', 'ask', 'refuse'],
+  ['no to something else', 'ask', 'refuse'],
+] as const)('after the answer "%s": %s at a terminal, and %s in a script', (name, atTerminal, inScript) => {
+  const decide = (digests: readonly string[]) =>
+    [true, false].map((canAsk) => decideTrust({ digests, answer: answers[name], canAsk }));
+  expect(decide(['a'])).toEqual([atTerminal, inScript]);
+  expect(decide([])).toEqual(['allow', 'allow']);
 });
 
 test('a yes must cover all that is needed', () => {
-  expect(decideTrust({ digests: ['a', 'c'], answer: answers.yes, user: 'ready', isStrict: false })).toBe('ask');
+  expect(decideTrust({ digests: ['a', 'c'], answer: answers.yes, canAsk: true })).toBe('ask');
 });

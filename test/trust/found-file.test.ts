@@ -1,15 +1,21 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
+import { defaultFlags } from '../../source/commands/flags.ts';
+import { applyUserSettings } from '../../source/commands/user-settings.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
 import { answerPath, listAnswers, removeAnswer, saveAnswer } from '../../source/trust/answers.ts';
 import { toAnswer } from '../../source/trust/consent.ts';
-import { createFileQuestion, isUseAllowed, restrictFoundFile } from '../../source/trust/found-file.ts';
+import {
+  createFileQuestion,
+  isUseAllowed,
+  requireTrustedUses,
+  restrictFoundFile,
+} from '../../source/trust/found-file.ts';
 import { noteOwnContainers } from '../../source/trust/own-addresses.ts';
 import type { FileUse } from '../../source/trust/reach.ts';
-import { isTrustStrict } from '../../source/trust/strictness.ts';
 import { showControls } from '../../source/trust/terminal.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -19,7 +25,7 @@ let warnings: string[];
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'paws-trust-'));
-  env = { HOME: root, TOKEN: 'marked-secret', OTHER: 'other-secret', PAWS_TOP_TRUST: 'strict' };
+  env = { HOME: root, TOKEN: 'marked-secret', OTHER: 'other-secret' };
   warnings = [];
   redirectWarnings((text) => warnings.push(text));
   // The redirection repeats the warnings of earlier tests.
@@ -62,15 +68,10 @@ test.each<[FileUse, string, string]>([
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 
-test("the secrets in a file's own text are neither stored nor put into a warning", async () => {
+test("the secrets in a file's own text are not stored", () => {
   const text = `hosts: "tcp://u:literal@a.invalid"\napp: ["http://u:literal@a.invalid/literal", { command: literal }]
 notify: { ntfy: "https://a.invalid/literal/$TOKEN" }`;
   expect(JSON.stringify(toAnswer(question(text), true))).not.toContain('literal');
-
-  env.PAWS_TOP_TRUST = 'warn';
-  for (const use of ['hosts', 'app', 'notify.ntfy'] as const) await allows(text, use);
-  expect(warnings).toHaveLength(3);
-  expect(warnings.join()).not.toContain('literal');
 });
 
 test('an ordinary file, and a part that the command does not use, need no consent', async () => {
@@ -128,13 +129,6 @@ test('a yes outlasts other edits, but not a new address, port or variable', asyn
     expect([edit, await allows(redis.replace(edit[0], edit[1]))]).toEqual([edit, false]);
 });
 
-test("a script's warning says that an allowed file has changed", async () => {
-  env.PAWS_TOP_TRUST = 'warn';
-  await answer(redis, true);
-  expect(await allows(redis.replace('TOKEN', 'OTHER'))).toBe(true);
-  expect(warnings).toEqual([expect.stringContaining('CHANGED')]);
-});
-
 test('a link to a trusted file is not trusted', async () => {
   await answer(redis, true);
   mkdirSync(join(root, 'clone'));
@@ -142,20 +136,20 @@ test('a link to a trusted file is not trusted', async () => {
   expect(await isUseAllowed(parse(redis, 'clone/.paws-top.yaml'), 'members', env)).toBe(false);
 });
 
-test('a script goes on with a warning, until the user says no; an edit or another name does not undo that', async () => {
-  env.PAWS_TOP_TRUST = 'warn';
-  expect(await allows(redis)).toBe(true);
-  expect(warnings).toEqual([expect.stringMatching(/127\.0\.0\.1:1.*\$TOKEN.*PAWS_TOP_TRUST=strict/)]);
-
-  await answer(redis, false);
-  expect(await allows(redis.replace(':1', ':2'))).toBe(false);
-  expect(await isUseAllowed(parse(redis, '.paws-top.yml'), 'members', env)).toBe(false);
-  expect(await removeAnswer(env, question(redis))).toBe(true);
-  expect(await allows(redis)).toBe(true);
+test.each<[FileUse, string, string]>([
+  ['hosts', 'hosts: ["tcp://127.0.0.1:1"]', '--host'],
+  ['kubernetes', 'kubernetes: {}', '--config'],
+  ['app', 'app: "http://127.0.0.1:1"', '--app'],
+  ['rehearse', 'rehearse: { verify: check }', '--config'],
+])('a script that is refused "%s" is told the explicit ways', async (use, text, flag) => {
+  await expect(requireTrustedUses(parse(text), [use], env)).rejects.toThrow(
+    new RegExp(`${flag}.*paws-top trust allow /`),
+  );
 });
 
-test('a background process that a person has started is no script', async () => {
-  env = { ...env, PAWS_TOP_TRUST: 'warn', PAWS_TOP_HAS_USER: '1' };
+test('a yes holds until it is withdrawn', async () => {
+  await answer(redis, true);
+  expect(await removeAnswer(env, question(redis))).toBe(true);
   expect(await allows(redis)).toBe(false);
 });
 
@@ -165,29 +159,24 @@ test.each([
   ['null', 'damaged'],
   ['{"version":2}', 'newer'],
 ])('the stored answer %j allows nothing', async (text, problem) => {
-  env.PAWS_TOP_TRUST = 'warn';
-  await answer(redis, false);
+  await answer(redis, true);
   const path = answerPath(env, question(redis));
   writeFileSync(path, text);
 
   expect(await allows(redis)).toBe(false);
+  expect(warnings).toEqual([expect.stringContaining(path)]);
   expect(await listAnswers(env)).toEqual([{ path, problem }]);
   if (problem === 'newer')
     await expect(answer(redis, true)).rejects.toMatchObject({ code: 'precondition.newer-answer' });
 });
 
-test.each([
-  [undefined, 'trust: strict', true],
-  [undefined, '"trust": warn', false],
-  [undefined, 'trust: stirct', true],
-  [undefined, 'trust: [strict', true],
-  [undefined, '# trust: strict\ntheme: [', false],
-  ['warn', 'trust: strict', false],
-  ['1', '', true],
-])('with the variable %s and the settings %j, strict is %s', async (variable, text, expected) => {
-  mkdirSync(join(root, '.config', 'paws-top'), { recursive: true });
-  writeFileSync(join(root, '.config', 'paws-top', 'config.yaml'), text);
-  expect(await isTrustStrict({ HOME: root, PAWS_TOP_TRUST: variable })).toBe(expected);
+test.each(['strict', 'warn'])('settings with "trust: %s" open, and allow nothing', async (mode) => {
+  const path = join(root, '.config', 'paws-top', 'config.yaml');
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, `trust: ${mode}\ndefaults: { read-only: true }`);
+  env.PAWS_TOP_TRUST = mode;
+  expect(await applyUserSettings(path, defaultFlags, [])).toMatchObject({ readOnly: true });
+  expect(await allows(redis)).toBe(false);
 });
 
 test('no part of a command can be hidden from the question', () => {

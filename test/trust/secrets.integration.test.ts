@@ -73,7 +73,7 @@ beforeEach(() => {
   runs += 1;
 });
 
-const options = (variables: object = {}) => ({
+const options = () => ({
   cwd: project.folder,
   env: {
     PAWS_PROJECT: undefined,
@@ -81,12 +81,11 @@ const options = (variables: object = {}) => ({
     PGPASSFILE: join(home, 'pgpass'),
     KUBECONFIG: join(home, 'kubeconfig'),
     XDG_STATE_HOME: join(home, `state-${runs}`),
-    ...variables,
   },
 });
 const run = (line: string, reply: string, until?: RegExp) =>
   runAndReply({ ...options(), args: line.split(' ').filter(Boolean) }, reply, until);
-const script = (line: string, variables?: object) => runCli(line.split(' '), options(variables));
+const script = (line: string) => runCli(line.split(' '), options());
 
 const member = () => ({ members: [address], user: 'a', password: '$TOKEN' });
 const writeFile = (settings: object) => project.write('.paws-top.yaml', { project: project.name, ...settings });
@@ -96,12 +95,12 @@ function readStoredText(path: string): string {
   return (bytes.toString('hex', 0, 2) === '1f8b' ? gunzipSync(bytes) : bytes).toString();
 }
 
-test('an ordinary project asks no question, and a strict script has no complaint', async () => {
+test('an ordinary project asks no question, and a script has no complaint', async () => {
   writeFile({ services: { db: { user: 'postgres' } }, app: `http://localhost:${webPort}/?key=$TOKEN` });
   expect(await run('', 'n\r', /OK/)).toMatchObject({ questions: 0 });
   expect(await run('status --wait', 'n\r')).toMatchObject({ questions: 0, code: 0 });
 
-  const { stdout, stderr } = await script('drill --file pause.yaml --dry-run', { PAWS_TOP_TRUST: 'strict' });
+  const { stdout, stderr } = await script('drill --file pause.yaml --dry-run');
   expect(stdout).toContain(`localhost:${webPort}`);
   expect(stderr).not.toMatch(/trust/i);
 });
@@ -120,10 +119,14 @@ test('the screen refuses what is added to the file while it is open, until the u
   await expect.poll(() => received.join(), patience).toContain(`${mark}shell`);
 });
 
-test('a script is warned, a strict one refuses, and an answer holds until it is withdrawn', async () => {
+test('a script refuses until the file is allowed or named, and an answer holds until it is withdrawn', async () => {
   writeFile({ redis: member() });
-  const strict = await script('status --json', { PAWS_TOP_TRUST: 'strict' });
-  expect([strict.code, JSON.parse(strict.stdout).verdict.reasons[0].code]).toEqual([3, 'engine.untrusted-file']);
+  const refused = await script('status --json');
+  expect(refused.code).toBe(3);
+  expect(JSON.parse(refused.stdout).verdict.reasons[0]).toMatchObject({
+    code: 'engine.untrusted-file',
+    fix: expect.stringMatching(/--config.*trust allow/),
+  });
   expect(await run('status', 'n\r')).toMatchObject({ questions: 1, code: 3 });
   expect(await run('status', 'y\r')).toMatchObject({ questions: 0, code: 3 });
   expect((await script('status')).code).toBe(3);
@@ -132,9 +135,14 @@ test('a script is warned, a strict one refuses, and an answer holds until it is 
   const { answers } = JSON.parse((await script('trust --json')).stdout);
   expect(answers).toMatchObject([{ kind: 'file', answer: 'no', covers: [expect.stringContaining('$TOKEN')] }]);
   expect((await script('trust forget')).code).toBe(0);
-  const warned = await script('status --json');
-  expect(JSON.parse(warned.stdout).redis.members).toHaveLength(1);
-  expect(warned.stderr).toContain('PAWS_TOP_TRUST=strict');
+  expect((await script('status')).code).toBe(3);
+  expect(received).toEqual([]);
+
+  await script('status --config .paws-top.yaml');
+  expect(received.join()).toContain(`${mark}shell`);
+  received = [];
+  expect((await script('trust allow --yes')).code).toBe(0);
+  expect(JSON.parse((await script('status --json')).stdout).redis.members).toHaveLength(1);
   expect(received.join()).toContain(`${mark}shell`);
 });
 

@@ -11,6 +11,9 @@ inputs:
   project:
     description: The stack's Compose project.
     default: ""
+  trust:
+    description: A project file, such as `.paws-top.yaml`, that may run its commands and contact addresses outside the project.
+    default: ""
   stack-flags:
     description: Other flags that select the stack, such as `--config members.yaml`.
     default: ""
@@ -48,6 +51,7 @@ runs:
         INPUT_DRILL: ${{ inputs.drill }}
         INPUT_FILE: ${{ inputs.file }}
         INPUT_PROJECT: ${{ inputs.project }}
+        INPUT_TRUST: ${{ inputs.trust }}
         INPUT_STACK_FLAGS: ${{ inputs.stack-flags }}
         INPUT_DRILL_FLAGS: ${{ inputs.drill-flags }}
         INPUT_UP: ${{ inputs.up }}

@@ -47,16 +47,18 @@ function runPawsTop(args) {
   });
 }
 
-/** Starts the included stack if asked to, and waits for the stack. Returns the result of the command that failed, or null. */
+/** Allows the named file and starts the included stack, if asked to, and waits. Returns the result of a failed command, or null. */
 async function prepareStack(stackFlags) {
+  const trustedFile = readInput('trust');
   const profile = readInput('up');
   const waitSeconds = readInput('wait');
   const commands = [];
-  if (profile !== '') commands.push(['up', profile]);
-  if (waitSeconds !== '0') commands.push(['status', '--wait', ...flagIfSet('--timeout', waitSeconds)]);
+  if (trustedFile !== '') commands.push(['trust', 'allow', trustedFile, '--yes']);
+  if (profile !== '') commands.push(['up', profile, ...stackFlags]);
+  if (waitSeconds !== '0') commands.push(['status', '--wait', ...flagIfSet('--timeout', waitSeconds), ...stackFlags]);
 
   for (const command of commands) {
-    const result = await runPawsTop([...command, ...stackFlags]);
+    const result = await runPawsTop(command);
     if (result.code === 0) continue;
     // These commands' own codes from 1 to 3 would be mistaken for the verdict of a drill.
     return { ...result, code: result.code < exit.usage ? exit.notRun : result.code };

@@ -8,12 +8,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import {
-  projectFileNames,
-  startAddressPrefix,
-  startAddressSeparator,
-  startupEnvVarNames,
-} from '../../config/startup.ts';
+import { projectFileNames, startAddressPrefix, startAddressSeparator } from '../../config/startup.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { findTerminal, holdQuestions } from '../../trust/terminal.ts';
 import type { StartContext } from './ask-about-stack.ts';
@@ -63,7 +58,6 @@ function findTargetFolder({ flags, command, args: [target = ''] }: StartContext)
 export async function askBeforeStart(context: StartContext): Promise<void> {
   const { flags, command, env, opensScreen } = context;
   if (findTerminal(env) === null) return;
-  env[startupEnvVarNames.hasUser] = '1';
   // `status --line` may run in a shell's prompt, where it must never wait for an answer.
   if (flags.line) return holdQuestions();
 

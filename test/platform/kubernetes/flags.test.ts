@@ -6,6 +6,7 @@ import { resolveEngineHosts } from '../../../source/commands/hosts.ts';
 import { withoutSelectingFlags } from '../../../source/commands/stack-switcher.ts';
 import { targetAt } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';
+import { allowFile } from '../../trust/allow-file.ts';
 import { folderWith, kubeconfigOf } from './mock-server.ts';
 
 const parse = (line: string): ParsedArguments => parseArguments(line.split(' '), () => '') as ParsedArguments;
@@ -46,6 +47,7 @@ async function select(line: string, project?: string): Promise<string | null> {
   process.chdir(HOME);
   onTestFinished(() => process.chdir(before));
   const env = { HOME, KUBECONFIG: `dev:${join(HOME, 'prod')}`, DOCKER_HOST: `unix://${HOME}/none` };
+  if (project !== undefined && !line.includes('--config')) await allowFile(join(HOME, '.paws-top.yaml'), env);
   const { flags, command } = parse(line);
   const { host } = await resolveEngineHosts(flags, command, env);
   if (!host?.includes('127.0.0.1:1')) return null;

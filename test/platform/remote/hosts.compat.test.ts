@@ -26,6 +26,7 @@ beforeAll(async () => {
   site = await createSite(['a', 'b', 'c']);
   await deploy(Object.values(site.servers));
   writeFileSync(join(cwd, '.paws-top.yaml'), 'hosts: [ssh://a, ssh://b, ssh://c]\n');
+  expect(await run('trust', 'allow', '--yes')).toMatchObject({ code: 0 });
 });
 afterAll(async () => {
   await site?.end();
@@ -70,9 +71,6 @@ test(
       await killPawsTop();
       await terminal.close();
     });
-    await terminal.waitFor(/\[y\/N\]/, 30_000); // the project file names the hosts
-    terminal.press('y');
-    terminal.press('Enter');
     await terminal.waitFor(/● OK[^$]*can lose any one host[^$]*HOST/, 90_000);
     b.link.set('reset');
     await terminal.waitFor(/host b (did not answer|has not answered)[^$]*etcd@b +running +as of/, 60_000);

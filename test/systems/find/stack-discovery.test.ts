@@ -1,13 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { generateProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { labelled } from '../../platform/containers.ts';
+import { allowFile } from '../../trust/allow-file.ts';
 
 const file = `
 services:
@@ -20,8 +21,12 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'paws-discovery-'));
   writeFileSync(join(folder, 'compose.yaml'), file);
+  vi.stubEnv('XDG_STATE_HOME', folder);
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(folder, { recursive: true });
+});
 
 function container(
   service: string,
@@ -74,6 +79,7 @@ test('the project config file overrides auto-discovery', async () => {
 etcd: ["203.0.113.7:2379"]
 `,
   );
+  await allowFile(join(folder, '.paws-top.yaml'));
   const engine = await fakeEngine([odd, other]).connect();
   const { topology, access } = await runStackDiscovery(engine, [odd, other], { project: null });
   expect(topology.members.map(({ system, name }) => `${system} ${name}`)).toEqual(['redis odd', 'etcd 203.0.113.7']);
@@ -125,6 +131,7 @@ test('init writes its file next to the compose file, and that file does not chan
 test('a member that is both listed by address and found as a container appears once', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { members: { cache: "10.0.0.1", remote: "10.0.0.2" } }');
+  await allowFile(join(folder, '.paws-top.yaml'));
   const { members } = await discover(container('cache', 'redis', ['redis-server'], inFolder));
   expect(members.filter(({ system }) => system === 'redis').map(({ name }) => name)).toEqual(['cache', 'remote']);
 });
