@@ -30,19 +30,60 @@ export type EtcdWatchRequest = EtcdRange & { readonly start_revision?: string; r
 const streamAuthTimeoutMs = 2_000;
 
 /**
+ * A login needs a quorum (etcdserver/v3_server.go, Authenticate). Most versions answer these requests without a login,
+ * so they are tried without one, and then also work during an election.
+ */
+const publicPaths = ['/v3/maintenance/status', '/v3/cluster/member/list'];
+
+/** Tokens outlive their gateway, so that a reconnection during a failover needs no login. Null if etcd requires none. */
+const tokens = new WeakMap<MemberAccess, string | null>();
+
+/** etcd's messages for a missing, invalid or outdated token (api/v3rpc/rpctypes/error.go). */
+const rejectedTokenPattern = /user name is empty|invalid auth token|revision of auth store is old/;
+
+const isTokenRejected = (error: unknown): boolean =>
+  error instanceof StackError && (error.kind === 'unauthorized' || rejectedTokenPattern.test(error.message));
+
+/** Returns a function that stores a new token for the member. Calls that overlap share one request. */
+function createLogin(access: MemberAccess, post: (body: object, timeoutMs: number) => Promise<HttpJsonResponse>) {
+  const { username, password } = access.credentials;
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
+  let request: Promise<void> | null = null;
+
+  async function logIn(timeoutMs: number): Promise<void> {
+    if (username === null || password === null) return;
+    tokens.set(access, parseLoginAnswer(await post({ name: username, password }, timeoutMs), subject));
+  }
+
+  return (timeoutMs: number): Promise<void> => {
+    request ??= logIn(timeoutMs).finally(() => {
+      request = null;
+    });
+    return request;
+  };
+}
+
+/** Returns the token, or null if authentication is disabled. @throws StackError, `unauthorized` for a wrong password */
+export function parseLoginAnswer({ status, body }: HttpJsonResponse, subject: string): string | null {
+  if (status === 200) return stringOrEmpty(recordOrEmpty(body).token);
+  if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
+
+  const text = gatewayErrorText(body);
+  if (/not enabled/.test(text)) return null;
+  throw /authentication failed/.test(text) ? createProbeError('unauthorized', subject) : toGatewayError(body, subject);
+}
+
+/**
  * Opens a client for one member's JSON gateway, with optional TLS and credentials (etcd-io/website,
- * dev-guide/api_grpc_gateway). The auth token is fetched on the first call and expires after 5 minutes without use.
+ * dev-guide/api_grpc_gateway). It logs in when a request needs that.
  */
 export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   const { credentials, endpoint, tls } = access;
   const subject = formatMemberWithAddress(access.member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
 
-  // All calls share one token request. `currentToken` is its result, which the HTTP client must read synchronously.
-  let tokenRequest: Promise<string | null> | null = null;
-  let currentToken: string | null = null;
   const closing = new AbortController();
-  const client = openMemberHttpClient(endpoint, tls, subject, () => currentToken);
+  const client = openMemberHttpClient(endpoint, tls, subject, () => tokens.get(access) ?? null);
 
   async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
     const expired = new AbortController();
@@ -58,44 +99,41 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
     }
   }
 
-  /** Returns an auth token, or null if there are no credentials or authentication is disabled. */
-  async function authenticate(timeoutMs: number): Promise<string | null> {
-    const { username, password } = credentials;
-    if (username === null || password === null) return null;
-    const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, timeoutMs);
-    if (status === 200) return stringOrEmpty(recordOrEmpty(body).token);
-    if (/not enabled/.test(gatewayErrorText(body))) return null;
-    throw createProbeError('unauthorized', subject);
-  }
+  const login = createLogin(access, (body, timeoutMs) => post('/v3/auth/authenticate', body, timeoutMs));
 
-  /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
-  async function withToken<T>(timeoutMs: number, send: () => Promise<T>): Promise<T> {
-    tokenRequest ??= authenticate(timeoutMs);
-    currentToken = await tokenRequest.catch((error: unknown) => {
-      tokenRequest = null;
-      throw error;
-    });
+  /** Runs a request with a token. etcd applies no request whose token it rejects, so that is repeated with a new one. */
+  async function withToken<T>(timeoutMs: number, send: () => Promise<T>, isPublic = false): Promise<T> {
+    if (!isPublic && !tokens.has(access)) await login(timeoutMs);
     try {
       return await send();
     } catch (error) {
-      if (error instanceof StackError && (error.kind === 'unauthorized' || /token/.test(error.message)))
-        tokenRequest = null;
-      throw error;
+      if (credentials.password === null || !isTokenRejected(error)) throw error;
+      tokens.delete(access);
+      await login(timeoutMs);
+      return send();
     }
   }
 
   return {
     subject,
-    call: (path, body, timeoutMs) =>
-      withToken(timeoutMs, async () => {
+    call(path, body, timeoutMs) {
+      const send = async () => {
         const answer = await post(path, body, timeoutMs);
         if (answer.status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
         if (answer.status === 200) return recordOrEmpty(answer.body);
         throw toGatewayError(answer.body, subject);
-      }),
+      };
+      return withToken(timeoutMs, send, publicPaths.includes(path));
+    },
     watch: (request, onMessage) =>
       withToken(streamAuthTimeoutMs, () => {
-        const onLine = (line: unknown) => onMessage(recordOrEmpty(recordOrEmpty(line).result));
+        const onLine = (line: unknown) => {
+          const result = recordOrEmpty(recordOrEmpty(line).result);
+          // etcd rejects a watch's token by cancelling the watch (v3rpc/watch.go, recvLoop).
+          if (rejectedTokenPattern.test(stringOrEmpty(result.cancel_reason)))
+            throw createProbeError('unauthorized', subject);
+          onMessage(result);
+        };
         return client.stream('/v3/watch', { create_request: request }, onLine, closing.signal);
       }),
     snapshot: (onBytes, signal) =>

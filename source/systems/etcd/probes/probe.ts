@@ -2,8 +2,8 @@ import { StackError } from '../../../base/errors.ts';
 import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe, timeRequest } from '../../clients/connection.ts';
-import { toGatewayError } from '../../clients/etcd-api/gateway.ts';
-import { openMemberHttpClient } from '../../clients/http.ts';
+import { parseLoginAnswer, toGatewayError } from '../../clients/etcd-api/gateway.ts';
+import { type HttpJsonResponse, openMemberHttpClient } from '../../clients/http.ts';
 import { httpReaders } from '../../clients/http-reader.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs, memberListTimeoutMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
@@ -11,12 +11,11 @@ import { memberListRefreshMs, memberListTimeoutMs, parseEtcdMemberList, parseEtc
 /**
  * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the
  * alarm API, so alarms come from the status. The JSON gateway (on by default) needs half the CPU time of gRPC and 18 MB
- * less memory; gRPC is used if the gateway is disabled or if credentials or TLS are required.
+ * less memory; gRPC is used if the gateway is disabled, for TLS, and if the status needs a login.
  */
 export function openEtcdProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
-  const isUnsecured = !access.tls && access.credentials.password === null;
-  let probe: Probe<EtcdProbeResult> | null = isUnsecured ? openGatewayProbe(access, timeoutMs) : null;
-  let usesGateway = isUnsecured;
+  let usesGateway = !access.tls;
+  let probe: Probe<EtcdProbeResult> | null = usesGateway ? openGatewayProbe(access, timeoutMs) : null;
   let isClosed = false;
 
   const openGrpcProbe = async (): Promise<Probe<EtcdProbeResult>> => {
@@ -31,10 +30,7 @@ export function openEtcdProbe(access: MemberAccess, timeoutMs: number): Probe<Et
       try {
         return await probe.query(hints);
       } catch (error) {
-        // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
-        const needsGrpc =
-          error instanceof StackError && (error.code === 'rejected.no-gateway' || error.kind === 'garbage');
-        if (!needsGrpc || !usesGateway) throw error;
+        if (!usesGateway || !needsGrpc(error, access)) throw error;
 
         usesGateway = false;
         probe.close();
@@ -49,10 +45,19 @@ export function openEtcdProbe(access: MemberAccess, timeoutMs: number): Probe<Et
   };
 }
 
+function needsGrpc(error: unknown, { credentials }: MemberAccess): boolean {
+  if (!(error instanceof StackError)) return false;
+  // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
+  if (error.code === 'rejected.no-gateway' || error.kind === 'garbage') return true;
+  return error.code === 'unauthorized.no-password' && credentials.password !== null;
+}
+
 function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
+  const { username, password } = access.credentials;
+  let isLoginUnchecked = username !== null && password !== null;
 
   return createPersistentProbe({
     subject,
@@ -65,15 +70,36 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
       if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
       if (status !== 200) throw toGatewayError(body, subject);
 
+      const result = parseEtcdStatus(body, subject);
       if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
         const remainingMs = Math.floor(memberListTimeoutMs(timeoutMs, startedAt));
         const expired = AbortSignal.timeout(remainingMs);
         const list = timeRequest(hints, () => client.post('/v3/cluster/member/list', { linearizable: false }, expired));
-        const answer = await nullOnFailureOrTimeout(list, remainingMs);
+        // The poll needs no login, but reports a wrong password. Only a cluster with a quorum can check one.
+        const login =
+          isLoginUnchecked && result.leaderId !== null
+            ? nullOnFailureOrTimeout(
+                client.post('/v3/auth/authenticate', { name: username, password }, expired),
+                remainingMs,
+              )
+            : null;
+        const [answer, loginAnswer] = await Promise.all([nullOnFailureOrTimeout(list, remainingMs), login]);
+        if (loginAnswer !== null) isLoginUnchecked = !isLoginAccepted(loginAnswer, subject);
         if (answer !== null) roster = answer.status === 200 ? parseEtcdMemberList(answer.body) : null;
         memberListFetchedAt = performance.now();
       }
-      return { ...parseEtcdStatus(body, subject), roster };
+      return { ...result, roster };
     },
   });
+}
+
+/** Returns false if etcd could not decide, as during an election. @throws StackError `unauthorized` */
+function isLoginAccepted(answer: HttpJsonResponse, subject: string): boolean {
+  try {
+    parseLoginAnswer(answer, subject);
+    return true;
+  } catch (error) {
+    if (error instanceof StackError && error.kind !== 'unauthorized') return false;
+    throw error;
+  }
 }

@@ -24,10 +24,49 @@ test('with credentials, each request carries a token, and a rejected token is re
   const { call } = open(port, { credentials });
   expect(await call('/v3/kv/range', {}, 1_000)).toEqual({ fine: true });
   valid = 'two';
-  await expect(call('/v3/kv/range', {}, 1_000)).rejects.toMatchObject({ kind: 'unauthorized' });
   expect(await call('/v3/kv/range', {}, 1_000)).toEqual({ fine: true });
   expect(sentTokens).toEqual(['one', 'one', 'two']);
   expect(requests[0]).toMatchObject({ body: { name: 'root', password: 'a secret' } });
+});
+
+test('without a quorum, the status is read, and the failed login is not taken for a wrong password', async () => {
+  const { port } = await startHttp((path) =>
+    path === '/v3/maintenance/status'
+      ? { body: { fine: true } }
+      : { status: 503, body: { error: 'etcdserver: no leader' } },
+  );
+  const { call } = open(port, { credentials });
+  expect(await call('/v3/maintenance/status', {}, 1_000)).toEqual({ fine: true });
+  await expect(call('/v3/kv/range', {}, 1_000)).rejects.toMatchObject(errorWithCode('rejected', 'no leader'));
+});
+
+test('a status that needs a login gets one, which a new connection to the member reuses', async () => {
+  const { port, requests } = await startHttp((path, _body, _response, { headers }) => {
+    if (path === '/v3/auth/authenticate') return { body: { token: 'one' } };
+    return headers.authorization ? { body: {} } : { status: 400, body: { error: 'etcdserver: user name is empty' } };
+  });
+  const access = accessTo(port, 'etcd', { credentials });
+  for (const path of ['/v3/maintenance/status', '/v3/kv/put']) {
+    const gateway = openEtcdGateway(access);
+    await gateway.call(path, {}, 1_000).finally(gateway.close);
+  }
+  expect(requests.map(({ path }) => path.split('/').at(-1))).toEqual(['status', 'authenticate', 'status', 'put']);
+});
+
+test('a watch that is cancelled for its token is opened again with a new one', async () => {
+  let logins = 0;
+  const { port } = await startHttp((path, _body, response, { headers }) => {
+    if (path === '/v3/auth/authenticate') return { body: { token: String(++logins) } };
+    const refusal = headers.authorization === '1' && {
+      canceled: true,
+      cancel_reason: 'etcdserver: invalid auth token',
+    };
+    response.writeHead(200).end(`${JSON.stringify({ result: { created: true, ...refusal } })}\n`);
+    return null;
+  });
+  const received: unknown[] = [];
+  await open(port, { credentials }).watch({ key: toBase64('x') }, (result) => received.push(result));
+  expect(received).toEqual([{ created: true }]);
 });
 
 test('credentials cause no error when authentication is disabled', async () => {

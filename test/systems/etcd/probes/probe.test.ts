@@ -1,7 +1,8 @@
 import type { IMemberListResponse, IStatusResponse } from 'etcd3';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { openEtcdProbe } from '../../../../source/systems/etcd/probes/probe.ts';
 import { parseEtcdMemberList, parseEtcdStatus } from '../../../../source/systems/etcd/probes/responses.ts';
+import { startHttp } from '../../../drills/fake-etcd.ts';
 import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
@@ -108,4 +109,25 @@ test('without a JSON gateway, the probe immediately falls back to gRPC on the sa
   expect(requestLines.filter((line) => line.startsWith('POST'))).toHaveLength(1);
   expect(requestLines.some((line) => line.startsWith('PRI * HTTP/2'))).toBe(true);
   probe.close();
+});
+
+/** Polls a member whose status is that of the fixture, and whose logins fail with this error. */
+async function pollWithLogin(situation: string, error: string) {
+  const { status, members } = read(situation);
+  const { port } = await startHttp((path) => {
+    if (path === '/v3/auth/authenticate') return { status: 400, body: { error } };
+    return { body: path === '/v3/maintenance/status' ? status : members };
+  });
+  const probe = openEtcdProbe(accessTo(port, 'etcd', { credentials: { username: 'root', password: 'x' } }), 10_000);
+  onTestFinished(() => probe.close());
+  return probe.query();
+}
+
+test.each(['no-leader', 'healthy-follower'])('a member that cannot check a login is still read: %s', async (name) => {
+  expect((await pollWithLogin(name, 'etcdserver: request timed out')).roster?.length).toBeGreaterThan(2);
+});
+
+test('a wrong password is reported, although the status needs none', async () => {
+  const poll = pollWithLogin('healthy-leader', 'etcdserver: authentication failed, invalid user ID or password');
+  await expect(poll).rejects.toMatchObject({ kind: 'unauthorized' });
 });
