@@ -42,12 +42,15 @@ services:
     <<: *service
     pull_policy: missing
     build: { context: ., target: observe, args: { BASE_IMAGE: "${PAWS_BASE_IMAGE:-debian:trixie-slim}" } }
+    entrypoint: [./start-prometheus]
     command:
       - prometheus
       - --config.file=prometheus.yml
       - --storage.tsdb.path=/data
       - --storage.tsdb.retention.time=7d
       - --storage.tsdb.retention.size=1GB
+    environment:
+      REDIS_PASSWORD: ${PAWS_REDIS_PASSWORD:?run paws-top up}
     mem_limit: 384m
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.1" } }
     ports: ["127.0.0.1:${PAWS_PROMETHEUS_PORT:-9090}:9090"]
@@ -56,6 +59,7 @@ services:
 
   postgres-exporter:
     <<: *service
+    entrypoint: [./start-postgres-exporter]
     command:
       [
         prometheus-postgres-exporter,
@@ -66,7 +70,7 @@ services:
       ]
     environment:
       PGUSER: postgres
-      PGPASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
+      POSTGRES_PASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
       PGSSLMODE: disable
       PGCONNECT_TIMEOUT: "1"
       PGAPPNAME: postgres-exporter
@@ -77,6 +81,9 @@ services:
     command: [prometheus-redis-exporter, --redis.addr=, --connection-timeout=1s, --exclude-latency-histogram-metrics]
     environment:
       REDIS_PASSWORD: ${PAWS_REDIS_PASSWORD:?run paws-top up}
+      # The exporter logs in to any ?target= of a request, and reads any keys, so its caller must know the password too.
+      REDIS_EXPORTER_BASIC_AUTH_USERNAME: prometheus
+      REDIS_EXPORTER_BASIC_AUTH_PASSWORD: ${PAWS_REDIS_PASSWORD:?run paws-top up}
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.3" } }
 
   pgbouncer-exporter:

@@ -37,6 +37,7 @@ scrape_configs:
 
   - job_name: redis
     metrics_path: /scrape
+    basic_auth: &redis-exporter-login { username: prometheus, password_file: /dev/shm/redis-password }
     static_configs: [{ targets: ["redis1:6379", "redis2:6379", "redis3:6379"] }]
     relabel_configs: &by-redis-exporter
       - *member
@@ -46,6 +47,7 @@ scrape_configs:
 
   - job_name: sentinel
     metrics_path: /scrape
+    basic_auth: *redis-exporter-login
     static_configs: [{ targets: ["sentinel1:26379", "sentinel2:26379", "sentinel3:26379"] }]
     relabel_configs: *by-redis-exporter
 

@@ -1,6 +1,8 @@
 // @module-tag serial
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readProcessIdentity } from '../../../source/base/process/identity.ts';
 import { formatMetrics } from '../../../source/metrics/exposition.ts';
@@ -90,6 +92,29 @@ test('a verdict reason on the screen links to its graph', async () => {
 test('every query has data on a healthy stack, except those about drills', async () => {
   const withoutDrills = queries.filter((expr) => !expr.includes('drill_last'));
   await expect.poll(() => queriesWithoutData(withoutDrills), { ...longPoll, interval: 2_000 }).toEqual([]);
+});
+
+test('the exporters give no password to a server that the caller names', async () => {
+  let received = '';
+  const server = createServer((socket) => {
+    socket.on('error', () => {});
+    // The answer is PostgreSQL's request for a password in plain text.
+    socket.once('data', () => socket.write(Buffer.of(0x52, 0, 0, 0, 8, 0, 0, 0, 3)));
+    socket.on('data', (bytes) => {
+      received += bytes.toString('latin1');
+      if (bytes[0] === 0x70) socket.end();
+    });
+  });
+  await once(server.listen(0, `${subnetPrefix}.0.1`), 'listening');
+  onTestFinished(() => void server.close());
+  const target = `${subnetPrefix}.0.1:${(server.address() as AddressInfo).port}`;
+
+  expect((await fetch(`http://${subnetPrefix}.6.3:9121/scrape?target=${target}`)).status).toBe(401);
+  expect(received).toBe('');
+  await (await fetch(`http://${subnetPrefix}.6.2:9187/probe?target=${target}`)).text();
+  // A password message of five bytes has an empty password.
+  expect(received.match(/p\0\0\0./gs)).toContain('p\0\0\0\x05');
+  expect(received).not.toMatch(/[0-9a-f]{32}/);
 });
 
 test('killing the leader fires exactly the expected alerts, and every panel and rule query then has data', async () => {
