@@ -18,6 +18,9 @@
 #
 # A service may depend only on services that are in all of its profiles. Compose hashes depends_on, and would otherwise
 # recreate the container on every profile change.
+#
+# `docker compose up` builds only missing images. If this file needs a newer start script, raise the suffix of that
+# image's tag (-v2). The build also sets the tag without a suffix, which the tutorial and Kubernetes use.
 name: ${PAWS_PROJECT:-paws}
 
 x-service: &service
@@ -44,7 +47,7 @@ x-build-args: &build-args
 
 x-etcd: &etcd
   <<: *service
-  image: paws-top/etcd:${PAWS_IMAGE_TAG:-latest}
+  image: paws-top/etcd:${PAWS_IMAGE_TAG:-latest}-v2
   profiles: [minimal, backend, full, proxy]
   labels: { paws-top.system: etcd }
   mem_limit: 192m
@@ -66,12 +69,16 @@ x-etcd-env: &etcd-env
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
   ETCD_LOG_LEVEL: info
+  # etcd/run makes the cluster require this login, and etcdctl uses it. Until `paws-top up` has generated etcd's own
+  # password, it is that of Patroni's API, which can change Patroni's configuration too.
+  ETCDCTL_USER: root
+  ETCDCTL_PASSWORD: &etcd-password ${PAWS_ETCD_PASSWORD:-${PAWS_PATRONI_PASSWORD:?run paws-top up}}
   # Compose gives every container the proxies in Docker's config.json, and etcd would use them to reach its peers.
   NO_PROXY: "*"
 
 x-patroni: &patroni
   <<: *service
-  image: paws-top/patroni:${PAWS_IMAGE_TAG:-latest}
+  image: paws-top/patroni:${PAWS_IMAGE_TAG:-latest}-v2
   profiles: [full, proxy]
   labels: { paws-top.system: patroni }
   mem_limit: 384m
@@ -86,6 +93,8 @@ x-patroni: &patroni
 x-patroni-env: &patroni-env
   PATRONI_SCOPE: paws
   PATRONI_ETCD3_HOSTS: ${PAWS_SUBNET_PREFIX:-172.28}.1.1:2379,${PAWS_SUBNET_PREFIX:-172.28}.1.2:2379,${PAWS_SUBNET_PREFIX:-172.28}.1.3:2379
+  PATRONI_ETCD3_USERNAME: root
+  PATRONI_ETCD3_PASSWORD: *etcd-password
   PATRONI_SUPERUSER_USERNAME: postgres
   PATRONI_SUPERUSER_PASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
   PATRONI_REPLICATION_USERNAME: replicator
@@ -137,7 +146,7 @@ services:
   etcd1:
     <<: *etcd
     pull_policy: missing
-    build: { context: ., target: etcd, args: *build-args }
+    build: { context: ., target: etcd, args: *build-args, tags: ["paws-top/etcd:${PAWS_IMAGE_TAG:-latest}"] }
     hostname: etcd1
     environment:
       <<: *etcd-env
@@ -175,7 +184,7 @@ services:
   patroni1:
     <<: *patroni
     pull_policy: missing
-    build: { context: ., target: patroni, args: *build-args }
+    build: { context: ., target: patroni, args: *build-args, tags: ["paws-top/patroni:${PAWS_IMAGE_TAG:-latest}"] }
     profiles: [minimal, backend, full, proxy]
     hostname: patroni1
     environment:

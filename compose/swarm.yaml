@@ -4,8 +4,7 @@
 #   - Members are addressed by name, because every new task gets a new address.
 #   - A label pins each member to the node that has its volume.
 #   - There are no health checks: Swarm's DNS lists only healthy tasks, and members need each other to become healthy.
-#   - Swarm cannot bind a port to loopback only, and this etcd has no password. Therefore only Patroni's REST API is
-#     published: it closes every connection, so tunnelling would cost an exec per request.
+#   - No port is published, because Swarm cannot bind one to loopback only. paws-top reaches the members by tunnels.
 #   - Images are referenced by ID, so that no node tries to pull them.
 version: "3.8"
 
@@ -45,6 +44,8 @@ x-etcd-env: &etcd-env
   ETCD_AUTO_COMPACTION_RETENTION: "1"
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
+  ETCDCTL_USER: root
+  ETCDCTL_PASSWORD: &etcd-password ${PAWS_ETCD_PASSWORD:?see README.md}
 
 x-patroni: &patroni
   <<: *service
@@ -54,6 +55,8 @@ x-patroni: &patroni
 x-patroni-env: &patroni-env
   PATRONI_SCOPE: paws
   PATRONI_ETCD3_HOSTS: etcd1:2379,etcd2:2379,etcd3:2379
+  PATRONI_ETCD3_USERNAME: root
+  PATRONI_ETCD3_PASSWORD: *etcd-password
   PATRONI_SUPERUSER_USERNAME: postgres
   PATRONI_SUPERUSER_PASSWORD: ${PAWS_POSTGRES_PASSWORD:?see README.md}
   PATRONI_REPLICATION_USERNAME: replicator
@@ -128,7 +131,6 @@ services:
       PATRONI_NAME: patroni1
       PATRONI_RESTAPI_CONNECT_ADDRESS: patroni1:8008
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni1:5432
-    ports: [{ target: 8008, published: "${PAWS_PATRONI1_PORT:-8008}", mode: host }]
     volumes: ["swarm-patroni1:/var/lib/postgresql"]
     deploy: { <<: *deploy-patroni, placement: *node1 }
 
@@ -140,7 +142,6 @@ services:
       PATRONI_NAME: patroni2
       PATRONI_RESTAPI_CONNECT_ADDRESS: patroni2:8008
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni2:5432
-    ports: [{ target: 8008, published: "${PAWS_PATRONI2_PORT:-8009}", mode: host }]
     volumes: ["swarm-patroni2:/var/lib/postgresql"]
     deploy: { <<: *deploy-patroni, placement: *node2 }
 
@@ -152,7 +153,6 @@ services:
       PATRONI_NAME: patroni3
       PATRONI_RESTAPI_CONNECT_ADDRESS: patroni3:8008
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni3:5432
-    ports: [{ target: 8008, published: "${PAWS_PATRONI3_PORT:-8010}", mode: host }]
     volumes: ["swarm-patroni3:/var/lib/postgresql"]
     deploy: { <<: *deploy-patroni, placement: *node3 }
 

@@ -49,6 +49,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          # test/stack/upgrade.compat.test.ts starts the stack of an earlier commit.
+          fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -10,6 +10,19 @@ spec:
   selector: { app.kubernetes.io/part-of: paws-top, app: etcd }
   ports: [{ name: client, port: 2379 }, { name: peer, port: 2380 }]
 ---
+# The peer port has no login, so only the members may connect to it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: etcd
+  labels: { app.kubernetes.io/part-of: paws-top, app: etcd }
+spec:
+  podSelector: &members { matchLabels: { app.kubernetes.io/part-of: paws-top, app: etcd } }
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: 2379 }]
+    - { ports: [{ port: 2380 }], from: [{ podSelector: *members }] }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -67,7 +80,7 @@ spec:
       containers:
         - name: etcd
           image: paws-top/etcd
-          command: [etcd]
+          command: [/etc/paws/etcd/run]
           ports: [{ containerPort: 2379 }, { containerPort: 2380 }]
           env:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -82,6 +95,8 @@ spec:
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: "1" }
             - { name: ETCD_SNAPSHOT_COUNT, value: "5000" }
             - { name: ETCD_QUOTA_BACKEND_BYTES, value: "268435456" }
+            - { name: ETCDCTL_USER, value: root }
+            - { name: ETCDCTL_PASSWORD, valueFrom: { secretKeyRef: { name: paws, key: etcd } } }
           readinessProbe: { httpGet: { path: /health, port: 2379 }, periodSeconds: 2, timeoutSeconds: 2 }
           volumeMounts: [{ name: data, mountPath: /var/lib/etcd }]
           resources: { requests: { cpu: 10m, memory: 32Mi }, limits: { memory: 192Mi } }

@@ -52,35 +52,51 @@ def encode(text):
     return base64.b64encode(text.encode()).decode()
 
 
-def call_etcd(method, name, **fields):
-    """Sends a request about one of the cluster's keys until a member with a quorum answers.
+def post(address, path, body, token=None):
+    """Returns the JSON of a successful answer. Raises HTTPException with etcd's message for any other."""
+    connection = http.client.HTTPConnection(address, timeout=2)
+    try:
+        connection.request('POST', f'/v3/{path}', json.dumps(body), {'Authorization': token} if token else {})
+        response = connection.getresponse()
+        if response.status != 200:
+            raise http.client.HTTPException(response.read().decode())
+        return json.load(response)
+    finally:
+        connection.close()
 
-    Returns the answer, or None if etcd demands a login, which a new cluster does not.
-    """
-    body = json.dumps({'key': encode(PREFIX + name), **fields})
+
+@functools.cache
+def log_in(address):
+    """Returns a token, or None if etcd requires no login."""
+    login = {'name': os.environ.get('PATRONI_ETCD3_USERNAME'), 'password': os.environ.get('PATRONI_ETCD3_PASSWORD')}
+    try:
+        return post(address, 'auth/authenticate', login)['token']
+    except http.client.HTTPException as error:
+        if 'not enabled' not in str(error):
+            raise
+        return None
+
+
+def call_etcd(method, name, **fields):
+    """Sends a request about one of the cluster's keys until a member with a quorum answers, and returns the answer."""
+    body = {'key': encode(PREFIX + name), **fields}
     began = time.monotonic()
     while True:
+        problem = 'no member with a quorum answers'
         for address in os.environ['PATRONI_ETCD3_HOSTS'].split(','):
-            connection = http.client.HTTPConnection(address, timeout=2)
             try:
-                connection.request('POST', f'/v3/kv/{method}', body)
-                response = connection.getresponse()
-                if response.status == 200:
-                    return json.load(response)
-                if response.status < 500:
-                    return None
-            except (OSError, http.client.HTTPException):
-                continue
-            finally:
-                connection.close()
+                return post(address, f'kv/{method}', body, log_in(address))
+            except (OSError, http.client.HTTPException) as error:
+                log_in.cache_clear()
+                if 'authentication failed' in str(error):
+                    problem = 'it rejects the password in PATRONI_ETCD3_PASSWORD'
         if time.monotonic() - began > 10:
-            log('waiting for etcd: no member with a quorum answers')
+            log(f'waiting for etcd: {problem}')
         time.sleep(0.1)
 
 
 def has_key(name):
-    answer = call_etcd('range', name)
-    return answer is None or 'kvs' in answer
+    return 'kvs' in call_etcd('range', name)
 
 
 def parse_lsn(text):
@@ -162,7 +178,7 @@ def save_gaps(gaps):
 
 def read_cluster_gaps():
     """Returns None if etcd has none, as in a cluster that an earlier release has founded."""
-    entries = (call_etcd('range', 'gaps') or {}).get('kvs')
+    entries = call_etcd('range', 'gaps').get('kvs')
     return json.loads(base64.b64decode(entries[0]['value']))['gaps'] if entries else None
 
 

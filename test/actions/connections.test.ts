@@ -162,7 +162,7 @@ test('special characters in passwords are escaped for each syntax, and displayed
   expect(findByTitle(all, 'JDBC').withPassword).toContain(`user=post%20gres&password=${encoded}&`);
   expect(findByTitle(all, 'ioredis').withPassword).toContain(`password: ${JSON.stringify(odd)}`);
   expect(findByTitle(all, 'Spring').withPassword).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
-  expect(findByTitle(all, 'etcd').withPassword).toContain(` ETCDCTL_USER=root:'${odd}'`);
+  expect(findByTitle(all, 'etcd').withPassword).toContain(` ETCDCTL_USER=root ETCDCTL_PASSWORD='${odd}'`);
   for (const { redacted } of all) expect(redacted).not.toMatch(/p@ss|p%40ss/);
 });
 
@@ -198,6 +198,7 @@ test('the variables lead through HAProxy if there is one', async () => {
   const { variables, notes } = buildClientEnvironment(systems, await discoverConnectionsWithProxy(), report);
   const password = 'secret-of-paws-app-password';
   expect(variables).toEqual({
+    ETCDCTL_ENDPOINTS: 'http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
     DATABASE_URL: `postgresql://paws:${password}@127.0.0.1:15000/paws`,
     DATABASE_MULTIHOST_URL: expect.stringContaining('@127.0.0.1:5432,127.0.0.1:5433,127.0.0.1:5434/paws?target_'),
     PGHOST: '127.0.0.1',

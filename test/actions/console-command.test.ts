@@ -104,7 +104,8 @@ describe('etcd', () => {
       ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true',
       ETCDCTL_CERT: '/c.pem',
       ETCDCTL_KEY: '/k.pem',
-      ETCDCTL_USER: 'root:s3cret',
+      ETCDCTL_USER: 'root',
+      ETCDCTL_PASSWORD: 's3cret',
     });
   });
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import type { StackEvent } from '../../source/base/events.ts';
+import { logInToEtcd } from '../helpers/stack.ts';
 
 /** A ground-truth event, as recorded by its own source. Times are epoch ms. */
 export type GroundTruthEvent = { readonly at: number; readonly what: string };
@@ -85,6 +86,7 @@ export async function keyChanges(url: string, from: number, to: number): Promise
   };
   const response = await fetch(`${url}/v3/watch`, {
     method: 'POST',
+    headers: await logInToEtcd(url),
     body: JSON.stringify(body),
     signal: ending.signal,
   });
@@ -118,6 +120,7 @@ export async function keyChanges(url: string, from: number, to: number): Promise
 async function post(url: string, path: string, body: object): Promise<any> {
   const response = await fetch(`${url}${path}`, {
     method: 'POST',
+    headers: await logInToEtcd(url),
     body: JSON.stringify(body),
     signal: AbortSignal.timeout(3_000),
   });

@@ -111,9 +111,9 @@ describe('.env in the current directory', () => {
     expect(warnings.join()).not.toContain('hunter2');
   });
 
-  test("an application's copy of a password does not replace the stack's", async () => {
-    expect(await read('PAWS_APP_PASSWORD=hunter2\nPAWS_SUBNET_PREFIX=10.9\n')).toEqual({ PAWS_SUBNET_PREFIX: '10.9' });
-    expect(warnings).toEqual([expect.stringMatching(/line 1: PAWS_APP_PASSWORD is ignored/)]);
+  test.each(['PAWS_APP_PASSWORD', 'PAWS_ETCD_PASSWORD'])("a copy of %s does not replace the stack's", async (name) => {
+    expect(await read(`${name}=hunter2\nPAWS_SUBNET_PREFIX=10.9\n`)).toEqual({ PAWS_SUBNET_PREFIX: '10.9' });
+    expect(warnings).toEqual([expect.stringContaining(`line 1: ${name} is ignored`)]);
   });
 
   test("every setting in the package's file is accepted", async () => {

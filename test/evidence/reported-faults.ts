@@ -172,15 +172,15 @@ export const reportedFaults: readonly ReportedFault[] = [
     ],
   },
   {
-    title: 'authentication is enabled in etcd, and Patroni has no login',
+    title: 'etcd requires a login that Patroni does not have',
     source: 'patroni/patroni#3581',
     breaks: 'patroni',
     cause: /user name is empty|authentication|password/,
     changes: [
       shell(
         'etcdLeader',
-        'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
-        'etcdctl --user root:secret auth disable && etcdctl user delete root',
+        'echo other | etcdctl user passwd root --interactive=false',
+        'printenv ETCDCTL_PASSWORD | ETCDCTL_PASSWORD=other etcdctl user passwd root --interactive=false',
       ),
     ],
   },

@@ -126,7 +126,10 @@ export async function createMachine(name: string, layer = ''): Promise<Machine> 
       await output(['bash', script, 'online', machineDir, 'sh', '-c', `${slirp} >/dev/null 2>&1`]);
       await machine.until('ip route | grep default');
     },
-    async dockerd(images = [], flags = []) {
+    async dockerd(names = [], flags = []) {
+      // The included stack runs some images under a second tag.
+      const listTags = ['docker', 'image', 'inspect', '--format', '{{join .RepoTags " "}}', ...names];
+      const images = names.length === 0 ? [] : (await output(listTags)).split(/\s+/);
       // Copying layers is much faster than `docker save` and `load`, which archive and hash them.
       const canCopyLayers =
         images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';

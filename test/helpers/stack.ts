@@ -182,3 +182,13 @@ export async function engineEvents(service: string) {
     close: () => (stream as unknown as { destroy(): void }).destroy(),
   };
 }
+
+/** Logs in to the stack's etcd at this URL, and returns the header for further requests. */
+export async function logInToEtcd(url: string): Promise<{ authorization: string }> {
+  const { Config } = await (await containerOf('etcd1')).inspect();
+  const password = Config.Env.find((entry) => entry.startsWith('ETCDCTL_PASSWORD='))?.replace(/^\w+=/, '');
+  const body = JSON.stringify({ name: 'root', password });
+  const response = await fetch(`${url}/v3/auth/authenticate`, { method: 'POST', body });
+  if (!response.ok) throw new Error(`cannot log in to etcd: ${await response.text()}`);
+  return { authorization: ((await response.json()) as { token: string }).token };
+}

@@ -8,7 +8,7 @@ import { type AddressBlock, stackEnvironment } from '../helpers/addresses.ts';
 import { eventually } from '../helpers/stack.ts';
 
 const composeFile = join(import.meta.dirname, '../../compose/compose.yaml');
-const passwordNames = ['POSTGRES', 'REPLICATION', 'REWIND', 'PATRONI', 'APP', 'REDIS'];
+export const passwordNames = ['POSTGRES', 'REPLICATION', 'REWIND', 'PATRONI', 'APP', 'REDIS'];
 const password = 'plain-compose';
 
 export const membersOf = (system: string): readonly string[] => [1, 2, 3].map((number) => `${system}${number}`);

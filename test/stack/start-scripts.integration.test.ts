@@ -292,6 +292,8 @@ describe('etcd', { timeout }, () => {
     for (const member of members) {
       const read = () => stack.exec(member, 'etcdctl', 'get', 'key', '--print-value-only');
       expect(await eventually(read, withinMs)).toBe('kept');
+      const anonymous = stack.exec(member, 'env', 'ETCDCTL_USER=', 'etcdctl', 'put', 'key', 'changed');
+      await expect(anonymous).rejects.toThrow('user name is empty');
     }
   }
 
@@ -310,6 +312,19 @@ describe('etcd', { timeout }, () => {
     await stack.exec('etcd3', 'touch', '/tmp/released');
     await expectDataOnAll(stack);
     expect(await listIds()).toEqual(foundedIds);
+  });
+
+  test('a member that has never seen the login enabled accepts no client while it lacks a quorum', async () => {
+    const stack = await startWithData();
+    await stack.compose('run', '--rm', '--no-deps', 'etcd1', 'rm', '/var/lib/etcd/data/member/paws-password');
+    await stack.up('etcd1');
+    await stack.waitForLog('etcd1', /start: waiting: this member accepts no clients/);
+    const connect = (port: number) => stack.exec('etcd1', 'bash', '-c', `: <> /dev/tcp/etcd1/${port}`);
+    await eventually(() => connect(2380), withinMs);
+    for (const port of [2377, 2379]) await expect(connect(port)).rejects.toThrow('Connection refused');
+
+    await stack.up(...members);
+    await expectDataOnAll(stack);
   });
 
   test('a member that lost its volume rejoins', async () => {

@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { execInService } from '../helpers/drill.ts';
-import { containerOf, docker, project, subnetPrefix } from '../helpers/stack.ts';
+import { containerOf, docker, logInToEtcd, project, subnetPrefix } from '../helpers/stack.ts';
 import { type Facts, label, listDifferences, logPatterns, queries, readColumn } from './witness.ts';
 
 const listMembers = (system: string): readonly string[] => [1, 2, 3].map((index) => `${system}${index}`);
@@ -39,8 +39,10 @@ export class ClusterWitness {
   readonly #redis = new Map<string, Redis>();
   #before: Facts = [];
   #since = 0;
+  #etcdLogin: Record<string, string> = {};
 
   async readPasswords(): Promise<void> {
+    this.#etcdLogin = await logInToEtcd(`http://${host}:${findPort('etcd1')}`);
     for (const service of ['patroni1', 'redis1']) {
       const { Config } = await (await containerOf(service)).inspect();
       for (const [name = '', value = ''] of Config.Env.map((entry) => entry.split(/=(.*)/)))
@@ -68,10 +70,10 @@ export class ClusterWitness {
     return readColumn(await this.#connect(service, database), text);
   }
 
-  /** Calls Patroni, HAProxy, which has the same login, or etcd, which needs none. */
+  /** Calls Patroni, HAProxy, which has the same login, or etcd. */
   async request(service: string, method: string, path: string, body?: object): Promise<string> {
     const login = btoa(`patroni:${this.#variables.get('PATRONI_RESTAPI_PASSWORD')}`);
-    const headers = etcdMembers.includes(service) ? {} : { authorization: `Basic ${login}` };
+    const headers = etcdMembers.includes(service) ? this.#etcdLogin : { authorization: `Basic ${login}` };
     const response = await fetch(`http://${host}:${findPort(service)}${path}`, {
       method,
       headers,

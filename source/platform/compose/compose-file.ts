@@ -47,13 +47,15 @@ export type ComposeService = {
   readonly memoryLimitBytes: number | null;
   /** The build's target stage; '' for the last stage; null if the service has no build section. */
   readonly buildTarget: string | null;
+  /** The further names that the build gives its image; absent if there are none. */
+  readonly buildTags?: readonly string[];
   /** The named volumes that the service mounts, with their mount paths. Bind mounts are excluded. */
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
   /** Other names for the service: its hostname, container name and static IP addresses. */
   readonly aliases: readonly string[];
   /** Empty if it has a `network_mode`. */
   readonly networks: readonly DeclaredNetwork[];
-  /** For each environment entry of the form `KEY: ${NAME:?…}`, maps KEY to NAME. */
+  /** For each environment entry of the form `KEY: ${NAME:?…}` or `KEY: ${NAME:-${OTHER:?…}}`, maps KEY to NAME. */
   readonly required: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ServiceDependency[];
   /** The number of containers that the file asks for. */
@@ -92,3 +94,14 @@ export const servicesInAnyProfile = ({ services }: ComposeFile, active: readonly
   );
 
 export const declaredSystemOf = ({ labels }: ComposeService): string | undefined => labels[systemLabel];
+
+export const listImageNames = ({ image, buildTags = [] }: ComposeService): readonly string[] =>
+  image === null ? buildTags : [image, ...buildTags];
+
+/**
+ * Lists the included stack's passwords. One may have another as its default, so that Compose alone can start a stack
+ * whose secrets file lacks it.
+ */
+export const listPasswordVariables = ({ requiredVariables, services }: ComposeFile): readonly string[] => [
+  ...new Set([...requiredVariables, ...services.flatMap(({ required }) => Object.values(required))]),
+];

@@ -6,8 +6,8 @@ import { type ComposeVariables, interpolateVariables, parseSingleVariableName } 
 
 /** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
 const requiredVariablePattern = /\$\{(\w+):?\?/g;
-/** Matches a value that consists of one such variable. */
-const onlyRequiredVariablePattern = /^\$\{(\w+):?\?[^}]*\}$/;
+/** Matches a value that consists of one such variable, or of a variable that has one as its default. */
+const onlyRequiredVariablePattern = /^\$\{(\w+)(?::?\?[^}]*|:-\$\{\w+:?\?[^}]*\})\}$/;
 
 /** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is invalid. */
 export function parseComposeFile(
@@ -72,6 +72,7 @@ function parseService(
     ports: arrayOrEmpty(body.ports).flatMap((port) => parsePort(port, variables)),
     memoryLimitBytes: parseSize(interpolate(body.mem_limit)) ?? parseSize(interpolate(readDeployMemoryLimit(body))),
     buildTarget: parseBuildTarget(body.build, interpolate),
+    ...(isRecord(body.build) && Array.isArray(body.build.tags) && { buildTags: body.build.tags.map(interpolate) }),
     volumes: arrayOrEmpty(body.volumes).flatMap((volume) => parseVolume(volume, interpolate)),
     aliases: [body.hostname, body.container_name, ...addresses].map(interpolate).filter((alias) => alias !== ''),
     networks: parseNetworks(body, isRecord(networks) ? networks : {}, interpolate),

@@ -10,7 +10,7 @@ import { readTextOrNull } from '../address.ts';
 import type { ContainerDetails } from '../container.ts';
 import type { Platform } from '../platform.ts';
 import { projectStateDir, writePrivateFile } from '../state-dir.ts';
-import type { ComposeFile } from './compose-file.ts';
+import { type ComposeFile, listPasswordVariables } from './compose-file.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 
 /**
@@ -51,7 +51,7 @@ async function writeEngineKeys(path: string, engineKeys: ReadonlySet<string>): P
 }
 
 /**
- * Ensures that the secrets file has every variable that the compose file requires. Stored values are kept; missing ones
+ * Ensures that the secrets file has every password of the compose file. Stored values are kept; missing ones
  * are recovered from the project's containers or else generated. The values are never returned.
  * @throws StackError `precondition` if the secrets are lost but volumes created with them remain
  */
@@ -71,14 +71,18 @@ export async function ensureSecrets(options: {
   engineKeys.add(engineKeyOf(options.platform));
   await writeEngineKeys(path, engineKeys);
 
-  const missing = options.file.requiredVariables.filter(
+  const { requiredVariables } = options.file;
+  if (requiredVariables.length === 0) return 'none-needed';
+  const isRequired = (name: string): boolean => requiredVariables.includes(name);
+  const missing = listPasswordVariables(options.file).filter(
     (name) => options.userVariables[name] === undefined && stored?.[name] === undefined,
   );
-  if (missing.length === 0) return options.file.requiredVariables.length === 0 ? 'none-needed' : 'kept';
+  // A user who sets all required passwords gets no file.
+  if (missing.length === 0 || (stored === null && !missing.some(isRequired))) return 'kept';
 
   const recovered = recoverSecrets(options.file, options.containers);
   const lost = missing.filter((name) => recovered[name] === undefined);
-  if (lost.length > 0 && stored === null) {
+  if (lost.some(isRequired) && stored === null) {
     const volumes = await options.volumes();
     if (volumes.length > 0) throw lostSecretsError(options.project, path, volumes);
   }

@@ -65,7 +65,7 @@ async function listShippedVariables(): Promise<Record<'all' | 'optional', readon
   const texts = await Promise.all(files.map((name) => readText(join(shippedComposeDir(), name))));
 
   const anyVariable = /(?<=\$\{?)PAWS_\w+/g; // $PAWS_X or ${PAWS_X…}
-  const variableWithDefault = /(?<=\$\{)PAWS_\w+(?=:?-)/g; // ${PAWS_X:-default}
+  const variableWithDefault = /(?<=\$\{)PAWS_\w+(?<!_PASSWORD)(?=:?-)/g; // ${PAWS_X:-default}
   const findNames = (pattern: RegExp): string[] => [...new Set(texts.join('\n').match(pattern))];
   return { all: findNames(anyVariable), optional: findNames(variableWithDefault) };
 }

@@ -34,7 +34,7 @@ type Manifest = KubernetesObject & { readonly apiVersion: string; readonly kind:
 const rolesFile = 'rbac.yaml';
 /** Names an object that has no manifest, so that it can be fetched or deleted like the others. */
 const stub = (kind: string, name: string): Manifest => ({ apiVersion: 'v1', kind, metadata: { name, uid: '' } });
-/** Holds the stack's passwords, which are generated at the first deployment. */
+/** Holds the stack's passwords, which are generated. */
 const secret = stub('Secret', 'paws');
 const startTimeoutMs = 300_000;
 const supplyHint =
@@ -103,7 +103,10 @@ async function supplyImages(
 }
 
 const pathOf = (api: Api, { apiVersion, kind, metadata }: Manifest): string =>
-  api.pathOf(`${kind.toLowerCase()}s/${metadata.name}`, apiVersion === 'v1' ? undefined : apiVersion);
+  api.pathOf(
+    `${kind.toLowerCase().replace(/y$/, 'ie')}s/${metadata.name}`,
+    apiVersion === 'v1' ? undefined : apiVersion,
+  );
 
 const fetchObject = (api: Api, manifest: Manifest) =>
   api.json<KubernetesObject>({ path: pathOf(api, manifest) }).catch(nullIfStatus(404));
@@ -117,6 +120,20 @@ function listAdoptedObjects(manifests: readonly Manifest[]): readonly Manifest[]
   );
   // The kind is singular here, because `pathOf` appends the "s".
   return [...claims, stub('Endpoint', 'paws-sync')];
+}
+
+/** Generates the passwords that the stored Secret lacks. Those that it has stay, because the data depends on them. */
+async function addMissingPasswords(
+  api: Api,
+  manifests: readonly Manifest[],
+  stored: (KubernetesObject & { readonly data?: Readonly<Record<string, string>> }) | null,
+): Promise<void> {
+  const missing = secretKeysIn(manifests).filter((key) => stored?.data?.[key] === undefined);
+  const stringData = Object.fromEntries(missing.map((key) => [key, randomBytes(18).toString('hex')]));
+  const body = { metadata: { name: secret.metadata.name, labels: shippedLabels }, stringData };
+  if (stored === null) await api.json({ method: 'POST', path: api.pathOf('secrets'), body });
+  else if (missing.length > 0)
+    await api.json({ method: 'PATCH', path: pathOf(api, secret), patchType: 'merge-patch+json', body });
 }
 
 export async function deployStack(namespace: Namespace, options: Options): Promise<void> {
@@ -133,7 +150,6 @@ export async function deployStack(namespace: Namespace, options: Options): Promi
     const message = `namespace ${name} already has a ${foreign.kind} "${foreign.metadata.name}" that is not paws-top's; choose another --namespace`;
     throw new StackError('precondition.name-in-use', message);
   }
-  const hasSecret = existing[needed.indexOf(secret)] !== null;
   const supply = await supplyImages(namespace, manifests, options);
 
   progress.step('deploy');
@@ -142,14 +158,7 @@ export async function deployStack(namespace: Namespace, options: Options): Promi
     .json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name } } })
     .catch(nullIfStatus(403, 409));
 
-  if (!hasSecret) {
-    const stringData = Object.fromEntries(secretKeysIn(manifests).map((key) => [key, randomBytes(18).toString('hex')]));
-    await api.json({
-      method: 'POST',
-      path: api.pathOf('secrets'),
-      body: { metadata: { name: secret.metadata.name, labels: shippedLabels }, stringData },
-    });
-  }
+  await addMissingPasswords(api, manifests, existing[needed.indexOf(secret)] ?? null);
 
   const workloads = manifests.filter(isWorkload);
   const prerequisites = manifests.filter((manifest) => !isWorkload(manifest));

@@ -29,7 +29,9 @@ function etcdEnv({ endpoint, credentials, tls }: MemberAccess, details: Containe
     ETCDCTL_ENDPOINTS: `${tls ? 'https' : 'http'}://127.0.0.1:${port}`,
     ...(tls ? { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true' } : {}),
     ...clientCertEnv,
-    ...(credentials.password === null ? {} : { ETCDCTL_USER: `${credentials.username}:${credentials.password}` }),
+    ...(credentials.password === null
+      ? {}
+      : { ETCDCTL_USER: credentials.username ?? 'root', ETCDCTL_PASSWORD: credentials.password }),
   };
 }
 

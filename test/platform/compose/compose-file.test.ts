@@ -54,7 +54,7 @@ test('each service of the shipped file has a memory limit', () => {
 test('every password that the shipped file requires is passed to a container, so it can be recovered', () => {
   const recoverable = new Set(shipped.services.flatMap(({ required }) => Object.values(required)));
   expect(shipped.requiredVariables).toContain('PAWS_POSTGRES_PASSWORD');
-  expect([...recoverable].sort()).toEqual([...shipped.requiredVariables].sort());
+  expect([...recoverable].sort()).toEqual([...shipped.requiredVariables, 'PAWS_ETCD_PASSWORD'].sort());
 });
 
 test('ports are parsed in short and long syntax, skipping ranges and engine-assigned ports', () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../source/platform/compose/secrets.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
@@ -88,6 +88,31 @@ test('a variable that a newer version requires is added to the stored secrets', 
   expect(await ensure({ volumes: ['paws_db'] })).toBe('completed');
   expect(storedSecrets().PAWS_DB_PASSWORD).toBe('mine');
   expect(storedSecrets().PAWS_CACHE_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
+});
+
+describe('a password that has another one as its default', () => {
+  const text = `services: { db: { environment: { SUPERUSER: '\${PAWS_NEW_PASSWORD:-\${PAWS_DB_PASSWORD:?up}}' } } }`;
+  const ensureNew = (userVariables = {}) =>
+    ensureSecrets({
+      file: parseComposeFile(text, {}) as NonNullable<typeof file>,
+      project: 'paws',
+      env: env(),
+      platform: localEngine,
+      userVariables,
+      containers: [],
+      volumes: async () => ['paws_db'],
+    });
+
+  test('is generated for a file that lacks it', async () => {
+    await writePrivateFile(path(), 'PAWS_DB_PASSWORD=mine\n');
+    expect(await ensureNew()).toBe('completed');
+    expect(storedSecrets()).toEqual({ PAWS_DB_PASSWORD: 'mine', PAWS_NEW_PASSWORD: expect.stringMatching(/^\w{32}$/) });
+  });
+
+  test('is not lost, and needs no file, if the user sets the other one', async () => {
+    expect(await ensureNew({ PAWS_DB_PASSWORD: 'theirs' })).toBe('kept');
+    expect(() => storedSecrets()).toThrow('ENOENT');
+  });
 });
 
 test('a secret set by the user is not generated', async () => {

@@ -25,6 +25,21 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     expect(patroni?.members.map(({ via }) => via)).toEqual(Array(3).fill('port-forward'));
   });
 
+  test("up adds etcd's password to a Secret that lacks it, and the members change to it one by one", async () => {
+    const readPasswords = async () => JSON.parse(await paws.kubectl('get secret paws --output json')).data;
+    const put = (...env: string[]) => paws.kubectl(['exec', 'etcd-0', '--', 'env', ...env, 'etcdctl', 'put', 'a', 'b']);
+    await expect(put('ETCDCTL_USER=')).rejects.toThrow('user name is empty');
+
+    const { etcd: previous, ...others } = await readPasswords();
+    await paws.kubectl(['patch', 'secret', 'paws', '--type', 'merge', '--patch', '{"data":{"etcd":null}}']);
+    expect(await paws.run('up')).toMatchObject({ code: 0 });
+    expect(await readPasswords()).toEqual({ ...others, etcd: expect.not.stringContaining(previous) });
+    await paws.kubectl('rollout restart statefulset etcd');
+    await paws.kubectl('rollout status statefulset etcd --timeout 180s');
+    await paws.waitUntilOk();
+    expect(await put()).toContain('OK');
+  });
+
   test('the screen shows the stack, its logs and a console, and switches to another namespace', async () => {
     const screen = paws.open();
     await screen.waitFor(/OK.*sync standby/s, 60_000);

@@ -69,12 +69,19 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     expect(containers).toHaveLength(13);
     const onB = containers.flatMap(({ host, service }) => (host === 'b' ? service : []));
     expect(onB).toEqual(['etcd2', 'patroni2', 'redis2', 'sentinel2']);
-    expect(patroni?.members[1]).toMatchObject({ name: 'patroni2', via: 'published' });
+    expect(patroni?.members[1]).toMatchObject({ name: 'patroni2', via: 'exec' });
     expect(redis?.members[1]).toMatchObject({ name: 'redis2', via: 'exec' });
     expect(hosts?.map(({ name, mayLose }) => [name, mayLose])).toEqual([
       ['a', false],
       ['b', true],
     ]);
+  });
+
+  test('no port is published, and etcd refuses a client without a login', async () => {
+    expect(await a.sh("docker service ls --format '{{.Ports}}'; docker ps --format '{{.Ports}}'")).not.toContain('->');
+    const inEtcd = (flags: string) => a.sh(`docker exec ${flags} $(docker ps -qf name=etcd1) etcdctl put key value`);
+    await expect(inEtcd('--env ETCDCTL_USER=')).rejects.toThrow('user name is empty');
+    expect(await inEtcd('')).toBe('OK');
   });
 
   test('a worker node reports that its view is incomplete', async () => {

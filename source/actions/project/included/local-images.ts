@@ -1,5 +1,5 @@
 import { createComposeRunner, loadComposeProject } from '../../../platform/compose/compose.ts';
-import { listComposeProfiles } from '../../../platform/compose/compose-file.ts';
+import { listComposeProfiles, listImageNames } from '../../../platform/compose/compose-file.ts';
 import { connectPlatform } from '../../../platform/connect.ts';
 import type { DeployOptions, WithBuiltImages } from '../../../platform/deployment.ts';
 import { openEngineInstaller } from '../../../platform/providers.ts';
@@ -29,7 +29,9 @@ export function createLocalImageBuilder(options: Options): WithBuiltImages {
     try {
       progress.done(await setup.platform.version());
 
-      const services = project.file.services.filter(({ image }) => images.includes(image ?? ''));
+      const services = project.file.services.filter((service) =>
+        listImageNames(service).some((name) => images.includes(name)),
+      );
       const profiles = listComposeProfiles(project.file);
       const build = await setup.planImageBuild(project, services);
       await build?.run(createComposeRunner(setup.run, { command: setup.compose.command, project, env, profiles }));

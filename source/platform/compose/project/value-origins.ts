@@ -1,6 +1,7 @@
 /** When a container's value differs from its Compose files, decides whether a shell set it or the files were edited since. */
 import { createHash } from 'node:crypto';
 import type { ContainerDetails } from '../../container.ts';
+import { listPasswordVariables } from '../compose-file.ts';
 import { listVariableNames } from '../compose-variables.ts';
 import { listRequiredVariables, toEnvironmentMap } from '../parse-compose-file.ts';
 import type { Definition } from './definitions.ts';
@@ -89,7 +90,7 @@ function findOrigin(variable: DeviatingVariable, definition: Definition, evidenc
   const { project, defaults } = definition;
   const { newest, remembered, env, hasOtherEnvFiles } = evidence;
   const { hasStoredSecrets, hasUserFiles } = traitsOf(project);
-  if (hasStoredSecrets && project.file.requiredVariables.includes(name)) return 'file';
+  if (hasStoredSecrets && listPasswordVariables(project.file).includes(name)) return 'file';
 
   const createdAt = newest?.createdAt ?? 0;
   // `defaults` has the values that apply without a shell: those of the env files, and a few others such as PWD.

@@ -4,7 +4,7 @@ import { StackError } from '../../../base/errors.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
 import { inspectExisting } from '../../compose/compose.ts';
-import type { ComposeService } from '../../compose/compose-file.ts';
+import { type ComposeService, listImageNames } from '../../compose/compose-file.ts';
 import { buildContextHashLabel } from '../../compose/shipped.ts';
 import { projectStateDir, writePrivateFile } from '../../state-dir.ts';
 import { baseImageCacheKey } from './base-image.ts';
@@ -32,16 +32,15 @@ export async function checkImageFreshness(options: {
   );
   if (built.length === 0) return [];
 
-  const names = built.map((service) => service.image ?? '');
-  const labelsByImage = await inspectImageLabels(options.cli, names);
+  const labelsByImage = await inspectImageLabels(options.cli, built.flatMap(listImageNames));
   return Promise.all(
     built.map(async (service): Promise<ImageFreshness> => {
       const name = service.image ?? '';
       const hash = await hashBuildContext(options.project.folder, service.buildTarget ?? '', base);
-      const labels = labelsByImage.get(withTag(name));
-      if (labels === undefined) return { name, service: service.name, hash, state: 'missing' };
+      if (!labelsByImage.has(withTag(name))) return { name, service: service.name, hash, state: 'missing' };
 
-      const state = labels[buildContextHashLabel] === hash ? 'current' : 'stale';
+      const isCurrent = (tag: string) => labelsByImage.get(withTag(tag))?.[buildContextHashLabel] === hash;
+      const state = listImageNames(service).every(isCurrent) ? 'current' : 'stale';
       return { name, service: service.name, hash, state };
     }),
   );

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -55,8 +56,9 @@ async function loadSecrets({ env, project, platform: engine, manager }: SwarmCon
   const volumes = () => manager.docker(...stackResourceListArgs('volume', name));
   await ensureSecrets({ file, project: name, env, platform: manager.platform, userVariables, containers, volumes });
 
-  const hasUserSetAll = file.requiredVariables.every((key) => key in userVariables);
-  return hasUserSetAll ? {} : readEnvFile(secretsFilePath(env, name), env);
+  const path = secretsFilePath(env, name);
+  // swarm.yaml cannot give etcd's password the default that compose.yaml has, because Swarm does not nest variables.
+  return existsSync(path) ? readEnvFile(path, env) : { PAWS_ETCD_PASSWORD: userVariables.PAWS_PATRONI_PASSWORD };
 }
 
 type Images = readonly { readonly name: string; readonly id: string }[];
