@@ -90,6 +90,8 @@ export type ListedMember = ConfiguredAddress & {
   /** These two are set only for discovered members: the server's own identifier, and its PostgreSQL. */
   readonly id?: string;
   readonly postgres?: ConfiguredConnectionSettings & { readonly host?: string };
+  /** See `Endpoint`. */
+  readonly isGuessed?: boolean | undefined;
 };
 export type ConfiguredSystem = {
   readonly members: readonly ListedMember[];

@@ -38,6 +38,8 @@ export type Endpoint = {
   readonly ssl?: SslPolicy;
   /** The certificate must be valid for `host`, by the CAs of `ssl` or else the system's, unless the user accepts it. */
   readonly needsTrust?: true;
+  /** The address rests on a guess of paws-top's, so any program may listen there. PostgreSQL's client heeds this. */
+  readonly isGuessed?: true;
 };
 
 /** Tells a broken tunnel from a server that is down. To a client, both look like a closed or silent connection. */

@@ -60,7 +60,7 @@ async function start(line: string, isReady: RegExp): Promise<void> {
 
 type Server = { readonly address: string; readonly countLogins: () => Promise<number> };
 
-async function startRedis(certificate: string, sentinelOf?: Server): Promise<Server> {
+async function startRedis(certificate: string, sentinelOf?: Server): Promise<Server & { plainAddress: string }> {
   const [plain, port] = [await freePort(), await freePort()];
   const files = `tls-cert-file ${certificate}.crt\ntls-key-file ${certificate}.key\ntls-ca-cert-file system.crt`;
   const monitor = sentinelOf ? `sentinel monitor main ${sentinelOf.address.replace(':', ' ')} 1` : 'save ""';
@@ -74,13 +74,16 @@ async function startRedis(certificate: string, sentinelOf?: Server): Promise<Ser
   const readStats = () => execFileSync('/usr/bin/redis-cli', ['-p', String(plain), 'info', 'commandstats']).toString();
   return {
     address: `127.0.0.1:${port}`,
+    plainAddress: `127.0.0.1:${plain}`,
     countLogins: async () => Number(/auth:calls=(\d+)/.exec(readStats())?.[1] ?? 0),
   };
 }
 
-async function startEtcd(certificate: string): Promise<Server> {
+/** `advertise` gets the member's URLs with and without TLS, and returns those that it advertises. */
+async function startEtcd(certificate: string, advertise = (secure: string, _plain: string) => secure): Promise<Server> {
   const [address, metrics] = [`127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
-  const urls = `--listen-client-urls=https://${address} --advertise-client-urls=https://${address}`;
+  const [secure, plain] = [`https://${address}`, `http://127.0.0.1:${await freePort()}`];
+  const urls = `--listen-client-urls=${secure},${plain} --advertise-client-urls=${advertise(secure, plain)}`;
   const files = `--data-dir=etcd-${address} --cert-file=${certificate}.crt --key-file=${certificate}.key`;
   await start(
     `etcd ${urls} ${files} --listen-peer-urls=http://127.0.0.1:0 --listen-metrics-urls=${metrics}`,
@@ -181,6 +184,27 @@ test.each([
   });
 });
 
+test('with a CA, a server without TLS gets no password, unless the user allows that', async () => {
+  const server = await startRedis('valid');
+  const args = ['status', `redis://:pw@${server.plainAddress}`, '--sslrootcert', 'system.crt'];
+  expect(await observe(server, () => runCli(args, createOptions()))).toMatchObject({
+    isSent: false,
+    stdout: expect.stringMatching(/--sslmode\s+prefer/),
+  });
+  const allowed = await observe(server, () => runCli([...args, '--sslmode', 'prefer'], createOptions()));
+  expect(allowed.isSent).toBe(true);
+});
+
+test('a password for etcds:// does not go to an advertised address without TLS', async () => {
+  const { address: plainOnly } = await startEtcd('valid', (_, plain) => plain);
+  const refused = await runCli(['status', '--json', `etcds://root:pw@${plainOnly}`], createOptions());
+  expect(refused.stderr).toContain('advertises no address with TLS');
+  expect(JSON.parse(refused.stdout).etcd.members).toMatchObject([{ error: expect.any(String) }]);
+
+  const { address: both } = await startEtcd('valid', (secure, plain) => `${plain},${secure}`);
+  expect(await runCli(['status', `etcds://root:pw@${both}`], createOptions())).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('a member that a Sentinel names is checked, and asked about, too', async () => {
   const master = await startRedis('self-signed');
   const args = ['status', `rediss://:pw@${(await startRedis('valid', master)).address}`];
@@ -244,6 +268,19 @@ describe('a login comes with its TLS settings, also in a script', () => {
     expect(await isSentWith(api, api.address, { ctl: { ...ctl, insecure: true } })).toBe(true);
     expect(await isSentWith(api, api.address, { ctl }, { flags: ['--sslmode', 'require'] })).toBe(true);
   });
+
+  test.each([
+    ['wrong-name', 'system.crt', true],
+    ['valid', 'other.crt', false],
+    ['self-signed', undefined, false],
+  ])(
+    'with a client certificate, ctl.insecure skips only the name: %s, CA %s',
+    async (certificate, cacert, expected) => {
+      const api = await startHttps(certificate);
+      const ctl = { insecure: true, certfile: 'valid.crt', keyfile: 'valid.key', cacert };
+      expect(await isSentWith(api, api.address, { ctl })).toBe(expected);
+    },
+  );
 
   test.each([
     ['other.crt', false],

@@ -122,11 +122,8 @@ test('the screen refuses what is added to the file while it is open, until the u
 test('a script refuses until the file is allowed or named, and an answer holds until it is withdrawn', async () => {
   writeFile({ redis: member() });
   const refused = await script('status --json');
-  expect(refused.code).toBe(3);
-  expect(JSON.parse(refused.stdout).verdict.reasons[0]).toMatchObject({
-    code: 'engine.untrusted-file',
-    fix: expect.stringMatching(/--config.*trust allow/),
-  });
+  expect([refused.code, JSON.parse(refused.stdout).verdict.reasons[0].code]).toEqual([3, 'engine.untrusted-file']);
+  expect((await script('status')).stdout).toMatch(/--config.*trust\s+allow/s);
   expect(await run('status', 'n\r')).toMatchObject({ questions: 1, code: 3 });
   expect(await run('status', 'y\r')).toMatchObject({ questions: 0, code: 3 });
   expect((await script('status')).code).toBe(3);

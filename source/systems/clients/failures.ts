@@ -72,7 +72,8 @@ export function toSocketError(subject: string, error: unknown): StackError {
  * garbage or closes the connection, and Redis does not respond at all; none of this means that the server is down.
  */
 export function explainAssumedTlsFailure(subject: string, error: StackError): StackError {
-  const hint = 'if TLS is off on the server, either turn it on, or set "tls: false" for the member and omit --sslmode';
+  const ways = 'pass --sslmode prefer, or set "tls: false" for the member and omit --sslmode';
+  const hint = `if TLS is off on the server, turn it on; to connect without it, ${ways}`;
   const { kind, cause } = error;
   if (kind === 'timeout') return new StackError('timeout.tls-handshake', `${error.message}; ${hint}`, { cause });
   if (!/wrong version number|packet length too long|before secure TLS/.test(errorMessageOf(cause))) return error;

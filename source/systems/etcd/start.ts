@@ -21,7 +21,7 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
     const gateway = openEtcdGateway(await accessOf('etcd', givenMember, settings));
     try {
       const { members } = await gateway.call('/v3/cluster/member/list', {}, timeoutMs);
-      return arrayOrEmpty(members).flatMap((member) => parseMember(recordOrEmpty(member), server.host));
+      return arrayOrEmpty(members).flatMap((member) => parseMember(recordOrEmpty(member), givenMember));
     } catch (error) {
       throw toSocketError(gateway.subject, error);
     } finally {
@@ -31,13 +31,14 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
   return { name: 'etcd', systems: { etcd: { members: await firstAnswer(requests), settings } } };
 };
 
-/** Returns a list with the member's best address, or an empty one. `advertiser` is the host that sent the member list. */
-function parseMember({ name, clientURLs }: UnknownRecord, advertiser: string): readonly ListedMember[] {
+/** Returns a list with the member's best address, or an empty one. `advertiser` is the server that sent the member list. */
+function parseMember({ name, clientURLs }: UnknownRecord, advertiser: ListedMember): readonly ListedMember[] {
   const addresses = arrayOrEmpty(clientURLs)
     .map((text) => URL.parse(stringOrEmpty(text)))
     .filter((url) => url != null)
-    .map((url) => ({ host: hostOfAddress(url.host), port: Number(url.port) || null, tls: url.protocol === 'https:' }));
+    .map((url) => ({ host: hostOfAddress(url.host), port: Number(url.port) || null, tls: url.protocol === 'https:' }))
+    .toSorted((a, b) => (advertiser.tls ? Number(b.tls) - Number(a.tls) : 0));
   // Many members also advertise a loopback address, which leads to them only on their own machine.
   const best = addresses.find(({ host }) => !isLoopback(host)) ?? addresses[0];
-  return best ? [{ ...best, name: stringOrEmpty(name), host: resolveAdvertisedHost(best.host, advertiser) }] : [];
+  return best ? [{ ...best, name: stringOrEmpty(name), host: resolveAdvertisedHost(best.host, advertiser.host) }] : [];
 }

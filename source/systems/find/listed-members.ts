@@ -88,7 +88,7 @@ export async function resolveListedMemberAccess(
   const settings = { ...shared, ...memberSettings };
   const postgresHost = configured.postgres?.host ?? host;
   const port = configured.port ?? settings.port ?? discovery.port;
-  const endpoint: Endpoint = { via: 'address', host, port };
+  const endpoint: Endpoint = { via: 'address', host, port, ...(configured.isGuessed && { isGuessed: true }) };
 
   const networkHost = networkHostOf(host);
   const resolved =

@@ -47,6 +47,8 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
     const layers = discovery.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
     const policy = await resolveSslPolicy({
       hasTls,
+      // A container's login may be found later, from its peers or by trying.
+      hasNoPassword: servers === 'unknown' && !settings?.password,
       ca: trust?.own?.ca,
       settings: [...layers, input.loginSettings],
       defaults,

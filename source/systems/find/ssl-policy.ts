@@ -22,6 +22,8 @@ type Env = Readonly<Record<string, string | undefined>>;
 export type PortTlsConfig = {
   /** Whether the member's configuration enables TLS on this port. */
   readonly hasTls: boolean;
+  /** Set if no password is ever sent to this port. */
+  readonly hasNoPassword?: boolean | undefined;
   /** The CAs (PEM) in the member's own configuration that verify the server; empty if they could not be read. */
   readonly ca?: readonly string[] | undefined;
   /** The entries of the project file that apply to this port, the most specific first. */
@@ -90,8 +92,9 @@ async function resolveModeAndCa(
   debug?.writeIfNew('tls', `${nameOf(listener)}: the trusted CA is ${file ?? "that of the member's configuration"}`);
   if (rootCert === 'system') return { mode: chooseModeForSystemCas(chosenMode), ca, hostNames };
 
-  // A CA that is set for this member implies that it uses TLS. A CA that is set for the whole stack does not.
-  const expectsTls = hasTls || settings.some((layer) => layer?.sslrootcert !== undefined);
+  // A CA that is set for this member implies TLS. One for the whole stack implies it wherever a password may be sent.
+  const protectsPassword = file !== undefined && !listener.hasNoPassword;
+  const expectsTls = hasTls || protectsPassword || settings.some((layer) => layer?.sslrootcert !== undefined);
   const mode = chosenMode ?? (expectsTls ? 'require' : 'prefer');
   return { mode: mode === 'require' ? 'verify-ca' : mode, ca, hostNames };
 }

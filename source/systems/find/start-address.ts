@@ -3,9 +3,12 @@ import { debug, ignoreError } from '../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { compareByName } from '../../base/topology.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { isPostgresScheme } from '../../config/connection-string.ts';
 import type { ConfiguredSystem, ListedMember } from '../../config/project-file.ts';
 import type { StartAddress } from '../../config/start-address.ts';
 import type { DiscoveredStack, MemberAccess } from '../../model/access.ts';
+import { explainAssumedTlsFailure } from '../clients/failures.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { describeCluster, describeStartAddress } from './describe.ts';
@@ -136,11 +139,16 @@ async function findCachedCluster(address: StartAddress): Promise<ListedCluster> 
 
 /** Asks each system that knows the address's scheme, until one recognises the server. `known` is the earlier result. */
 async function findCluster(address: StartAddress, known: ListedCluster | null): Promise<ListedCluster> {
+  let isTlsAssumed = false;
   const search: ClusterSearch = {
     address,
     known,
     env: process.env,
-    accessOf: async (system, member, settings) => (await resolveListedMemberAccess(system, member, settings)).access,
+    async accessOf(system, member, settings) {
+      const { access } = await resolveListedMemberAccess(system, member, settings);
+      isTlsAssumed ||= access.endpoint?.ssl?.isTlsAssumed === true && !isPostgresScheme(address.scheme);
+      return access;
+    },
     findOther: (other) => findCluster(other, null),
   };
   debug?.hide(address.password);
@@ -153,14 +161,33 @@ async function findCluster(address: StartAddress, known: ListedCluster | null): 
     const findInSystem = await discovery.start.load();
     const searching = findInSystem(search);
     debug?.track('discovery', `look for ${name} at ${describeStartAddress(address)}`, searching, describeCluster);
-    const cluster = await searching;
-    if (cluster !== null) return cluster;
+    const cluster = await searching.catch((error: unknown) => {
+      throw isTlsAssumed && error instanceof StackError
+        ? explainAssumedTlsFailure(describeStartAddress(address), error)
+        : error;
+    });
+    if (cluster !== null) return tlsSchemes.includes(address.scheme) ? keepPasswordOnTls(cluster, name) : cluster;
   }
 
   throw new StackError(
     'usage.invalid-address',
     `unsupported scheme ${address.scheme}://: use postgres://, redis://, etcd://, or http:// for Patroni`,
   );
+}
+
+const tlsSchemes = ['etcds', 'https'];
+
+/** A password that was given for an address with TLS must not go to a member that advertises one without it. */
+function keepPasswordOnTls(cluster: ListedCluster, system: string): ListedCluster {
+  const listed = cluster.systems[system];
+  if (!listed?.settings.password) return cluster;
+
+  for (const { name } of listed.members.filter(({ tls }) => !tls)) {
+    const hint = 'turn TLS on for it, or start from its own address';
+    warnOnce(sanitizeLine(`${name} advertises no address with TLS, so it gets no password; ${hint}`));
+  }
+  const members = listed.members.map((member) => ({ ...member, tls: true }));
+  return { ...cluster, systems: { ...cluster.systems, [system]: { ...listed, members } } };
 }
 
 /** Adds the new members. A known name gets its new address; a known server under another name is not added again. */

@@ -314,7 +314,15 @@ class PostgresConnection {
     // If the server asks for a forbidden login method, we destroy the socket. pg then sees only a lost connection, so
     // the real reason is kept here.
     let firstRefusal: StackError | undefined;
-    const rules = { ...this.#endpoint.ssl?.libpq, isEncrypted, allowsCleartext: !this.#login.isApplicationLogin };
+    const { ssl, isGuessed = false } = this.#endpoint;
+    // Anyone can get a certificate from the system's CAs, so only the user's own CA vouches for a guessed address.
+    const isVouchedFor = isEncrypted && ssl?.ca?.includes('system') === false;
+    const rules = {
+      ...ssl?.libpq,
+      isEncrypted,
+      allowsCleartext: !this.#login.isApplicationLogin,
+      mayBeStranger: isGuessed && !isVouchedFor,
+    };
     guardAuthentication(client.connection, rules, ({ code, message }) => {
       firstRefusal ??= new StackError(
         code,

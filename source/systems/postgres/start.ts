@@ -40,8 +40,10 @@ const peerSections = {
 
 /** A standby as its upstream lists it. The port is a guess. */
 type ListedStandby = ServerAddress & { readonly name: string };
+/** A server to query. `isGuessed`: its address is a guess, or comes from a server whose address is one. */
+type Candidate = ServerAddress & Pick<ListedMember, 'isGuessed'>;
 type ServerAnswer = {
-  readonly server: ServerAddress;
+  readonly server: Candidate;
   readonly status: PostgresServerStatus;
   /** Identifies the running server, which may answer at several addresses. */
   readonly id: string;
@@ -111,9 +113,12 @@ export async function findPostgresCluster(
   openProbe: OpenProbe<PostgresServerStatus>,
 ): Promise<ListedCluster> {
   const { servers, loginTo } = await resolveStartLogins(address, env, accessOf);
-  const memberAt = (server: ServerAddress): ListedMember => toListedMember(server, loginTo(server));
+  const memberAt = (server: Candidate): ListedMember => ({
+    ...toListedMember(server, loginTo(server)),
+    isGuessed: server.isGuessed,
+  });
 
-  async function queryServer(server: ServerAddress): Promise<ServerAnswer> {
+  async function queryServer(server: Candidate): Promise<ServerAnswer> {
     const access = await accessOf('postgres', memberAt(server), {});
     const { status, row } = await readStatusAndPeers(access, openProbe);
     const instance = row.started ?? (await resolveServerKey(server));
@@ -139,7 +144,9 @@ export async function findPostgresCluster(
   }
 
   // `known` is the result of an earlier search. Its members are asked instead of the user's address.
-  const seeds = known?.systems.postgres?.members.map(({ host, port }) => ({ host, port: port ?? 5_432 })) ?? servers;
+  const seeds: readonly Candidate[] =
+    known?.systems.postgres?.members.map(({ host, port, isGuessed }) => ({ host, port: port ?? 5_432, isGuessed })) ??
+    servers;
   const seedAnswers = new Map<string, Promise<ServerAnswer>>();
   for (const seed of seeds) {
     if (!seedAnswers.has(formatServer(seed))) seedAnswers.set(formatServer(seed), queryServer(seed));
@@ -154,6 +161,7 @@ export async function findPostgresCluster(
   const members: ListedMember[] = [];
   const answers: ServerAnswer[] = [];
   const visited = new Set([await resolveServerKey(first.server)]);
+  const certainKeys = await Promise.all(seeds.filter(({ isGuessed }) => !isGuessed).map(resolveServerKey));
 
   /** Adds a server that answered, unless it is of another cluster or already known, and then visits its peers. */
   async function addMember(answer: ServerAnswer): Promise<void> {
@@ -166,16 +174,17 @@ export async function findPostgresCluster(
     for (const peer of guessed) logDecision(peer, 'a standby streams from this host; its port is a guess');
     answers.push(answer);
     members.push({ ...memberAt(server), id });
-    await Promise.all(configured.map((peer) => visit(peer, true)));
-    await Promise.all(guessed.map((peer) => visit(peer, false)));
+    await Promise.all(configured.map((peer) => visit({ ...peer, isGuessed: server.isGuessed }, true)));
+    await Promise.all(guessed.map((peer) => visit({ ...peer, isGuessed: true }, false)));
   }
 
   /** Queries a server once. If it does not answer, it is a member only if the user or a configuration has named it. */
-  async function visit(server: ServerAddress, isConfigured: boolean): Promise<void> {
-    const key = await resolveServerKey(server);
+  async function visit(peer: Candidate, isConfigured: boolean): Promise<void> {
+    const key = await resolveServerKey(peer);
     if (visited.has(key) || visited.size >= maxServers) return;
 
     visited.add(key);
+    const server = certainKeys.includes(key) ? { ...peer, isGuessed: false } : peer;
     const answering = seedAnswers.get(formatServer(server)) ?? queryServer(server);
     const answer = await answering.catch(fallbackOnStackError(null));
     if (answer !== null) return addMember(answer);
@@ -189,7 +198,9 @@ export async function findPostgresCluster(
 
   for (const { host, port } of await findUnmonitoredStandbys(answers)) {
     const hint = 'add it to the address, or list it in a --config file';
-    warnOnce(sanitizeLine(`the standby at ${host} is not monitored: it does not answer at port ${port}; ${hint}`));
+    warnOnce(
+      sanitizeLine(`the standby at ${host} is not monitored: paws-top cannot log in to it at port ${port}; ${hint}`),
+    );
   }
   return { name, systems: { postgres: { members, settings: {} } } };
 }

@@ -148,6 +148,6 @@ test("an expired certificate is seen in a server's handshake", async () => {
   const { pem, key } = issueCertificate('cache', [-366, -1], issueCertificate('ca', [-400, 400]));
   const files = [`tls-cert-file ${servers.write('cache.crt', pem)}`, `tls-key-file ${servers.write('cache.key', key)}`];
   await startRedis(servers, server, plain, [`tls-port ${secured}`, 'tls-auth-clients no', ...files]);
-  const redis = { members: { cache: `127.0.0.1:${secured}` }, password, tls: true };
+  const redis = { members: { cache: `127.0.0.1:${secured}` }, password, tls: true, sslmode: 'require' };
   await pollStatus({ redis }).toMatchObject(degradedBy('redis.certificate-expired', /"cache"/));
 });

@@ -50,6 +50,8 @@ test.each<[string, Env, string]>([
   [patroni(', postgres: { sslrootcert: ca.pem }'), {}, 'default plain / verify-ca+ca'],
   [patroni(', sslrootcert: system'), {}, 'verify-full+ca tls / verify-full+ca'],
   [`sslrootcert: ca.pem\n${patroni()}`, {}, 'prefer+ca plain / verify-ca+ca'],
+  [`sslrootcert: ca.pem\n${patroni(', user: a, password: b')}`, {}, 'verify-ca+ca tls / verify-ca+ca'],
+  [`sslrootcert: ca.pem\n${patroni(', user: a, password: b, tls: false')}`, {}, 'disable plain / verify-ca+ca'],
   [`sslmode: require\n${patroni(', postgres: { sslmode: disable }')}`, {}, 'require tls / disable'],
   [patroni(), { PGSSLMODE: 'verify-full', PGSSLROOTCERT: caFile }, 'default plain / verify-full+ca'],
   [patroni(', sslmode: prefer'), { PGSSLMODE: 'require' }, 'prefer plain / prefer'],
@@ -148,7 +150,7 @@ test.each<[string, string, Env | null, string]>([
 
 test.each<[string, boolean, Env | null, Env, string | null]>([
   ['withheld from a remote member whose files cannot be read', false, null, {}, null],
-  ['withheld although a CA for the stack is given', false, null, { PAWS_TOP_SSLROOTCERT: caFile }, null],
+  ['used with a CA for the stack, which verifies', false, null, { PAWS_TOP_SSLROOTCERT: caFile }, 'hush'],
   ['used once the files are read', false, { '/p.yml': 'scope: shop' }, {}, 'hush'],
   ['used with a mode that verifies', false, null, { PAWS_TOP_SSLMODE: 'verify-ca' }, 'hush'],
   ['used with verification turned off', false, null, { PAWS_TOP_SSLMODE: 'prefer' }, 'hush'],
@@ -164,6 +166,14 @@ test.each<[string, boolean, Env | null, Env, string | null]>([
   const [access] = found.access;
   expect(found.rediscoverAfterMs !== undefined).toBe(files === null && !local);
   expect([access?.credentials.password, access?.postgres?.credentials.password]).toEqual([expected, expected]);
+});
+
+test.each([
+  ['redis-server --requirepass hush', 'verify-ca+ca tls'],
+  ['patroni /p.yml', 'verify-ca+ca tls / verify-ca+ca'],
+])('a CA for the stack requires TLS of a container that is not known to use it: %s', async (command, expected) => {
+  vi.stubEnv('PAWS_TOP_SSLROOTCERT', caFile);
+  expect(describeAccess(await discovered(command, { '/p.yml': 'scope: shop' }))).toBe(expected);
 });
 
 test("a mode that requires TLS moves to the TLS port and accepts the container's names", async () => {

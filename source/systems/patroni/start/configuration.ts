@@ -97,13 +97,18 @@ function readEtcdAddress(config: MemberConfig, servers: readonly string[]): Star
 }
 
 /** Builds the TLS check for a CA file. Like Patroni and etcdctl, it checks the host name and accepts a relative path. */
-const verifyWith = (ca: string | null | undefined): LoginVerification | undefined =>
+const verifyWith = (ca: string | null | undefined): Extract<LoginVerification, object> | undefined =>
   ca ? { sslmode: 'verify-full', sslrootcert: resolve(ca) } : undefined;
 
-/** Follows patronictl (Patroni's manual, "YAML Configuration Settings", section "CTL"). */
+/**
+ * Follows patronictl (Patroni's manual, "YAML Configuration Settings", section "CTL"). With a client certificate,
+ * `insecure` turns off only the check of the host name (patroni/request.py, reload_config).
+ */
 function readApiVerification(config: MemberConfig): LoginVerification | undefined {
-  if (parseSwitch(readSetting(config, 'ctl', 'insecure') ?? 'false') === true) return 'off';
-  return verifyWith(readSetting(config, 'ctl', 'cacert') || readSetting(config, 'restapi', 'cafile'));
+  const verification = verifyWith(readSetting(config, 'ctl', 'cacert') || readSetting(config, 'restapi', 'cafile'));
+  if (parseSwitch(readSetting(config, 'ctl', 'insecure') ?? 'false') !== true) return verification;
+  if (!readSetting(config, 'ctl', 'certfile')) return 'off';
+  return verification && { ...verification, sslmode: 'verify-ca' };
 }
 
 /** The options with which libpq decides whether a server gets the password. */

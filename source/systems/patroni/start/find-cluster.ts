@@ -71,7 +71,9 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const patroni: ConfiguredSystem = {
     members: members.map((member) => {
       const { host = member.host, port = 5_432 } = member.postgres ?? {};
-      return { ...member, postgres: { host, port, ...logins.loginTo({ host, port }, local?.superuser) } };
+      // From a PostgreSQL address, the list comes from whatever answers at Patroni's default port.
+      const isGuessed = isPostgres && !logins.servers.some((server) => server.host === host && server.port === port);
+      return { ...member, isGuessed, postgres: { host, port, ...logins.loginTo({ host, port }, local?.superuser) } };
     }),
     settings: omitNullish({ user: username, password, verification: local?.apiVerification ?? defaultVerification }),
     ...(local?.otherDcs && { store: local.otherDcs }),

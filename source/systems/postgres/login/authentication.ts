@@ -6,6 +6,8 @@ export type AuthenticationRules = Pick<LibpqRestrictions, 'authMethods' | 'chann
   readonly isEncrypted: boolean;
   /** Whether the password may be sent in cleartext even without TLS. */
   readonly allowsCleartext: boolean;
+  /** The server is neither chosen by the user nor verified, so it must not learn the password, even over TLS. */
+  readonly mayBeStranger: boolean;
 };
 
 /**
@@ -66,6 +68,11 @@ function findViolation(
   }
   if (rules.authMethods?.includes(method) === false)
     return new StackError('precondition.require-auth', `the server ${request}, which require_auth forbids; ${hint}`);
+  if (method === 'password' && rules.mayBeStranger) {
+    const problem = 'the server asked for the password in cleartext, and its address is only a guess';
+    const message = `${problem}; add it to your address, or give its CA in sslrootcert`;
+    return new StackError('precondition.cleartext-password', message);
+  }
   if (method === 'password' && !rules.isEncrypted && !rules.allowsCleartext) {
     const message =
       "the server asked for the application's password in cleartext without TLS; use scram-sha-256 or TLS";
