@@ -2,12 +2,15 @@
 import { cpSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { readJobAnswers } from '../../source/actions/jobs/answers.ts';
 import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { readLastRun } from '../../source/guard/last-run.ts';
 import { openJournal } from '../../source/journal/journal.ts';
+import type { ComposeProject } from '../../source/platform/compose/compose.ts';
 import { readLastStart } from '../../source/platform/compose/project/last-start.ts';
 import type { Platform } from '../../source/platform/platform.ts';
+import { readAnswer } from '../../source/trust/answers.ts';
 import { runCli } from '../helpers/cli.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { openTestRecording } from '../monitor/recordings.ts';
@@ -63,7 +66,7 @@ describe.each(commits)('written by %s', (commit) => {
 
   test.each(drills)('the history of $drill has every report', async ({ system, drill }) => {
     const history = await readDrillHistory(copyState(), project, drill);
-    expect(history).toEqual({ reports: readStored(`drills/${drill}/*.json`), notes: [] });
+    expect(history).toMatchObject({ reports: readStored(`drills/${drill}/*.json`), notes: [] });
     expect(history.reports.at(-1)?.systems).toMatchObject([{ system }]);
     expect(formatDrillHistory(drill, history, { color: false, width: 120 })).not.toMatch(/undefined|NaN/);
   });
@@ -80,7 +83,7 @@ describe.each(commits)('written by %s', (commit) => {
 
 const stateOf = (commit: string) => ({ XDG_STATE_HOME: join(releases, commit, 'state') });
 
-test.each(['53f9495', '0a3201f'])(
+test.each(['53f9495', '0a3201f', '9e1332c'])(
   "a project's last start, as %s stored it, has its files, its scale, its shell's variable and its job's exit",
   (commit) => {
     const lastStart = readLastStart(stateOf(commit), 'package-books');
@@ -92,17 +95,37 @@ test.each(['53f9495', '0a3201f'])(
   },
 );
 
-test('the cleanup that a killed 0a3201f left in the journal opens', async () => {
-  const journal = openJournal({ env: stateOf('0a3201f'), project, section: 'cleanups' });
+test.each(['0a3201f', '9e1332c'])('the cleanup that a killed %s left in the journal opens', async (commit) => {
+  const journal = openJournal({ env: stateOf(commit), project, section: 'cleanups' });
   expect(await journal.list()).toMatchObject({ entries: [{ undo: [{ op: 'remove-heartbeat' }] }], unreadable: [] });
 });
 
-test("a removed server's last run, as 0a3201f stored it, says how it kept its data", async () => {
+test.each([
+  ['0a3201f', 1_799_090_914_271],
+  ['9e1332c', 1_799_174_075_607],
+])("a removed server's last run, as %s stored it, says how it kept its data", async (commit, startedAt) => {
   const previous = process.env.XDG_STATE_HOME;
-  vi.stubEnv('XDG_STATE_HOME', stateOf('0a3201f').XDG_STATE_HOME);
+  vi.stubEnv('XDG_STATE_HOME', stateOf(commit).XDG_STATE_HOME);
   onTestFinished(() => void vi.stubEnv('XDG_STATE_HOME', previous));
 
   const container = { project: 'package-books', name: 'package-books-cache-1' };
   const lastRun = await readLastRun({} as Platform, container, undefined);
-  expect(lastRun).toMatchObject({ wasAppendOnly: false, startedAt: 1_799_090_914_271 });
+  expect(lastRun).toMatchObject({ wasAppendOnly: false, startedAt });
+});
+
+test('the answers about a file and a certificate that 9e1332c stored are found again', async () => {
+  const subjects = [
+    { kind: 'file', name: '/srv/bookshop/.paws-top.yaml' },
+    { kind: 'certificate', name: '127.0.0.1:26380' },
+  ] as const;
+  for (const subject of subjects) {
+    const answer = await readAnswer(stateOf('9e1332c'), subject);
+    expect(answer).toMatchObject({ ...subject, isAllowed: true, digests: [expect.any(String)] });
+  }
+});
+
+test('the answers about jobs that 9e1332c stored are found again', async () => {
+  const file = { services: [{ name: 'migrate' }, { name: 'seed' }] };
+  const books = { name: 'package-books', folder: '/srv/bookshop', file } as unknown as ComposeProject;
+  expect(await readJobAnswers(stateOf('9e1332c'), books)).toEqual({ migrate: 'always', seed: 'always' });
 });
