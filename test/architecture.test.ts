@@ -14,6 +14,7 @@ const layers = [
   'model',
   'systems',
   'stack',
+  'migration',
   'guard',
   'monitor',
   'logs',

@@ -4,10 +4,7 @@ import type { WorkloadResult } from '../model/drills/app.ts';
 import { formatDrillDuration } from '../model/drills/format.ts';
 import type { AppDrillResult, DrillReport } from '../model/drills/report.ts';
 
-/**
- * Whether the application was failing when the drill ended: it never came back (`backMs` is null), or it failed again.
- * Older reports lack `failingSinceMs`.
- */
+/** Whether the application was failing when the drill ended: it never came back (`backMs` is null), or it failed again. */
 export const isAppFailing = ({ backMs, failingSinceMs }: AppDrillResult): boolean =>
   backMs === null || failingSinceMs !== undefined;
 

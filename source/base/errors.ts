@@ -23,7 +23,7 @@ export type ErrorCode = ProblemKind | `${ProblemKind}.${string}`;
 /** An error as plain data that can be stored in a reading, printed and serialised. */
 export type Problem = {
   readonly kind: ProblemKind;
-  /** Absent if there is no more specific code than the kind, and in recordings of early 0.1.0 builds. */
+  /** Absent if there is no more specific code than the kind. */
   readonly code?: ErrorCode;
   /** One line that describes the failure or how to fix it. Must not contain secrets. */
   readonly message: string;

@@ -15,7 +15,7 @@ export type Reading<T> = {
   readonly at: number | null;
   /** How long the last good poll took, with its login and all of its requests, ms. */
   readonly tookMs: number | null;
-  /** The time of that poll's fastest request, ms. Absent if the probe does not time them, and in older recordings. */
+  /** The time of that poll's fastest request, ms. Absent if the probe does not time them. */
   readonly roundTripMs?: number;
   /** Why the last probe failed; null if it succeeded. */
   readonly problem: Problem | null;

@@ -153,7 +153,7 @@ export type Container = ServiceFacts & {
   readonly memoryLimitBytes: number | null;
   /** Network mode: a network name (`bridge` in Podman), `host`, `none` or `container:ID`; absent if not reported. */
   readonly network?: string;
-  /** Absent if it is on its networks as declared, and in older recordings. */
+  /** Absent if it is on its networks as declared. */
   readonly networkLoss?: NetworkLoss;
   /** It is stopped, and a plain start would leave it without any network. */
   readonly startsCutOff?: true;
@@ -163,8 +163,6 @@ export type Container = ServiceFacts & {
   readonly dependencies?: readonly string[];
   /** Set for an exited container whose Compose definition suggests that it is a job or a server. */
   readonly sign?: ServiceSign;
-  /** Older recordings have this instead of `sign`, for any sign of a server. */
-  readonly isLongRunning?: true;
   readonly notice?: ContainerNotice;
   /** Why its processes could not be listed, although only they can show which members it has. */
   readonly processListFailure?: string;

@@ -262,7 +262,7 @@ export class OutcomeWatch {
     const errors = this.#listOwnErrors(log);
     const repairedAt = Math.max(0, ...errors.map(({ group }) => group.repairedAt ?? 0));
     const unrepaired = errors.find(({ samples }) => samples.at(-1)?.causeState === 'in-place');
-    const isAnyStalled = this.#services.list().some(({ listeners }) => listeners?.stalls?.length);
+    const isAnyStalled = this.#services.list().some(({ listeners }) => listeners?.stalls.length);
     // A command may have succeeded on another key, so Redis's counters only turn such a failure into a note.
     const isOfKey = errors.some(({ group }) => isAboutKey(group.last.text));
     const isGone = isOfKey ? this.#isRepairSeen(log) : this.#hasClientRecovered(log);

@@ -51,7 +51,7 @@ export type FailoverRow = AboutMember & {
   readonly drill: string | null;
   /** When the drill ended, in epoch ms. */
   readonly at: number | null;
-  /** What the drill measured; null if it could not. Absent without a drill, and in older recordings. */
+  /** What the drill measured; null if it could not. Absent without a drill. */
   readonly downtimeMs?: number | null;
   readonly lostWrites?: number | null;
 };
@@ -95,9 +95,9 @@ export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;
   readonly entryPoints: readonly EntryPointRow[];
-  /** Absent in older recordings. */
+  /** Absent if there are none. */
   readonly links?: readonly Link[];
-  /** What was seen of the containers that run no member. Absent if there are none, and in older recordings. */
+  /** What was seen of the containers that run no member. Absent if there are none. */
   readonly services?: readonly ServiceObservation[];
   readonly limits: readonly LimitRow[];
   readonly recurringLogLines: readonly RecurringLogLine[];

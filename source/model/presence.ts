@@ -147,8 +147,7 @@ export const isLoginFailure = (code: string | undefined): boolean =>
 
 function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | null): MemberProblem {
   const message = sanitizeLine(problem?.message ?? '');
-  // Problems in old recordings have no error code, so the message is checked too.
-  const lacksPassword = problem?.code === 'unauthorized.no-password' || message.endsWith('and none was found');
+  const lacksPassword = problem?.code === 'unauthorized.no-password';
   // The message may go on to say how to provide the password.
   const hint = message.split(passwordNotFoundText)[1] ?? '';
   switch (problem?.kind) {

@@ -52,7 +52,7 @@ export type PlatformConnectionStatus = {
   readonly lacks?: readonly UserCapability[];
   /** The state of each engine if there are several, as long as at least one responds. */
   readonly hosts?: readonly HostStatus[];
-  /** Absent if the platform injects no faults itself, and in older recordings. */
+  /** Absent if the platform injects no faults itself. */
   readonly faults?: FaultOffer;
   /** Kept, without its findings, while the connection is lost. */
   readonly orchestrator?: OrchestratorStatus;

@@ -1,4 +1,4 @@
-/** Who sends writes to whom, and who replicates from whom. Drill reports store these types, so fields cannot be renamed. */
+/** Who sends writes to whom, and who replicates from whom. Drill reports store these types. */
 import type { Level } from '../base/levels.ts';
 
 export type TopologyNode = {

@@ -18,15 +18,14 @@ import {
   readRemoteTables,
 } from './sockets.ts';
 
-/** Older recordings have only the fields of `Listeners`. */
 export type WatchedListeners = Listeners & {
   /** The ports that listen only where published ports do not lead, such as on the loopback address. */
-  readonly confined?: readonly ConfinedPort[];
+  readonly confined: readonly ConfinedPort[];
   /** The ports at which connections have kept waiting. */
-  readonly stalls?: readonly Stall[];
+  readonly stalls: readonly Stall[];
 };
 
-type Condition = (listeners: WatchedListeners) => boolean;
+type Condition = (listeners: Listeners) => boolean;
 
 /** The pause between reads: `undecided` while a queue may be stalled, and at least `traffic` after new connections. */
 const pauseMs = { undecided: 500, traffic: 1_900 };

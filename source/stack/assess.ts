@@ -230,7 +230,7 @@ function withEvidence(name: Name, assessment: SystemAssessment, { evidence }: Sn
   const isDown = findWorstLevel(added) === 'down';
   return {
     ...assessment,
-    reasons: [...assessment.reasons, ...added.map(fromStoredFinding)],
+    reasons: [...assessment.reasons, ...added],
     report: {
       ...report,
       verdict: findWorstLevel([{ level: report.verdict }, ...added]),
@@ -246,10 +246,6 @@ function withAcceptedAsNotes(assessment: SystemAssessment, snapshot: Snapshot): 
   if (!reasons.some(({ isAccepted }) => isAccepted)) return assessment;
   return { ...assessment, reasons, report: { ...assessment.report, verdict: findWorstLevel(reasons) } };
 }
-
-/** Earlier releases recorded the fix as `mend`. */
-const fromStoredFinding = ({ mend, ...finding }: Finding & { readonly mend?: string }): Finding =>
-  mend === undefined ? finding : { ...finding, fix: mend };
 
 /** Adds a remark to a finding about a passing state, such as an election, if that state has lasted too long. */
 function withOverdueRemark(reason: Finding, { evidence }: Snapshot): Finding {

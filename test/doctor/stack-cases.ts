@@ -110,7 +110,7 @@ export const stackCases: readonly DoctorCase[] = [
     ['warning', primary, /4 sessions .* lock.* psql \(pid 17\)/],
     (facts) => {
       const row = facts.stackState?.snapshot.patroni?.find(({ name }) => name === primary);
-      const by = { pid: 17, application: 'psql', state: 'idle in transaction', ms: 60_000 };
+      const by = { pid: 17, kind: 'client', application: 'psql', state: 'idle in transaction', ms: 60_000 };
       Object.assign(row?.postgres.value ?? {}, { held: { locks: { sessions: 4, ms: 50_000, by } } });
       recomputeReport(facts);
     },

@@ -153,7 +153,11 @@ const situations: readonly Snapshot[] = [
     s.postgres('patroni2', {
       held: {
         full: true,
-        locks: { sessions: 4, ms: 8_000, by: { pid: 71, application: 'app', state: 'active', ms: 9_000 } },
+        locks: {
+          sessions: 4,
+          ms: 8_000,
+          by: { pid: 71, kind: 'client', application: 'app', state: 'active', ms: 9_000 },
+        },
       },
     }),
     s.withMemberStatus('redis', 'redis1', () => ({ offset: 9e7, replicas: [] })),

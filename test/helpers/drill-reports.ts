@@ -48,7 +48,9 @@ function systemResult(
     leaderBefore: `${system}2`,
     leaderAfter: `${system}3`,
     asPredicted: true,
+    verdict: 'passed',
     failures: [],
+    failureCodes: [],
     ...measured,
     writes: {
       attempted: acked + failed + indeterminate,
@@ -173,6 +175,7 @@ export const redisFailover: DrillReport = {
   ],
   verdict: 'passed',
   why: 'redis: writable after 0.8 s (target 30 s, predicted 0.2–2.5 s), split brain for 9.6 s, 187 of 720 acknowledged writes lost (asynchronous; appendfsync everysec).',
+  codes: [],
 };
 
 /** The final read failed, so the data loss is unknown. */
@@ -201,6 +204,7 @@ export const inconclusiveReport: DrillReport = {
         outageMs: null,
         leaderBefore: 'patroni1',
         leaderAfter: null,
+        verdict: 'inconclusive',
       },
       {
         lost: null,
@@ -318,6 +322,7 @@ export const cascade: DrillReport = {
   ],
   verdict: 'passed',
   why: 'patroni: writable after 27.1 s (outside the predicted 18–24 s), no data loss. redis: writable after 3.3 s (target 30 s, predicted 2–5.5 s), 2 of 794 acknowledged writes lost (asynchronous; appendfsync everysec). etcd: no downtime (longest gap 196 ms), no data loss.',
+  codes: [],
 };
 
 /** Writes recover later than the target, and the old leader keeps the leader key. */
@@ -340,6 +345,7 @@ export const failed: DrillReport = {
       'patroni: a new leader was expected, but patroni2 is still the leader',
     ],
     failureCodes: ['drill.slow-recovery', 'drill.leader-unchanged'],
+    verdict: 'failed' as const,
   })),
   verdict: 'failed',
   why: 'patroni: writes did not resume until 71.3 s after the fault (target 60 s). patroni: a new leader was expected, but patroni2 is still the leader. The stack is not fully healed.',

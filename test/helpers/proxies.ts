@@ -30,6 +30,7 @@ export const haproxyMember = (
   others: Partial<HaproxyServer> = {},
 ): Member<'haproxy'> =>
   probed('haproxy', {
+    frontends: [],
     routes: [
       {
         name: 'primary',

@@ -299,6 +299,7 @@ function sentinelStatus(number: number, shape: StackShape): SentinelProbeResult 
     replicas: names('redis', shape.redis)
       .filter((name) => name !== shape.redisMaster)
       .map((name) => peer(redisAddress(name), ['slave'])),
+    replicaCount: shape.redis - 1,
     sentinels: others.map((name) => peer(`172.28.3.${numberOf(name) + 10}:26379`, ['sentinel'])),
     usable: {
       ok: true,

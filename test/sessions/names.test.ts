@@ -36,7 +36,7 @@ test('a process is matched to a session by port, else by age, and an ambiguous m
 test('reasons name a client by the container at its address, or else by its application name', () => {
   const shop = { application: 'JDBC', address: '172.20.0.9' };
   const held = {
-    old: { ...shop, pid: 7, state: 'active', ms: 960_000 },
+    old: { ...shop, pid: 7, kind: 'client' as const, state: 'active', ms: 960_000 },
     crowded: {
       of: 47,
       by: [

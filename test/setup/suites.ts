@@ -64,7 +64,7 @@ const suites: Readonly<Record<string, Suite>> = {
   },
   package: {
     tests: ['manual/', 'package/'],
-    sources: ['testing/', 'manual/'],
+    sources: ['testing/', 'manual/', 'migration/'],
   },
   podman: {
     tests: ['platform/podman/'],

@@ -9,11 +9,11 @@ import { plural } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
 import type { PlanningSession } from '../../drills/plan/when-ready.ts';
 import { listAppSections } from '../../drills/report/app-view.ts';
-import { isDrillReport } from '../../drills/report/history.ts';
 import type { SuiteTarget } from '../../drills/suite/limits.ts';
 import { type PlannedSuite, planSuite } from '../../drills/suite/plan.ts';
 import { type Scorecard, scorecardNotes, scorecardTable, summarizeScorecard } from '../../drills/suite/scorecard.ts';
 import { measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
+import { migrateDrillReport } from '../../migration/migrate.ts';
 import type { DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import {
@@ -105,8 +105,9 @@ async function readBaseline(path: string): Promise<readonly DrillReport[]> {
     throw invalid('is not valid JSON');
   }
 
-  const runs: unknown = isUnknownRecord(value) ? (value.runs ?? [value]) : null;
-  if (!Array.isArray(runs) || !runs.every(isDrillReport) || !runs.every(hasValidFigures))
+  const stored: unknown = isUnknownRecord(value) ? (value.runs ?? [value]) : null;
+  const runs = Array.isArray(stored) ? stored.map(migrateDrillReport) : null;
+  if (runs === null || !runs.every((report) => report !== null) || !runs.every(hasValidFigures))
     throw invalid('does not contain drill results');
   return runs;
 }

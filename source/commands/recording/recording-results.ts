@@ -1,4 +1,3 @@
-import { isDrillReport } from '../../drills/report/history.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
@@ -18,7 +17,7 @@ export async function printRecordedDrills(path: string, dependencies: CommandDep
   const recording = openRecording(resolveRecordingPath(path));
   recording.close();
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
-  const runs = recording.drills.filter(isDrillReport).filter((report) => drill === undefined || report.drill === drill);
+  const runs = recording.drills.filter((report) => drill === undefined || report.drill === drill);
   if (runs.length === 0) {
     const wanted = drill === undefined ? 'drill' : `run of ${drill}`;
     stderr.write(`paws-top: the recording contains no completed ${wanted}\n`);

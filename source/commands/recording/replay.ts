@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import { isDrillReport } from '../../drills/report/history.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
 import { createPlayer, type PlayerOptions } from '../../monitor/recording/player.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
@@ -34,7 +33,7 @@ export function openReplay(
   const { at, speed } = flags;
   const recording = openRecording(resolveRecordingPath(name));
   const { past, events, historyAt, notes } = recording;
-  const reports = recording.drills.filter(isDrillReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
+  const reports = recording.drills.toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
   const reportAt = (moment: number): DrillReport | null =>
     reports.findLast(({ endedAt }) => Date.parse(endedAt) <= moment) ?? reports[0] ?? null;
 

@@ -24,15 +24,16 @@ import { judgeRehearsal } from './rehearsal.ts';
 import { findCommandFailures, findUserFaultDoubts } from './user-fault.ts';
 import { judgeWorkload } from './workload.ts';
 
-type MeasurementJudgement = Required<Pick<SystemDrillResult, 'verdict' | 'asPredicted' | 'failures' | 'failureCodes'>> &
-  Pick<SystemDrillResult, 'maxLost'>;
+type MeasurementJudgement = Pick<
+  SystemDrillResult,
+  'verdict' | 'asPredicted' | 'failures' | 'failureCodes' | 'maxLost'
+>;
 
 /** `measurements` and `apps` have the same order as in `DrillEvidence`. */
-export type DrillJudgement = Required<Pick<DrillReport, 'verdict' | 'why' | 'codes'>> &
-  Pick<DrillReport, 'workload' | 'rehearsal'> & {
-    readonly measurements: readonly MeasurementJudgement[];
-    readonly apps: readonly AppDrillResult[];
-  };
+export type DrillJudgement = Pick<DrillReport, 'verdict' | 'why' | 'codes' | 'workload' | 'rehearsal'> & {
+  readonly measurements: readonly MeasurementJudgement[];
+  readonly apps: readonly AppDrillResult[];
+};
 
 /**
  * Any failure fails the drill. Otherwise, any doubt makes it inconclusive. No rule removes another rule's failure. A

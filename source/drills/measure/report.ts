@@ -47,7 +47,9 @@ type MeasurementData = {
   readonly writtenUntil: number;
 };
 
-type Measured = Omit<SystemDrillResult, 'asPredicted' | 'failures'> & { readonly client: ClientResult };
+type Measured = Omit<SystemDrillResult, 'verdict' | 'asPredicted' | 'failures' | 'failureCodes'> & {
+  readonly client: ClientResult;
+};
 
 /** The shortest time slice of a chart. It is long enough for every slice to contain a request. */
 const minSliceMs = 200;
@@ -76,13 +78,10 @@ export function buildMeasurementReport(data: MeasurementData): DrillReport {
     injectedAt: new Date(monotonicToEpochMs(injectedAt)).toISOString(),
     healed: true,
     command,
-    systems: results.map(({ result }, index) => ({
-      ...result,
-      // These two are defaults, which the judge's results replace.
-      asPredicted: null,
-      failures: [],
-      ...measurements[index],
-    })),
+    systems: results.flatMap(({ result }, index) => {
+      const judged = measurements[index];
+      return judged === undefined ? [] : [{ ...result, ...judged }];
+    }),
     ...(apps.length > 0 && { apps }),
     timeline: recorder.timeline(),
     ...verdict,

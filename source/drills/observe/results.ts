@@ -194,7 +194,7 @@ export function reportHeader({ plan, stack, recorder }: DrillRun) {
 
 /** One ledger's outcome: `result` goes into the report, and `measurement` adds what the judge needs. */
 type Measured = {
-  readonly result: Omit<SystemDrillResult, 'asPredicted' | 'failures'>;
+  readonly result: Omit<SystemDrillResult, 'verdict' | 'asPredicted' | 'failures' | 'failureCodes'>;
   readonly measurement: LedgerMeasurement;
   readonly serviceOutages: WriteTally['serviceOutages'];
 };

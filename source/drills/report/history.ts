@@ -2,6 +2,7 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
+import { migrateDrillReport } from '../../migration/migrate.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
 import { projectStateDir, stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 
@@ -142,8 +143,8 @@ async function listReportNames(folder: string): Promise<string[]> {
 /** Returns the report, or a message if the file is invalid or belongs to another drill. A null `drill` accepts any. */
 async function readReport(path: string, drill: string | null): Promise<DrillReport | string> {
   try {
-    const value: unknown = JSON.parse(await readFile(path, 'utf8'));
-    if (isDrillReport(value) && (drill === null || value.drill === drill)) return value;
+    const report = migrateDrillReport(JSON.parse(await readFile(path, 'utf8')));
+    if (report !== null && (drill === null || report.drill === drill)) return report;
     return `skipped ${path}: not a report of ${drill ?? 'a drill'}`;
   } catch (error) {
     if (error instanceof SyntaxError) return `skipped ${path}: invalid JSON`;
@@ -151,18 +152,3 @@ async function readReport(path: string, drill: string | null): Promise<DrillRepo
     return `skipped ${path}: ${why}`;
   }
 }
-
-/** Whether the value has the fields that comparing and printing a report rely on. */
-export function isDrillReport(value: unknown): value is DrillReport {
-  if (!isRecord(value) || value.schema !== 1) return false;
-  return (
-    ['drill', 'verdict', 'why', 'startedAt', 'endedAt'].every((key) => typeof value[key] === 'string') &&
-    Array.isArray(value.timeline) &&
-    Array.isArray(value.systems) &&
-    value.systems.every(
-      (system) => isRecord(system) && [system.phases, system.writes, system.predicted, system.lane].every(isRecord),
-    )
-  );
-}
-
-const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;

@@ -116,9 +116,7 @@ export function nameClient(name: string, { apps = [], services = [] }: DrillRepo
   return service === undefined ? name : formatLedgerSubject(service);
 }
 
-/**
- * Matches the end of a sentence from `describePass`, such as ", no data loss.", also in the wording of older reports.
- */
+/** Matches the end of a sentence from `describePass`, such as ", no data loss." */
 const passEnding = /, (no data loss|no test write lost|[^,]+ acknowledged writes lost \(.*\))\.$/;
 
 /** Returns the verdict's reason without the sentences that the rows and facts repeat. Empty if nothing is left. */

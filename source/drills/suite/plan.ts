@@ -42,7 +42,7 @@ const policyCodes: readonly string[] = [
   'precondition.refused',
   ...Object.values(harmCodes),
 ];
-const isRefusedByPolicy = ({ verdict, codes = [] }: DrillReport): boolean =>
+const isRefusedByPolicy = ({ verdict, codes }: DrillReport): boolean =>
   verdict === 'not-run' && codes.some((code) => policyCodes.includes(code));
 
 /** Returns the runs of the drills that were refused every time, which count as skipped. */

@@ -71,7 +71,7 @@ export function buildScorecard(runs: readonly DrillReport[], { drills, baseline,
       return {
         drill,
         system,
-        verdict: result.verdict ?? verdict,
+        verdict: result.verdict,
         downtimeMs: outageMs,
         limitMs: findDowntimeLimit(planned, result),
         baselineMs: median(baselineOutages.filter((ms) => ms != null)),

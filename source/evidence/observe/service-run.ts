@@ -143,7 +143,7 @@ export class ServiceRun {
     const { state: judged, remarks } = judgeService({ ...service, observed, hasFailingWork: false });
     const codes = remarks.map(({ code }) => code);
     const isOpening = judged === 'starting' && listeners !== null && !this.sockets.isServed;
-    this.#isFailing = codes.includes('containers.not-serving') || Boolean(listeners?.stalls?.length);
+    this.#isFailing = codes.includes('containers.not-serving') || Boolean(listeners?.stalls.length);
     const isUnsettled = isOpening || this.sockets.isUndecided || codes.includes('containers.not-running');
     this.isChanging = observed.state === 'running' && isUnsettled;
   }

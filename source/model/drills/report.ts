@@ -59,10 +59,10 @@ export type SystemDrillResult = {
    * paws-top's own trouble may hide a longer one.
    */
   readonly outageMs: number | null;
-  /** Absent in older reports, like `verdict` and `maxLost`. */
+  /** Absent if the outages were not measured one by one. */
   readonly availability?: WriteAvailability;
   /** The verdict on this system. It differs from the drill's if only other systems failed. */
-  readonly verdict?: DrillVerdict;
+  readonly verdict: DrillVerdict;
   /** Present if writes were lost: the limit on their number, or null if none was set. */
   readonly maxLost?: number | null;
   readonly writes: WriteCounts & {
@@ -87,8 +87,8 @@ export type SystemDrillResult = {
   readonly asPredicted: boolean | null;
   /** The expectations that were not met; empty if the system passed. */
   readonly failures: readonly string[];
-  /** The code of each entry of `failures`. Reports of early 0.1.0 builds have no codes, here or elsewhere. */
-  readonly failureCodes?: readonly string[];
+  /** The code of each entry of `failures`. */
+  readonly failureCodes: readonly string[];
   /** The write attempts over time, for the system's row in the charts. */
   readonly lane: WriteHistogram;
   /** Only in a report of `paws-top measure`, which has no prediction, and a `targetMs` of 0 unless the user set a limit. */
@@ -195,5 +195,5 @@ export type DrillReport = {
   readonly verdict: DrillVerdict;
   readonly why: string;
   /** The codes of the problems in `why`, in the same order; empty if the drill passed. */
-  readonly codes?: readonly string[];
+  readonly codes: readonly string[];
 };

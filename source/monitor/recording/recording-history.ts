@@ -26,8 +26,8 @@ export type RecordedMetricHistory = {
 
 /**
  * The metric history of a recording; its values at a given time do not depend on how playback got there. Recorded
- * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or anything
- * in an older recording) is read on demand in short slices.
+ * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or a minute
+ * whose metrics were not recorded) is read on demand in short slices.
  */
 export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSource): RecordedMetricHistory {
   const { range } = recordedMetrics.past;

@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { migrateSnapshot } from '../../migration/migrate.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { countAtOrBefore } from '../time-steps.ts';
 import type { SnapshotHistory } from '../types.ts';
@@ -85,7 +86,7 @@ function openMinute(file: RecordingFile, entries: readonly SnapshotIndexEntry[],
 
       const packed = file.payload(entry);
       try {
-        const snapshot = decoder.decode(decompress(entry.key, packed));
+        const snapshot = migrateSnapshot(decoder.decode(decompress(entry.key, packed)));
         decoded.push(shiftSnapshotTimes(snapshot, entry.shiftMs));
       } catch (cause) {
         const message = `the snapshot recorded at ${new Date(entry.at).toISOString()} is corrupt; choose another time`;

@@ -94,12 +94,12 @@ export function judgePorts(input: Input): ServiceJudgement {
     return toFailure('has crashed, although its container runs', { loggedError: log.error });
   if (listeners === null) return { state: 'running', remarks: [] };
 
-  const stall = listeners.stalls?.find(({ port }) => isServerPort(port, log));
+  const stall = listeners.stalls.find(({ port }) => isServerPort(port, log));
   if (stall !== undefined) return judgeStall(input, stall);
 
   const expected = listExpectedPorts(container);
   // Without a published port, a port on loopback matters only if a service that depends on this one fails.
-  const confined = confinedPortsOf(listeners).filter(({ port, scope }) =>
+  const confined = listeners.confined.filter(({ port, scope }) =>
     expected.length === 0
       ? scope === 'loopback' && input.hasFailingDependent && isOwnPort(port)
       : expected.includes(port),
@@ -290,7 +290,3 @@ function describeStall({ port, count, kind, debugger: debuggerState }: Stall): s
   const reason = debuggerState === 'attached' ? 'a debugger is attached' : 'it is busy, hung or in a debugger';
   return `does not answer on port ${port}: ${kind === 'unaccepted' ? unaccepted : unread}, and ${reason}`;
 }
-
-/** Older recordings have no addresses. */
-const confinedPortsOf = ({ confined, loopback }: WatchedListeners): readonly ConfinedPort[] =>
-  confined ?? loopback.map((port) => ({ port, address: '127.0.0.1', scope: 'loopback' }));

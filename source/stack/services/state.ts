@@ -95,9 +95,8 @@ function endsByDesign({ container, observed }: ServiceInput): boolean {
 function judgeCleanExit(input: ServiceInput): ServiceJudgement {
   const { container, observed, dependents = [], isProjectStopped } = input;
   const isPublished = observed?.isPublished ?? container.ports !== undefined;
-  // A sign is a hint at whether the container is a job or a server. Older recordings have only `isLongRunning`.
-  const declaredSign = container.sign ?? (container.isLongRunning && 'health-check');
-  const sign = isPublished ? 'server' : declaredSign;
+  // A sign is a hint at whether the container is a job or a server.
+  const sign = isPublished ? 'server' : container.sign;
   const exit = observed?.exits.at(-1);
   if (exit === undefined) return { state: sign === undefined ? 'finished' : 'stopped', remarks: [] };
 

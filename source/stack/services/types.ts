@@ -6,7 +6,7 @@ import type { ServiceObservation, ServiceState } from '../../model/service.ts';
 /** What `judgeService` knows about one container. Each "it" below is that container. */
 export type ServiceInput = {
   readonly container: Container;
-  /** Absent before the first inspection, for a member, and in older recordings. */
+  /** Absent before the first inspection, and for a member. */
   readonly observed?: ServiceObservation | undefined;
   readonly cpuPercent?: number | null | undefined;
   /** The running services that depend on it. */

@@ -73,7 +73,7 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
   log: { noise: /Server \S+ is (?:UP|DOWN)|has no server available/, events: /Server \S+ is DOWN(?!.*code: 503)/ },
 });
 
-function buildGauges(member: string, { routes, frontends = [] }: HaproxyStatus): readonly Gauge[] {
+function buildGauges(member: string, { routes, frontends }: HaproxyStatus): readonly Gauge[] {
   const fix = 'Close idle connections, or raise maxconn in the HAProxy configuration and reload it.';
   const gauges = frontends.map(({ name, sessions: used, maxSessions: limit }): Gauge => {
     const judge = judgeLimit(`has reached the maxconn of frontend ${name}`, fix);

@@ -36,8 +36,7 @@ export type HaproxyBackend = {
 export type HaproxyStatus = {
   /** The backends that have servers. */
   readonly routes: readonly HaproxyBackend[];
-  /** Absent in older recordings. */
-  readonly frontends?: readonly Readonly<{ name: string; sessions: number; maxSessions: number }>[];
+  readonly frontends: readonly Readonly<{ name: string; sessions: number; maxSessions: number }>[];
 };
 
 /** Whether the server can take traffic: it is `UP` (even with some failed checks) or has no health check. */

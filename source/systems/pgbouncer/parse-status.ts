@@ -46,9 +46,9 @@ export type PgbouncerStatus = {
   readonly paused: boolean;
   /** Set if this version does not report a global pause, so `paused` is unreliable. */
   readonly isGlobalPauseUnknown?: true;
-  /** The reconnect delays from SHOW CONFIG; absent in older recordings. */
+  /** The reconnect delays from SHOW CONFIG; absent if they could not be read. */
   readonly reconnect?: ReconnectSettings;
-  /** max_client_conn; absent in older recordings. */
+  /** max_client_conn; absent if it could not be read. */
   readonly maxClients?: number;
   readonly databases: readonly PgbouncerDatabase[];
   readonly pools: readonly PgbouncerPool[];

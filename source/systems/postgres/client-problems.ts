@@ -173,15 +173,10 @@ export function explainStalledSessions(
   return { text: `${name}, waiting for a lock${blocker}`, fix: adviseOn(waits, containers) };
 }
 
-/** Returns the session's kind. Recordings from older versions lack it, so the application name is used instead. */
-const classifySession = ({ kind, application }: BlockingSession): SessionKind =>
-  kind ?? (application === 'pg_dump' ? 'backup' : 'client');
-
 function nameSession(session: BlockingSession, containers: ContainerNames): string {
-  const { pid, prepared } = session;
+  const { pid, kind, prepared } = session;
   if (prepared !== undefined) return `the transaction ${quoteLiteral(prepared.gid)}`;
 
-  const kind = classifySession(session);
   if (kind === 'replay') return 'a transaction on the primary, whose locks are replayed here';
   if (kind === 'autovacuum' || kind === 'subscription') return `the ${kind} worker (pid ${pid})`;
 
@@ -224,14 +219,14 @@ function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: rea
   }
   if (by.state === 'waiting for a sync standby') return 'Restore the sync standby, so that the commit can complete';
 
-  const kind = classifySession(by);
+  const { kind } = by;
   // The name of a replay session ends in a relative clause, which needs a closing comma.
   const blocker = `${nameSession(by, containers)}${kind === 'replay' ? ',' : ''}`;
   const holders = { name: blocker, kind, pids: pids ?? [by.pid] };
   const { cancelStatement, endSessions } = postgresRiskyFixes;
   if (head !== undefined && shouldOfferToCancel(head, kind)) {
     const name = nameSession(head, containers);
-    return cancelStatement.advise({ name, kind: classifySession(head), pids: [head.pid], blocker });
+    return cancelStatement.advise({ name, kind: head.kind, pids: [head.pid], blocker });
   }
   return kind === 'maintenance' ? cancelStatement.advise({ ...holders, blocker }) : endSessions.advise(holders);
 }
@@ -242,7 +237,7 @@ function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: rea
  * ends.
  */
 function shouldOfferToCancel(head: QueueHead, blockerKind: SessionKind): boolean {
-  const isCancellable = ['client', 'maintenance'].includes(classifySession(head));
+  const isCancellable = ['client', 'maintenance'].includes(head.kind);
   if (!isCancellable || blockerKind === 'client' || blockerKind === 'monitor') return false;
 
   return blocksOtherSessions(head) || blockerKind === 'backup' || blockerKind === 'autovacuum';
@@ -257,7 +252,7 @@ export function findSessionToEnd(code: string, server: PostgresProbeResult | nul
   };
   const blocker = blockers[conditionOf(code)];
   if (blocker == null || blocker.prepared !== undefined || blocker.state === 'waiting for a sync standby') return null;
-  return classifySession(blocker) === 'client' ? String(blocker.pid) : null;
+  return blocker.kind === 'client' ? String(blocker.pid) : null;
 }
 
 /**

@@ -161,7 +161,7 @@ export const listHiddenStreams = ({ replication }: PostgresProbeResult): readonl
 /** Returns the notes about what cannot be seen of a server. */
 export function listUncheckedNotes(node: PostgresNode, nodes: readonly PostgresNode[]): readonly Problem[] {
   if (node.status === null) return [];
-  const { lacksMonitorRole, login = 'ROLE', manager, inRecovery, refused } = node.status;
+  const { lacksMonitorRole, login, manager, inRecovery, refused } = node.status;
   const provider = providerOf(node);
   // `manager.unchecked` says why it is unknown whether the server would take over, so the note belongs on a standby. If
   // nothing is known of the manager but its name (`isUnread`), the note appears only once, on the primary.

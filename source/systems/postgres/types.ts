@@ -5,7 +5,7 @@ import type { OpenProbe } from '../clients/connection.ts';
 import type { AdvertisedAddress, RequiredProgram } from '../contract/diagnosis/prerequisites.ts';
 import type { PredictionStep } from '../contract/drills/prediction-steps.ts';
 
-/** A PostgreSQL client. Older recordings have no address. */
+/** A PostgreSQL client. `address` is absent if the server gives none. */
 export type PostgresClientIdentity = { readonly application: string; readonly address?: string };
 
 /** What a session is there for. It decides whether its wait matters, and whether it may be ended. `monitor` is paws-top. */
@@ -21,8 +21,7 @@ export type SessionKind =
 
 export type BlockingSession = PostgresClientIdentity & {
   readonly pid: number;
-  /** Absent in older recordings. */
-  readonly kind?: SessionKind;
+  readonly kind: SessionKind;
   /** Empty if the role may not see it. */
   readonly state: string;
   /** The time in this state. */
@@ -144,7 +143,7 @@ export type PostgresServerStatus = PostgresProbeResult & {
   readonly shutdown?: { readonly waitsFor: readonly (PostgresClientIdentity & { readonly connections: number })[] };
   /** The login lacks pg_monitor, so the details of replication and of other roles' sessions are hidden. */
   readonly lacksMonitorRole?: true;
-  /** The role that lacks pg_monitor, quoted for SQL. Older recordings do not have it. */
+  /** The role that lacks pg_monitor, quoted for SQL. Present with `lacksMonitorRole`. */
   readonly login?: string;
   /** The replication slot that this server uses as a standby. */
   readonly slotName?: string;

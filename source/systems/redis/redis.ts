@@ -85,7 +85,7 @@ export const redis: System<Redis> = {
   clients: async () => (await import('./clients/clients.ts')).redisClientQueries,
   // A second replication ID shows a change of master, because a node keeps the previous master's ID.
   hasLeaderChanged: (snapshot) =>
-    (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds?.length === 2),
+    (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds.length === 2),
   // The Sentinels detect the failure and elect the new master.
   subscribeToFailover: async (connections, emit) =>
     (await import('./sentinel/watch.ts')).watchSentinelFailover(connections, emit),

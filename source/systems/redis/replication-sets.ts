@@ -82,7 +82,7 @@ export function explainIndependentServers(report: RedisReport | null | undefined
 }
 
 const shareHistory = (a: RedisProbeResult | null, b: RedisProbeResult | null): boolean =>
-  a?.replicationIds?.some((id) => b?.replicationIds?.includes(id)) === true;
+  a?.replicationIds.some((id) => b?.replicationIds.includes(id)) === true;
 
 const isReplicated = (status: RedisProbeResult): boolean => status.role === 'slave' || status.replicas.length > 0;
 

@@ -443,8 +443,8 @@ function hasAllWritesOf({ status: node }: RedisNode, { status: other }: RedisNod
   if (other.keys === 0) return node.keys > 0;
 
   // A promoted node keeps its former master's replication ID as its second one.
-  const [, formerId] = node.replicationIds ?? [];
-  const isContinuation = formerId !== undefined && formerId === other.replicationIds?.[0];
+  const [, formerId] = node.replicationIds;
+  const isContinuation = formerId !== undefined && formerId === other.replicationIds[0];
   // `forkOffset` is the first offset that the promoted node does not share with its former master.
   return isContinuation && other.offset < (node.forkOffset ?? 0);
 }

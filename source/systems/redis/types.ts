@@ -16,8 +16,8 @@ export type RedisProbeResult = {
   readonly link: string | null;
   /** Set if the link has not been up since the server started or became a replica, as in its first synchronisation. */
   readonly hasNeverLinked?: true;
-  /** master_replid and master_replid2. Nodes that share an id have a common data history. Absent in older recordings. */
-  readonly replicationIds?: readonly string[];
+  /** master_replid and master_replid2. Nodes that share an id have a common data history. Empty if unknown. */
+  readonly replicationIds: readonly string[];
   /** second_repl_offset: the first offset that is not part of the history of master_replid2. Absent without that id. */
   readonly forkOffset?: number;
   /** Replication offset: master_repl_offset, or slave_repl_offset on a replica. */

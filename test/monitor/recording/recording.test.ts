@@ -7,6 +7,7 @@ import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
 import type { SnapshotHistory } from '../../../source/monitor/types.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { eventAt, healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 
@@ -124,10 +125,11 @@ test('drill reports are stored unchanged in the recording', async () => {
     },
   });
   publish(healthySnapshotAfter(0));
-  emitReport({ drill: 'patroni-leader-kill', verdict: 'passed' });
+  emitReport(patroniLeaderKill);
+  emitReport({ drill: 'not a report' });
   await recorder.stop();
   expect(closed).toBe(1);
-  expect(openTestRecording(path).drills).toEqual([{ drill: 'patroni-leader-kill', verdict: 'passed' }]);
+  expect(openTestRecording(path).drills).toEqual([patroniLeaderKill]);
 });
 
 test('events from before the recording started are included, and each event is stored once', async () => {

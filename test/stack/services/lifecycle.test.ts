@@ -19,7 +19,7 @@ const quiet: ServiceObservation = {
   uptimeMs: 5_000,
   isIdle: false,
   isPublished: false,
-  listeners: { open: [], loopback: [] },
+  listeners: { open: [], loopback: [], confined: [], stalls: [] },
   closedMs: null,
   log: null,
   exits: [],

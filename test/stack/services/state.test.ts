@@ -49,7 +49,8 @@ function judge({
     exits: [],
     lastWords: null,
   };
-  const observed = { ...defaults, listeners: { open, loopback }, log: signs, ...more.observed };
+  const confined = loopback.map((port) => ({ port, address: '127.0.0.1', scope: 'loopback' as const }));
+  const observed = { ...defaults, listeners: { open, loopback, confined, stalls: [] }, log: signs, ...more.observed };
   const { state, remarks } = judgeService({ ...more, container, observed });
   return { state, remarks, problems: remarks.filter(({ level }) => level !== 'ok').map(({ code }) => code) };
 }
@@ -186,7 +187,7 @@ test.for<[string, string, Situation]>([
     'stopped',
     {
       ports: [],
-      container: { ...exited, isLongRunning: true },
+      container: { ...exited, sign: 'health-check' },
       dependents: ['api'],
       observed: { exits: [exit(0, 60_000, null)] },
     },
@@ -236,7 +237,9 @@ test('the log gives the length of a crash loop that the engine has forgotten', (
   expect(listExits(details, [], lines)).toMatchObject([{ code: null, ranMs: 20_000 }]);
 });
 
-const listening = (more: Partial<WatchedListeners>) => ({ listeners: { open: [3000], loopback: [], ...more } });
+const listening = (more: Partial<WatchedListeners>) => ({
+  listeners: { open: [3000], loopback: [], confined: [], stalls: [], ...more },
+});
 
 test.for<[ConfinedPort['scope'], string, Situation, string, string | undefined]>([
   ['loopback', '::1', {}, 'failing', 'containers.not-serving'],

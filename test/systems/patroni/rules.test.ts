@@ -283,7 +283,7 @@ describe('writability of the member that holds the leader key', () => {
           locks: {
             sessions: 12,
             ms: 71_000,
-            by: { pid: 7, application: 'psql', state: 'idle in transaction', ms: 73_000 },
+            by: { pid: 7, kind: 'client', application: 'psql', state: 'idle in transaction', ms: 73_000 },
           },
         },
       }),

@@ -178,7 +178,9 @@ export function result(change: Partial<SystemDrillResult> = {}): SystemDrillResu
     leaderBefore: 'patroni2',
     leaderAfter: 'patroni1',
     asPredicted: true,
+    verdict: 'passed',
     failures: [],
+    failureCodes: [],
     lane: lane(`aaaaaaaabii${'f'.repeat(80)}${'a'.repeat(60)}`),
     ...change,
   };
@@ -207,6 +209,7 @@ export function report(change: Partial<DrillReport> = {}): DrillReport {
     ],
     verdict: 'passed',
     why: 'writable again after 21.2 s, no data loss, healed',
+    codes: [],
     ...change,
   };
 }

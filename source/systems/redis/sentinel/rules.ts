@@ -245,7 +245,7 @@ function buildMasterView(node: SentinelNode, masterName: string | null, redis: r
 
 /** SENTINEL REPLICAS omits an unannounced replica, so only the count shows that it is known (redis/redis#8653). */
 function findHiddenReplicas(master: SentinelMaster | null, redis: readonly RedisMember[]): readonly string[] {
-  if (master?.replicaCount === undefined) return [];
+  if (master === null) return [];
 
   const isListed = (member: RedisMember): boolean =>
     master.replicas.some(({ address }) => findMemberByAddress(redis, address) === member);

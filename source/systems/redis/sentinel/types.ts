@@ -19,8 +19,8 @@ export type SentinelMaster = {
   readonly downAfterMs: number;
   readonly failoverTimeoutMs: number;
   readonly replicas: readonly SentinelPeer[];
-  /** Includes the unannounced replicas, which `replicas` omits. Absent in older recordings. */
-  readonly replicaCount?: number;
+  /** Includes the unannounced replicas, which `replicas` omits. */
+  readonly replicaCount: number;
   readonly sentinels: readonly SentinelPeer[];
   /** The reply to CKQUORUM; null if it was not queried. */
   readonly usable: { readonly ok: boolean; readonly text: string } | null;
@@ -30,7 +30,7 @@ export type SentinelPeer = {
   readonly address: string;
   readonly flags: readonly string[];
   readonly sdown: boolean;
-  /** The id of a Sentinel. Absent for a replica, and in older recordings. */
+  /** The id of a Sentinel. Absent for a replica. */
   readonly id?: string;
 };
 

@@ -120,7 +120,7 @@ async function askNode(member: StoredMember): Promise<RedisProbeResult | null> {
 
 async function askPosition(member: StoredMember): Promise<ReplicationPosition | null> {
   const status = await askNode(member);
-  const id = status?.replicationIds?.[0];
+  const id = status?.replicationIds[0];
   return status === null || id === undefined ? null : { id, offset: status.offset };
 }
 

@@ -12,6 +12,7 @@ const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaste
   odown: false,
   failoverInProgress: false,
   flags: ['master'],
+  replicaCount: 0,
   quorum: 2,
   configEpoch: 4,
   downAfterMs: 2_000,
