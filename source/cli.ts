@@ -77,11 +77,17 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const leftoverFaults =
     command === 'heal' || command === 'trust' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
-  if (command === null) return isInteractive ? runScreen(flags, leftoverFaults) : printReport(flags, []);
+  if (command === null && isInteractive) return runScreen(flags, leftoverFaults);
 
-  const run = handlers[command];
+  const run = handlers[command ?? 'status'];
   if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
-  return run(flags, args);
+  return run(flags, args).catch(async (error: unknown) => {
+    // A command selects its stack before it changes anything, so it can start again with the user's choice.
+    if (!(error instanceof StackError) || error.code !== 'usage.ambiguous-stack') throw error;
+    const { askForStack } = await import('./commands/target/ask-for-stack.ts');
+    const project = await askForStack(error, { flags, env });
+    return project === null ? exit.interrupted : run({ ...flags, project }, args);
+  });
 }
 
 /** Saves loading the parser for the screen and for a plain `status`, which users wait for most. Null for all else. */
@@ -199,18 +205,19 @@ async function down(flags: Flags, [argument]: readonly string[]): Promise<number
   const options = await stackCommandOptions('down', argument, flags);
   const { loadDownCommand } = await import('./commands/deployers.ts');
   const { down } = await loadDownCommand(flags);
-  return down({ ...options, volumes: flags.volumes, yesRemote: flags.yesRemote });
+  return down({ ...options, volumes: flags.volumes });
 }
 
 async function stackCommandOptions(command: 'up' | 'down', argument: string | undefined, flags: Flags) {
   const { parseStackArgument } = await import('./commands/stack/arguments.ts');
-  const { dryRun, yes, service: services } = flags;
+  const { dryRun, yes, yesRemote, service: services } = flags;
   return {
     // A dry run changes nothing, so --read-only allows it.
     ...mutatingCommandOptions({ ...flags, readOnly: flags.readOnly && !dryRun }),
     ...parseStackArgument(command, argument, flags),
     dryRun,
     yes,
+    yesRemote,
     services,
     stdout: process.stdout,
     openDependencies: switchoverDependencies(flags),
@@ -237,11 +244,14 @@ const withCommandDependencies =
       env,
       program,
       version,
-      openMonitor: (isContinuous) =>
-        loadMonitor(flags, {
-          followsProject: true,
-          ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
-        }),
+      openMonitor: (isContinuous, project = flags.project) =>
+        loadMonitor(
+          { ...flags, project },
+          {
+            followsProject: true,
+            ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
+          },
+        ),
       openDrillMonitor: (project, scope) => openDrillMonitor({ ...flags, ...scope, project: project ?? flags.project }),
       stdout: {
         color: supportsColor(process.stdout, flags, env),
@@ -334,9 +344,9 @@ async function heal(flags: Flags): Promise<number> {
   }
 
   const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
-  const findOwnProject = async () =>
-    (await import('./commands/target/other-project.ts')).findProjectOfFolder({ flags, env });
-  return healCommand({ env, project: flags.project ?? null, findOwnProject, ...(await loadDependencies()), ...output });
+  const selectStack = async () =>
+    (await import('./commands/target/select.ts')).selectStackName({ flags, env }, 'change');
+  return healCommand({ env, project: flags.project ?? null, selectStack, ...(await loadDependencies()), ...output });
 }
 
 /** Undoes the faults that an earlier run left, unless the screen will offer to. Returns those that remain. */

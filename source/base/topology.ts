@@ -288,6 +288,17 @@ export const isApplication = ({ role }: Pick<Container, 'role'>): boolean => rol
 /** The name of the containers without a project, unless they have a network of their own. It always selects them. */
 export const plainStackName = 'containers';
 
+/** Normalizes a name taken from a Compose file or its folder, like Compose (compose-go, NormalizeProjectName). */
+export const normalizeName = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .replace(/^[_-]+/, '');
+
+/** The project name of the included stack, unless `--project` gives it another. */
+export const includedStackName = (env: Readonly<Record<string, string | undefined>>): string =>
+  normalizeName(env.PAWS_PROJECT || 'paws');
+
 /** The defaults of Node.js's inspector, debugpy, JDWP, Delve, Xdebug and rdbg. */
 export const debuggerPorts: readonly number[] = [9229, 9230, 5858, 5678, 5005, 2345, 40000, 9003, 12345];
 /** LiveReload and Vite's HMR, like a debugger, listen beside the program and do not serve its clients. */

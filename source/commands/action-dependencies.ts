@@ -11,6 +11,7 @@ import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster, listClientConnections } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';
+import { stopIncludedStack } from './stack/stop-included.ts';
 
 export type ActionDependenciesOptions = {
   /** The value of `--host`; null to auto-detect the engine. */
@@ -54,6 +55,7 @@ export async function openActionDependencies(
     },
     containers,
     selectComposeFile: options.selectComposeFile,
+    stopIncludedStack: (name, signal) => stopIncludedStack(engine, name, signal),
     stackState: () => monitor.latest(),
     refresh: () => monitor.refresh(),
     inspect: async () => monitor.inspect?.(),
@@ -71,7 +73,7 @@ export async function openActionDependencies(
       // Do not let the included stack stand in for this folder's project, whose Compose file the user has yet to choose.
       const isIncludedStackFallback = found.isShipped && !all.some(({ container }) => container.project === project);
       if (isIncludedStackFallback && project === (await nameUnchosenProject(process.cwd(), env)))
-        throw await createNoFileError('up', process.cwd(), env);
+        throw await createNoFileError(process.cwd(), env);
       return { project: found, containers: all, files: options.composeFile === null ? 'labels' : 'given' };
     },
     ...openActionJournal({ env, project, host, engine: platform.address, program, ...createHealDependencies(env) }),

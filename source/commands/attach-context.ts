@@ -1,14 +1,13 @@
 /** Shared by `trace` and `rehearse --attach`, which redirect a running container's connections through a relay. */
-import process from 'node:process';
-import { StackError } from '../base/errors.ts';
+
 import { connectPlatform } from '../platform/connect.ts';
+import { findRemoteName } from '../platform/platform.ts';
 import type { AttachContext, AttachTargets } from '../rehearsal/attach/plan.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from './command-dependencies.ts';
-import { createTerminalPrompt } from './drill/drill-confirm.ts';
+import { isConfirmedByFlag, requireConsent } from './consent.ts';
 import { listAllowedHarms } from './drill/drill-safety.ts';
 import { announceProject } from './target/announce.ts';
-import { warnIfOtherProject } from './target/other-project.ts';
 import { runUntilAborted } from './until-aborted.ts';
 
 /** Connects to the platform. The caller must close the result's `platform`. @throws StackError */
@@ -26,27 +25,21 @@ export async function openAttachContext(
 
 /** Plans, and asks the user unless `--yes` was given. @throws StackError */
 export async function planAndConfirm(
-  dependencies: CommandDependencies,
+  { flags, stderr }: CommandDependencies,
+  { platform }: AttachContext,
   plan: () => Promise<AttachTargets>,
   signal: AbortSignal,
 ): Promise<AttachTargets> {
-  const { flags, stderr } = dependencies;
   const targets = await runUntilAborted(signal, plan);
   const { project } = targets[0];
   const { client } = targets[0].plan;
   announceProject(stderr, project);
-  await warnIfOtherProject(dependencies, project);
-  if (flags.yes || flags.yesRemote) return targets;
+  const remote = findRemoteName(platform);
+  if (isConfirmedByFlag(flags, remote)) return targets;
 
-  const prompt = createTerminalPrompt(process.stdin, process.stderr, signal);
-  if (prompt === null) {
-    const message = `attaching closes the open connections of ${client}, and cannot be confirmed without a terminal; use --yes`;
-    throw new StackError('usage.confirmation-required', message);
-  }
-  const effects = new Set(targets.flatMap((target) => target.plan.effects));
-  const typed = await prompt(`${[...effects].join('\n')}\nType ${client} to confirm: `);
-  if (typed.trim() !== client)
-    throw new StackError('precondition.not-confirmed', `the input did not match "${client}"; nothing was attached`);
+  const summary = [...new Set(targets.flatMap((target) => target.plan.effects))].join('\n');
+  const subject = `closing the open connections of ${client}`;
+  await requireConsent(flags, { remote, subject, summary, word: client, signal });
   // Plan again, because the stack may have changed while the user was answering.
   return runUntilAborted(signal, plan);
 }

@@ -18,7 +18,7 @@ export type CommandDependencies = {
   readonly program: readonly string[];
   readonly version: () => string;
   /** Creates a monitor without starting it. With `isContinuous`, it also subscribes to the systems' notifications. */
-  readonly openMonitor: (isContinuous: boolean) => Promise<Monitor>;
+  readonly openMonitor: (isContinuous: boolean, project?: string) => Promise<Monitor>;
   /** Creates and starts a fast-polling monitor for `project`, or by default for the project that the flags select. */
   readonly openDrillMonitor: (project?: string, scope?: StackScope) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {

@@ -120,10 +120,11 @@ export function createCompletionLookup(env: NodeJS.ProcessEnv, timeoutMs: number
 
 const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEnv) => Promise<readonly string[]>> = {
   async service(typedFlags, env) {
-    const { chooseStack } = await import('../systems/find/choose-stack.ts');
-    const { findIntendedProject } = await import('../systems/find/intended-project.ts');
+    const { findStack } = await import('../systems/find/stacks.ts');
+    const { selectStack } = await import('../systems/find/select-stack.ts');
     const all = await listContainers(typedFlags, env);
-    const { containers } = chooseStack(all, typedFlags.project ?? (await findIntendedProject(all, env)));
+    const { name } = await selectStack(all, { purpose: 'watch', project: typedFlags.project ?? null, env });
+    const { containers } = findStack(all, name);
     const { assignReplicaNames } = await import('../platform/replicas.ts');
     return assignReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
       container.service ?? container.name,

@@ -3,7 +3,6 @@ import { createCleanupRegistry } from '../journal/cleanups.ts';
 import { connectPlatform } from '../platform/connect.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import type { Platform } from '../platform/platform.ts';
-import { listForStack } from '../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 
 /** Opens what consoles and connection strings need: a new engine connection and access to the engine's CLI. */
@@ -29,7 +28,7 @@ export async function openConsoleDependencies(options: {
     })),
     toolsFor: (id) => createEngineCliRunners(platform.hosts?.of(id) ?? platform, { env }),
     async discover() {
-      const containers = await (options.omitsUninspected ? platform.list([]) : listForStack(platform, project()));
+      const containers = await platform.list(options.omitsUninspected ? [] : (project() ?? []));
       const { access } = await runStackDiscovery(platform, containers, { project: project() });
       return { access, containers };
     },

@@ -29,7 +29,7 @@ export const flagTable = {
   project: {
     type: 'string',
     placeholder: 'NAME',
-    description: "select the Compose project (default: this folder's, or else the largest)",
+    description: "select the stack (default: this folder's project, or else the only one)",
     completion: 'project',
   },
   cluster: {

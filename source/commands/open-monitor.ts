@@ -205,9 +205,13 @@ function createDiscovery(
       : discovered;
   };
 
-  async function selectStack(env: NodeJS.ProcessEnv, folder: string): Promise<string | null> {
-    const { selectStackName } = await import('../systems/find/stack-discovery.ts');
-    return latest && selectStackName(latest.platform, latest.details, env, folder);
+  async function selectStack(env: NodeJS.ProcessEnv, cwd: string): Promise<string | null> {
+    if (latest === null) return null;
+    const { attachProcessLists } = await import('../systems/find/stack-discovery.ts');
+    const { selectStack: select } = await import('../systems/find/select-stack.ts');
+    const all = await attachProcessLists(latest.platform, latest.details, null);
+    const { name, isDefault } = await select(all, { purpose: 'watch', project: null, env, cwd });
+    return isDefault ? '' : name;
   }
   return { discover, selectStack };
 }

@@ -1,15 +1,15 @@
 /** Connects the screen's features, such as drills, actions, consoles and logs, to the code that implements them. */
+
 import { ignoreError } from '../base/debug.ts';
-import { fallbackOnStackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
+import { includedStackName } from '../base/topology.ts';
 import type { ScreenWatch } from '../compose-watch/screen.ts';
 import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
-import { isFirstPollComplete } from '../monitor/store.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
@@ -67,7 +67,6 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
 
   const getFileWatcher = flags.readOnly ? () => null : loadFileWatcherIfDeclared(options);
   schedulePastEventsLoad(options);
-  warnIfIncludedStackStandsIn(options);
   if (flags.host === undefined) suggestAddressesIfNothingIsFound(options);
 
   return {
@@ -163,18 +162,6 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
     unsubscribe();
     setTimeout(() => void loadPastEvents().catch(ignoreError('load past events')), firstRenderMs).unref();
-  });
-}
-
-/** Warns if the stack included with paws-top (the only one with a `profile`) is shown instead of this folder's. */
-function warnIfIncludedStackStandsIn({ flags, env, monitor }: ScreenDependenciesOptions): void {
-  const unsubscribe = monitor.store.subscribe(async () => {
-    const view = monitor.store.get();
-    if (!isFirstPollComplete(view) || view.snapshot.profile === null) return;
-
-    unsubscribe();
-    const { warnIfOtherProject } = await import('./target/other-project.ts');
-    await warnIfOtherProject({ flags, env }, view.snapshot.stack).catch(fallbackOnStackError(null));
   });
 }
 
@@ -299,7 +286,7 @@ async function createScreenActions(
   const { createActionController } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
   // If no stack was found, use the included stack's name, because the only available action is to start it.
-  const currentStack = (): string => projectNameOf(options) || options.env.PAWS_PROJECT || 'paws';
+  const currentStack = (): string => projectNameOf(options) || includedStackName(options.env);
 
   async function selectComposeFile(composeFile: string): Promise<void> {
     setComposeFlags(options.env, { ...readComposeFlags(options.env), composeFile });

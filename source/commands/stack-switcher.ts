@@ -1,9 +1,10 @@
 import process from 'node:process';
-import { StackError } from '../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { replaceProcess } from '../base/process/interactive.ts';
 import { isEntryOnEngine, openJournal } from '../journal/journal.ts';
 import { isLedgerCleanupEntry } from '../journal/journal-entry.ts';
 import { connectPlatform } from '../platform/connect.ts';
+import { selectStack } from '../systems/find/select-stack.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
 import type { StackSwitcher } from '../ui/dependencies.ts';
 import { tokenizeArguments } from './argument-tokens.ts';
@@ -46,7 +47,8 @@ export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.Proces
       try {
         if (platform.listStacks !== undefined) return await platform.listStacks();
         const all = await attachProcessLists(platform, await platform.list([]), null);
-        return listStackChoices(all, { project, cluster });
+        const here = await selectStack(all, { purpose: 'watch', project: null, env }).catch(fallbackOnStackError(null));
+        return listStackChoices(all, { project, cluster }, here?.folder ? here.name : null);
       } finally {
         platform.close();
       }

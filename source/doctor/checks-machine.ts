@@ -66,7 +66,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'there is enough memory for the profile',
     why: 'When memory runs out, the kernel kills the largest process first, which is usually a database.',
-    fix: 'Free some memory, or run a smaller profile: `paws-top profile minimal`.',
+    fix: 'Free some memory, or run a smaller profile: `paws-top profile minimal --project NAME`.',
     customStackFix: 'Free some memory, or run fewer services.',
     source: 'measured: the services use about a quarter of their limits (full: 0.6 GB of 2.5 GB)',
     find: findLowMemory,
@@ -120,7 +120,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'the stack’s subnet overlaps no other network',
     why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
-    fix: 'Run `paws-top down`, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
+    fix: 'Run `paws-top down --project NAME`, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and start the stack again.',
     customStackFix:
       'Run `paws-top down .` in the project’s folder, set a different subnet for its network in the compose file (under ipam.config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',

@@ -68,6 +68,12 @@ export async function lockStack(
   };
 }
 
+/** Runs a command's change under the lock. @throws StackError `precondition` if another process holds it */
+export async function withStackLock<T>(env: NodeJS.ProcessEnv, project: string, change: () => Promise<T>): Promise<T> {
+  const lock = await lockStack(env, project);
+  return change().finally(() => lock.release());
+}
+
 async function acquireLock(lockFolder: string, containers?: readonly string[]): Promise<FileLock> {
   const lock = await writeInStateDir(lockFolder, () => tryLock(lockFolder, containers));
   if ('release' in lock) return lock;

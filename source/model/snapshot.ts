@@ -135,6 +135,12 @@ export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void
   if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
 }
 
+/** Explains why a snapshot has no member to work with. */
+export function describeMissingStack(snapshot: Snapshot | undefined): string {
+  const where = snapshot?.stack ? ` in "${snapshot.stack}"` : '';
+  return snapshot?.engine.problem?.message || `no container of a supported system was found${where}`;
+}
+
 /** Lists the stack's containers, and then those of `docker compose run`. */
 export const listAllContainers = ({ containers, oneOffs }: Snapshot): readonly Container[] =>
   oneOffs === undefined ? containers : [...containers, ...oneOffs.map(nameOneOff)];

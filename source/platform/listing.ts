@@ -23,7 +23,7 @@ export async function listInspected(platform: Platform, scope?: ListScope): Prom
 }
 
 /** Inspects the failed containers in `scope` again, and leaves out the others. @throws StackError if one fails again */
-export async function requireInspected(
+async function requireInspected(
   platform: Platform,
   listed: readonly ListedContainer[],
   scope: ListScope | undefined,

@@ -320,6 +320,10 @@ export function requireCapability<P extends object, Name extends keyof P & keyof
   throw new StackError('precondition.engine-required', message);
 }
 
+/** Returns the name that confirms a change on another machine or on a cluster; null on this computer. */
+export const findRemoteName = ({ local, machine }: Pick<Platform, 'local' | 'machine'>): string | null =>
+  local || machine.isOwnVirtualMachine ? null : machine.name;
+
 export type PlatformMachine = {
   /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
   readonly name: string;
@@ -329,7 +333,7 @@ export type PlatformMachine = {
   readonly controlPort: number | null;
   /** Its published ports appear on this machine's loopback address, as those of a desktop engine do. */
   readonly forwardsPorts?: boolean;
-  /** It is a desktop engine's virtual machine on this computer, so a fault there needs no `--yes-remote`. */
+  /** It is a desktop engine's virtual machine on this computer, so a change there needs no `--yes-remote`. */
   readonly isOwnVirtualMachine?: boolean;
   /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
   resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;

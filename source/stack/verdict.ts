@@ -106,6 +106,8 @@ function engineReason(snapshot: Snapshot, hasTargets: boolean): Finding | null {
   const message = engine.problem === null ? null : sanitizeLine(engine.problem.message);
   if (engine.state === 'connected') {
     if (message === null) return null;
+    if (engine.problem?.code === 'usage.ambiguous-stack')
+      return createReason('engine.ambiguous-stack', 'unknown', null, message);
     if (engine.problem?.kind === 'usage') return createReason('engine.invalid-config', 'unknown', null, message);
     if (engine.problem?.code === 'precondition.tls-not-accepted')
       return createReason('engine.untrusted-certificate', 'unknown', null, message);

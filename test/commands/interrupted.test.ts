@@ -29,7 +29,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
     child.kill(signal);
     expect(await once(child, 'exit')).toEqual([130, null]);
     expectWithinMs(performance.now() - began, 1_000);
-    expect(await stderrText).toMatch(/interrupted.*`paws-top down`/);
+    expect(await stderrText).toMatch(/interrupted.*again/);
   },
   60_000,
 );

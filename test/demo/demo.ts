@@ -96,7 +96,7 @@ async function makeRecording(path: string): Promise<void> {
 
 async function bringUp(): Promise<void> {
   log(`bringing ${project} up`);
-  await run(['up', 'full', '--install'], 600_000);
+  await run(['up', 'full', '--install', '--yes'], 600_000);
   await run(['status', '--wait', '--timeout', '100'], 110_000);
 }
 

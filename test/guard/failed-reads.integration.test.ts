@@ -52,7 +52,9 @@ test('down changes nothing if a volume cannot be inspected', async () => {
 
 test('down stops when Compose fails', async () => {
   const rule = { fault: '500', match: 'POST /containers/{id}/stop', times: 1 } as const;
-  const { result, events } = await shop.watch(() => runWithFault(shop, 'down . --volumes --yes', rule));
+  const { result, events } = await shop.watch(() =>
+    runWithFault(shop, 'down . --volumes --yes --allow-data-loss', rule),
+  );
   expect(result.code, result.stderr).toBe(1);
   expect(events).toEqual({});
 });

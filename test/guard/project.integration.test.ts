@@ -135,7 +135,7 @@ test.each(selectRows(['running', 'down']))(
     project.edit('compose.yaml', 'shared: null', `shared: { external: true, name: ${name}_shared }`);
     if (state === 'down') await project.compose('down');
 
-    const output = await expectExit(project, 'down . --volumes --yes');
+    const output = await expectExit(project, 'down . --volumes --yes --allow-data-loss');
     expect(output).toMatch(/Keeps \S+_alpha.*_shared/);
     expect(output).toMatch(/warning: .*_default/);
     expect(await project.running()).toEqual(['bystander']);
@@ -155,9 +155,9 @@ test("down --volumes spares an unused profile and a namesake's services, and ref
   await namesake.compose('up -d');
 
   project.edit('compose.yaml', 'services:', 'services: [');
-  await expectExit(project, 'down . --volumes --yes', 1);
+  await expectExit(project, 'down . --volumes --yes --allow-data-loss', 1);
   project.edit('compose.yaml', 'services: [', 'services:');
-  await expectExit(project, 'down . --volumes --yes');
+  await expectExit(project, 'down . --volumes --yes --allow-data-loss');
   expect(await project.running()).toEqual(['mail-1']);
   expect(await docker(`volume ls --quiet --filter name=${project.name}`)).toBe(`${project.name}_tools`);
 });

@@ -104,12 +104,12 @@ describe('a database whose volume is at the wrong path', () => {
 
   test('down is refused, unless the loss is allowed', async () => {
     await stack.waitForReport(({ verdict }) => verdict.level === 'ok');
-    const refused = await runCli(['down', '--project', project]);
+    const refused = await runCli(['down', '--yes', '--project', project]);
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--allow-data-loss') });
     const [container] = await docker.listContainers({ filters });
     expect(container?.State).toBe('running');
 
-    expect(await runCli(['down', '--project', project, '--allow-data-loss'])).toMatchObject({ code: 0 });
+    expect(await runCli(['down', '--yes', '--project', project, '--allow-data-loss'])).toMatchObject({ code: 0 });
     expect(await docker.listContainers({ all: true, filters })).toEqual([]);
     const anonymous = container?.Mounts.find(({ Destination }) => Destination === '/var/lib/postgresql');
     await docker.getVolume(anonymous?.Name ?? '').remove();

@@ -51,7 +51,7 @@ export const ensureStack = (): Promise<void> => ensureProfile('full');
 export async function ensureProfile(profile: string): Promise<void> {
   const { report } = await status();
   if (report.verdict?.level !== 'ok' || report.profile !== profile) {
-    const { code, stdout, stderr } = await runCli(['up', profile, ...projectArgs], { timeoutMs: 590_000 });
+    const { code, stdout, stderr } = await runCli(['up', profile, '--yes', ...projectArgs], { timeoutMs: 590_000 });
     if (code !== 0) throw new Error(`up ${profile}: exit ${code}\n${stdout}\n${stderr}`);
   }
   await removeUnstartedHelpers();

@@ -224,7 +224,7 @@ test.concurrent('a fault is undone only once when two heal commands race with th
 async function runHeal(project: string): Promise<readonly string[]> {
   const out: string[] = [];
   const code = await healCommand({
-    findOwnProject: async () => null,
+    selectStack: async () => undefined,
     env,
     project,
     connect: () => connectEngines({ host: null, env }),

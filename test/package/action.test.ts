@@ -91,6 +91,15 @@ test('no drill runs on a stack that does not become ok', async () => {
   expect(result.calls.map(([command]) => command)).toEqual(['up', 'status']);
 });
 
+test.each([
+  [{}, ['--project=paws']],
+  [{ project: 'ci' }, ['--project=ci']],
+  [{ 'stack-flags': '-n staging' }, ['-n', 'staging']],
+])('with up and %j, every command names the included stack', async (inputs, flags) => {
+  const { calls } = await runDrillStep({ up: 'full', ...inputs });
+  expect(calls).toEqual(['up', 'status', 'drill'].map((command) => expect.arrayContaining([command, ...flags])));
+});
+
 test('a project file is allowed only if the workflow names it, and before anything reads it', async () => {
   const { calls } = await runDrillStep({ trust: 'my shop/.paws-top.yaml', project: 'shop' });
   expect(calls[0]).toEqual(['trust', 'allow', 'my shop/.paws-top.yaml', '--yes']);

@@ -66,7 +66,7 @@ test('the package works from another directory when installed into an empty pref
 });
 
 test('the installed package finds its included stack, so up has nothing to do', async () => {
-  const up = await runCli(['up', 'full'], { ...options, timeoutMs: 100_000 });
+  const up = await runCli(['up', 'full', '--yes'], { ...options, timeoutMs: 100_000 });
   expect(up).toMatchObject({ code: 0 });
   expectWithinMs(up.ms, 30_000);
 });

@@ -7,7 +7,7 @@ import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import { hashBuildContext } from '../../source/platform/docker/deploy/images-context.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { ensureNettoolsImage } from '../../source/platform/docker/faults/nettools.ts';
-import { chooseStack } from '../../source/systems/find/choose-stack.ts';
+import { findStack } from '../../source/systems/find/stacks.ts';
 
 const image = 'paws-top/nettools:latest';
 
@@ -108,7 +108,7 @@ test('a helper container is not part of any stack', () => {
     NetworkSettings: { Networks: { some: { IPAddress: '10.0.0.2', GlobalIPv6Address: 'fd00::2' } } },
   });
   const chosen = (project: string | null) =>
-    chooseStack([helper, redis], project).containers.map(({ details }) => details.container.id);
+    findStack([helper, redis], project).containers.map(({ details }) => details.container.id);
   expect(chosen(null)).toEqual(['r1']);
   expect(chosen('paws')).toEqual([]);
   expect(redis.networks).toEqual([{ name: 'some', address: '10.0.0.2', ipv6: 'fd00::2', aliases: [] }]);

@@ -67,7 +67,8 @@ export async function removeStack(stack: AddressBlock): Promise<boolean> {
   // The data is discarded, so the seconds that a clean shutdown takes would be wasted.
   await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
   try {
-    if (networks.length + Volumes.length > 0) await runOnStack(stack, 'down', '--volumes');
+    if (networks.length + Volumes.length > 0)
+      await runOnStack(stack, 'down', '--volumes', '--yes', '--allow-data-loss');
   } catch (error) {
     // Docker can miscount a network's endpoints, and then refuses to remove it until it restarts (moby/moby#42119).
     if (!String(error).includes('has active endpoints')) throw error;

@@ -14,7 +14,8 @@ const sentinels = membersOf('sentinel');
 const nameOf = (service: string): string => `${project}-${service}-1`;
 const docker = (command: string, ...services: readonly string[]) =>
   execa('docker', [...command.split(' '), ...services.map(nameOf)]);
-const up = (...flags: readonly string[]) => runCli(['up', 'full', ...flags, ...projectArgs], { timeoutMs: 300_000 });
+const up = (...flags: readonly string[]) =>
+  runCli(['up', 'full', '--yes', ...flags, ...projectArgs], { timeoutMs: 300_000 });
 const shell = async (service: string, script: string): Promise<string> =>
   (await execa('docker', ['exec', nameOf(service), 'sh', '-c', script])).stdout;
 const send = (node: string, line: string) => shell(node, `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli ${line}`);

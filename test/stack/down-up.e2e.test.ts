@@ -106,7 +106,7 @@ function hasLeadersOutsideMinimal(report: Report): boolean {
 }
 
 async function upTo(profile: string): Promise<number> {
-  const { code, stderr, ms } = await runCli(['up', profile, ...projectArgs], { timeoutMs: 200_000 });
+  const { code, stderr, ms } = await runCli(['up', profile, '--yes', ...projectArgs], { timeoutMs: 200_000 });
   expect(stderr).toContain(`${project} (${profile}) is up: ${profile === 'full' ? 13 : 5} containers`);
   expect(code).toBe(0);
   return ms;
@@ -147,7 +147,7 @@ test('a port conflict is reported before anything starts, with the variable that
 test.concurrent('the backend profile works on its own, as a second stack next to the first', async ({
   onTestFinished,
 }) => {
-  onTestFinished(async () => void (await runOnSecond(['down', '--volumes'])), 180_000);
+  onTestFinished(async () => void (await runOnSecond(['down', '--volumes', '--yes'])), 180_000);
   const { code, stderr } = await runOnSecond(['up', 'backend']);
   expect(stderr).toContain(`${second.project} (backend) is up`);
   expect(code).toBe(0);
@@ -191,7 +191,7 @@ test('no data is lost by down and up when the leaders are on other members', asy
   const before = (await written(report)).postgres;
   // Simulate a stack created by another user: only its containers have the passwords.
   await rm(secretsFilePath(process.env, project));
-  const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
+  const { code, stderr } = await runCli(['down', '--yes', ...projectArgs], { timeoutMs: 120_000 });
   expect(stderr).toContain('leaders: moved 2');
   expect(code).toBe(0);
   expect((await status()).code).toBe(3);

@@ -95,8 +95,8 @@ test('up switches over before it recreates a leader that differs from the compos
     const leader = report.patroni?.leader ?? '';
     const { firstPort } = await reserveAddresses();
     const env = { [`PAWS_POSTGRES${leader.slice(-1)}_PORT`]: String(firstPort) };
-    const changed = await runCli(['up', 'full', ...projectArgs], { env, timeoutMs: 90_000 });
-    const back = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 90_000 });
+    const changed = await runCli(['up', 'full', '--yes', ...projectArgs], { env, timeoutMs: 90_000 });
+    const back = await runCli(['up', 'full', '--yes', ...projectArgs], { timeoutMs: 90_000 });
     expect(changed.stderr).toMatch(
       new RegExp(`^start: Replaces .*${leader}.*\\n(.*\\n)*start: patroni\\d has replaced ${leader} `, 'm'),
     );

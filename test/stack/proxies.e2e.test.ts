@@ -30,7 +30,7 @@ import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 let watcher: StackWatcher;
 
 beforeAll(async () => {
-  const { code, stdout, stderr } = await runCli(['up', 'proxy', ...projectArgs], { timeoutMs: 590_000 });
+  const { code, stdout, stderr } = await runCli(['up', 'proxy', '--yes', ...projectArgs], { timeoutMs: 590_000 });
   expect(code, stdout + stderr).toBe(0);
   watcher = watchStack();
 });

@@ -54,7 +54,7 @@ async function prepareStack(stackFlags) {
   const waitSeconds = readInput('wait');
   const commands = [];
   if (trustedFile !== '') commands.push(['trust', 'allow', trustedFile, '--yes']);
-  if (profile !== '') commands.push(['up', profile, ...stackFlags]);
+  if (profile !== '') commands.push(['up', profile, '--yes', ...stackFlags]);
   if (waitSeconds !== '0') commands.push(['status', '--wait', ...flagIfSet('--timeout', waitSeconds), ...stackFlags]);
 
   for (const command of commands) {
@@ -66,8 +66,21 @@ async function prepareStack(stackFlags) {
   return null;
 }
 
+/** With `up`, every command means the included stack, although the repository may have a Compose project of its own. */
+function readStackFlags() {
+  const flags = readFlags('stack-flags');
+  const project = readInput('project');
+  const isSelected = flags.some((flag) =>
+    /^(--(project|compose-file|config|context|namespace|kubeconfig)\b|-n)/.test(flag),
+  );
+  if (readInput('up') === '' || isSelected) return [...flagIfSet('--project', project), ...flags];
+
+  process.env.PAWS_PROJECT = project || process.env.PAWS_PROJECT || 'paws';
+  return [`--project=${process.env.PAWS_PROJECT}`, ...flags];
+}
+
 async function runDrills(reports) {
-  const stackFlags = [...flagIfSet('--project', readInput('project')), ...readFlags('stack-flags')];
+  const stackFlags = readStackFlags();
   const drillFlags = readFlags('drill-flags');
   const failure = await prepareStack(stackFlags);
   if (failure !== null) return failure;

@@ -65,7 +65,6 @@ function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSt
   function findKind(container: ContainerFacts): PlannedChange['kind'] | null {
     if (removed.includes(container.name)) return 'remove';
     if (replaced.includes(container.name)) return 'replace';
-    if (service.isHeld) return null; // a running drill holds a fault on it
     if (!isAlive(container)) return mustRun || selection.restarted.has(service) ? 'start' : null;
     if (stopped.includes(container.name) || selection.restarted.has(service)) return 'restart';
     return mustRun ? findRepair(service, container) : null;

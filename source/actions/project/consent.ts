@@ -5,7 +5,7 @@ import type { PlannedChange } from './types.ts';
 /**
  * Leaves out the changes to the jobs that the user has chosen to run at every start (`always`), and so has agreed to.
  */
-export function withoutRoutineJobs(
+function withoutRoutineJobs(
   { facts }: Pick<PreparedChange, 'facts'>,
   changes: readonly PlannedChange[],
 ): readonly PlannedChange[] {
@@ -19,7 +19,7 @@ export function isHarmlessStart({ plan, request, facts }: PreparedChange): boole
   const expectsNewImages = request.builds || request.pull === 'always';
   const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
   const onlyStarts = withoutRoutineJobs({ facts }, expected).every(
-    ({ kind, outcome }) => kind === 'create' || kind === 'reconnect' || (kind === 'start' && outcome === 'runs'),
+    ({ kind, outcome }) => ['create', 'resume', 'reconnect'].includes(kind) || (kind === 'start' && outcome === 'runs'),
   );
   return onlyStarts && plan.losses.length === 0;
 }

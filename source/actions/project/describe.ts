@@ -338,11 +338,8 @@ function describeExceptions({ facts, request, selection, created, explained }: D
 
 /** Names the containers that the plan leaves alone, although the user may expect it to change them. */
 function describeUntouched(draft: Draft): readonly string[] {
-  const { facts, request, selection, created } = draft;
+  const { facts, request, created } = draft;
   const sentences: string[] = [];
-  const held = [...selection.running].filter(({ isHeld }) => isHeld);
-  if (held.length > 0) sentences.push(`Leaves ${formatNames(held)} alone, because a running drill holds that fault.`);
-
   const newImages = findImageWork(draft).built.map(({ image }) => image.name);
   const sharing = facts.services.filter(
     (service) =>

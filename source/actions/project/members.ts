@@ -107,11 +107,11 @@ export function listClusterContainers(change: PreparedChange): readonly string[]
 
 /**
  * Lists the clusters whose quorum must be awaited separately, because the change does not wait for the verdict, as for
- * an etcd without Patroni. Empty unless the whole project is started, and no drill holds a fault on it (`held`).
+ * an etcd without Patroni. Empty unless the whole project is started.
  */
 export function listQuorumSystems(change: PreparedChange): readonly SystemName[] {
-  const { services, starts, held = [] } = change.request;
-  if (services !== null || starts !== 'all' || held.length > 0 || startsWholeCluster(change)) return [];
+  const { services, starts } = change.request;
+  if (services !== null || starts !== 'all' || startsWholeCluster(change)) return [];
   const running = listMemberServices(change).filter(({ isRunning }) => isRunning);
   const members = [...listStartedMembers(change), ...running];
   const isCluster = (system: SystemName): boolean =>

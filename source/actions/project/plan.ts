@@ -95,8 +95,8 @@ function listContainerCalls(
     started: findServices(draft.facts, changes.filter(needsStart)),
     restarted: findServices(draft.facts, changes.filter(needsRestart)),
   };
-  const { order, services } = draft.facts;
-  const isPlain = !order?.stages.length && reconnections.length === 0 && !services.some(({ isHeld }) => isHeld);
+  const { order } = draft.facts;
+  const isPlain = !order?.stages.length && reconnections.length === 0;
   if (isPlain) return completeCalls(draft, creationCalls, work);
   return listStagedSteps(draft, creationCalls, { ...work, changes, reconnections });
 }

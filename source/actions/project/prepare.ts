@@ -95,7 +95,7 @@ export async function prepareChange(
   const unclear = services.flatMap(({ unclearVariables, input }) =>
     unclearVariables.filter((name) => name in input.values),
   );
-  const [{ version }, recovery] = await Promise.all([engine.compose(), readRecoveryFacts(reader, services, request)]);
+  const [{ version }, recovery] = await Promise.all([engine.compose(), readRecoveryFacts(reader, services)]);
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
     ...describeProject(launch, profiles, version),

@@ -1,4 +1,5 @@
 /** Previews and runs the screen's actions that apply one Compose plan, such as "Start service" and "Apply changes". */
+
 import { formatList } from '../../base/format.ts';
 import type { StackChange } from '../../model/guard.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
@@ -8,6 +9,7 @@ import { summariseChanges } from './describe.ts';
 import { type Execution, executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
 import { findUnpreparedStack } from './included/checks.ts';
+import { describeStackInTheWay, listStacksInTheWay } from './included/in-the-way.ts';
 import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
 import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
@@ -65,7 +67,8 @@ export async function previewChange(context: ActionContext, request: Request, la
   const { calls, effects, losses, table, blockers } = change.plan;
   const question = findQuestion([change], context.input);
   if (question !== null) return question;
-  if (blockers[0] !== undefined) return refusedPreview(blockers[0].message);
+  const inTheWay = listStacksInTheWay(blockers);
+  if (blockers[0] !== undefined && inTheWay.length === 0) return refusedPreview(blockers[0].message);
 
   const optionChoices = listOptionChoices([change], context.input);
   if (calls.length === 0) {
@@ -76,11 +79,14 @@ export async function previewChange(context: ActionContext, request: Request, la
     return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
   }
   return createActionPreview({
-    effects: [...(await describeInterruptions(change)), ...effects],
+    effects: [...inTheWay.map(describeStackInTheWay), ...(await describeInterruptions(change)), ...effects],
     losses,
     table,
     commands: change.plan.commands,
-    choices: [{ id: 'go', label }, ...optionChoices],
+    choices: [
+      { id: 'go', label: inTheWay.length === 0 ? label : `stop the included stack, and ${label}` },
+      ...optionChoices,
+    ],
   });
 }
 
@@ -105,7 +111,14 @@ export function createActionMover(running: ActionRunContext): LeadershipMover {
 }
 
 export async function runChange(running: ActionRunContext, request: Request): Promise<string> {
-  const change = await plans.get(running, request);
+  const planned = await plans.get(running, request);
+  const inTheWay = listStacksInTheWay(planned.plan.blockers);
+  for (const name of inTheWay) {
+    running.log(`stopping the included stack "${name}"`);
+    await running.dependencies.stopIncludedStack?.(name, running.signal);
+  }
+
+  const change = inTheWay.length === 0 ? planned : { ...planned, plan: { ...planned.plan, blockers: [] } };
   const applied = await executeChanges([change], { ...toExecution(running), mover: createActionMover(running) });
   return summariseChanges(applied.flatMap(({ plan }) => plan.changes));
 }

@@ -13,7 +13,7 @@
  *
  * The user may have answered whether a job should run at each start (`jobAnswer`). That overrides the table: `always`
  * runs it, and `manual` leaves it out even if it has changed.
- * `recovery/` adds the order of members, lost networks and held faults.
+ * `recovery/` adds the order of members, and lost networks.
  */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 

@@ -107,7 +107,7 @@ async function previewSelected(context: ActionContext): Promise<ActionPreview> {
       `Starts the included stack as the project "${start.project.name}": ${formatFullList(names)}.`,
       'The first start builds its images, which takes a few minutes.',
     ],
-    commands: [`paws-top up ${defaultIncludedProfile}`],
+    commands: [`paws-top up ${defaultIncludedProfile} --project ${start.project.name}`],
     choices: [{ id: 'go', label: 'start the included stack' }],
   });
 }

@@ -130,7 +130,7 @@ async function removeAddedServices({ engine, launch, plan }: PreparedChange, exe
 }
 
 async function restoreServices(
-  { engine, launch: { project, profiles }, request: { files = 'labels', held = [] } }: PreparedChange,
+  { engine, launch: { project, profiles }, request: { files = 'labels' } }: PreparedChange,
   removed: readonly Departure[],
   { progress, openDependencies, lock }: Execution,
 ): Promise<void> {
@@ -140,7 +140,6 @@ async function restoreServices(
     services,
     profiles,
     files,
-    held,
     starts: 'all',
     replaces: 'none',
   });

@@ -58,10 +58,7 @@ type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   /** Only these services are removed, and the networks stay. */
   readonly services?: readonly string[] | undefined;
   readonly volumes?: boolean;
-  /**
-   * Goes on after a failed read. If the project has neither files nor containers, even the volumes that seem to belong to
-   * another project of the same name are deleted.
-   */
+  /** Goes on after a failed read, unless that read decides which volumes are deleted. */
   readonly allowDataLoss?: boolean;
 };
 
@@ -174,14 +171,14 @@ const listRemoved = ({ containers, uninspected }: TakeDownSubject): readonly Lis
 
 /**
  * Runs a read of the project's files, and returns null if they cannot be used. A failed request to the engine says
- * nothing about the files, so it is tried once more, and then thrown unless `allowDataLoss` is set.
+ * nothing about the files, so it is tried once more, and then thrown unless `allowDataLoss` applies.
  */
-async function readIfUsable<T>(read: () => Promise<T>, { allowDataLoss }: TakeDownQuery): Promise<T | null> {
+async function readIfUsable<T>(read: () => Promise<T>, { allowDataLoss, volumes }: TakeDownQuery): Promise<T | null> {
   const retry = (error: unknown): Promise<T> => (isFailedRequest(error) ? read() : Promise.reject(error));
   return read()
     .catch(retry)
     .catch((error: unknown) => {
-      if (isFailedRequest(error) && !allowDataLoss) throw error;
+      if (isFailedRequest(error) && (volumes || !allowDataLoss)) throw error;
       return fallbackOnStackError(null)(error);
     });
 }
@@ -264,7 +261,7 @@ async function planDeletion(
   }
   async function selectWithoutFiles(): Promise<readonly string[]> {
     if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
-    return query.allowDataLoss ? labelled : selectOwnVolumes(subject, labelled);
+    return selectOwnVolumes(subject, labelled);
   }
 
   const selected = await select();

@@ -51,8 +51,6 @@ export type ProjectRequest = {
   readonly files?: FileChoice;
   /** The member that has the newest data, according to the user. */
   readonly leader?: string | undefined;
-  /** The ids or names of the containers on which a running drill holds a fault. */
-  readonly held?: readonly string[];
 };
 
 /** What the user has answered to a plan's questions. */
@@ -132,8 +130,6 @@ export type ServiceFacts = {
   readonly abandonedVolumes: readonly string[];
   /** The networks that its containers lack. */
   readonly reconnections?: readonly Reconnection[];
-  /** A running drill holds a fault on it. */
-  readonly isHeld?: boolean;
 };
 
 export type ProjectFacts = {
@@ -197,7 +193,12 @@ export type PlanStep =
   | { readonly step: 'reconnect'; readonly reconnections: readonly Reconnection[] }
   | { readonly step: 'settle'; readonly task: StartTask };
 
-export type Blocker = { readonly code: ErrorCode; readonly message: string };
+export type Blocker = {
+  readonly code: ErrorCode;
+  readonly message: string;
+  /** The project name of the included stack, if it holds the port that is needed. */
+  readonly includedStack?: string;
+};
 
 export type ProjectPlan = {
   readonly project: string;

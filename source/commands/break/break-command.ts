@@ -1,5 +1,4 @@
 import { constants } from 'node:os';
-import process from 'node:process';
 import type { CommandExit } from '../../application/workload/process.ts';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
@@ -14,7 +13,8 @@ import { holdFault, rejectIfBlocked } from '../../drills/run/held-fault.ts';
 import { formatFault } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { createTerminalPrompt, promptToConfirmDrill } from '../drill/drill-confirm.ts';
+import { createTerminalPrompt } from '../consent.ts';
+import { promptToConfirmDrill } from '../drill/drill-confirm.ts';
 import { openDrillContext } from '../drill/drill-context.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from '../drill/drill-safety.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
@@ -97,7 +97,7 @@ async function confirmAndHold(session: BreakSession, waitForCaller: () => Promis
   try {
     const plan = await planWhenReady({ ...session, runner }, { kind: 'drill', drill, limits: {} }, readyTimeoutMs);
     rejectIfBlocked(unmetPreconditionsOf(plan));
-    const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
+    const confirm = createTerminalPrompt(signal);
     await promptToConfirmDrill({ flags, confirm, signal }, runner.facts(), plan);
 
     await holdFault({

@@ -6,14 +6,14 @@ import { whenAborted } from '../../base/wait.ts';
 import type { DrillFileResolver } from '../../drills/file/drill-file.ts';
 import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { createTerminalPrompt } from '../consent.ts';
 import { formatFlagName } from '../flag-line.ts';
 import { conflictingFlagsError } from '../flags.ts';
-import { findHistoryProject } from '../target/engine-stacks.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
+import { findHistoryProject } from '../target/select.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { parseWorkloadFlags } from './app-flags.ts';
 import { runDrills } from './drill.ts';
-import { createTerminalPrompt } from './drill-confirm.ts';
 import { openDrillContext } from './drill-context.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
 import { printDrillHistory } from './drill-runs-text.ts';
@@ -108,8 +108,7 @@ async function runAndPrintDrills(options: CommandDependencies): Promise<number> 
     });
 
     const { configuredApps: projectApps, runner } = context;
-    const { stdin, stderr } = process;
-    const terminal = { stdout, stderr, confirm: createTerminalPrompt(stdin, stderr, signal) };
+    const terminal = { stdout, stderr: process.stderr, confirm: createTerminalPrompt(signal) };
     outcome = await runDrills({
       flags,
       args,

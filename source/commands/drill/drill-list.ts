@@ -8,6 +8,7 @@ import { unmetPreconditionsOf } from '../../drills/plan/plan.ts';
 import { narrowStateToSubjects } from '../../drills/plan/scope.ts';
 import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
+import { describeMissingStack } from '../../model/snapshot.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
@@ -62,7 +63,7 @@ async function checkDrills(
   if (state === null || !hasMonitoredTargets(state.snapshot)) {
     const problem = state?.snapshot.engine.problem;
     if (problem) throw new StackError(errorCodeOf(problem), problem.message);
-    throw new StackError('no-engine.no-stack', 'no container of a supported system was found');
+    throw new StackError('no-engine.no-stack', describeMissingStack(state?.snapshot));
   }
 
   const { runner, close } = await openDrillContext({

@@ -1,7 +1,7 @@
 import { buildClientEnvironment } from '../../actions/connections.ts';
 import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
-import { assertValidProjectFiles } from '../../model/snapshot.ts';
+import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { ClientEnvironment } from '../../systems/clients/connection-strings.ts';
@@ -10,7 +10,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { openConsoleDependencies } from '../console-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
-import { warnIfOtherProject } from '../target/other-project.ts';
+import { withStackToChange } from '../target/select.ts';
 import { formatAsDotenv, formatAsJson, formatForShell } from './env-formats.ts';
 
 /** Implements `paws-top env`. It changes nothing. */
@@ -30,10 +30,10 @@ export async function envCommand(dependencies: CommandDependencies): Promise<num
 }
 
 /** Names the selected stack, and returns how a client connects to it. @throws StackError */
-export async function readStackEnvironment(dependencies: CommandDependencies, purpose: string) {
+export async function readStackEnvironment(given: CommandDependencies, purpose: string) {
+  const dependencies = await withStackToChange(given);
   const state = await pollOnce(dependencies, purpose);
   announceProject(dependencies.stderr, state.snapshot.stack);
-  await warnIfOtherProject(dependencies, state.snapshot.stack);
   const environment = await readEnvironment(dependencies, state);
   const misrouted = state.report.verdict.reasons.filter(({ code }) => code === 'containers.port-misrouted');
   const notes = [...misrouted.map(({ text }) => text), ...environment.notes];
@@ -50,8 +50,7 @@ async function pollOnce({ openMonitor }: CommandDependencies, purpose: string): 
 
   if (state !== null) assertValidProjectFiles(state.snapshot);
   if (state !== null && hasMonitoredTargets(state.snapshot)) return state;
-  const why = state?.snapshot.engine.problem?.message || 'no container of a supported system was found';
-  throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${why}`);
+  throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${describeMissingStack(state?.snapshot)}`);
 }
 
 async function readEnvironment(

@@ -7,6 +7,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeWriter } from '../logs/logs-output.ts';
+import { rejectAmbiguousStack } from '../target/select.ts';
 import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
@@ -44,7 +45,8 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
     return await waitForFlush();
   }
 
-  const platform = await Promise.race([connectPlatform({ host: flags.host ?? null, env }), whenAborted(interrupted)]);
+  const connecting = rejectAmbiguousStack(dependencies).then(() => connectPlatform({ host: flags.host ?? null, env }));
+  const platform = await Promise.race([connecting, whenAborted(interrupted)]);
   if (platform === undefined) return follow ? 0 : shellExitCodes.interrupted;
 
   const monitor = await dependencies.openMonitor(follow);

@@ -12,9 +12,8 @@ import type { LogSource } from '../../logs/types.ts';
 import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
-import { chooseStack } from '../../systems/find/choose-stack.ts';
-import { findIntendedProjectOn } from '../../systems/find/intended-project.ts';
-import { findLargestPossibleStack } from '../../systems/find/uninspected.ts';
+import { selectStack } from '../../systems/find/select-stack.ts';
+import { findStack } from '../../systems/find/stacks.ts';
 import type { Flags } from '../flags.ts';
 
 export type LogsCommandOptions = {
@@ -32,8 +31,8 @@ export type LogsCommandOptions = {
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const platform = await connect();
   const all = await listAllContainersOn(platform, flags.project);
-  const intended = flags.project ?? (await findIntendedProjectOn(platform, all)) ?? findLargestPossibleStack(all);
-  const { name, containers } = chooseStack(all.filter(isInspected), intended);
+  const { name } = await selectStack(all, { purpose: 'watch', project: flags.project ?? null, env: process.env });
+  const { containers } = findStack(all.filter(isInspected), name);
   const inspected = containers.map(({ details }) => toLogOrigin(details));
   // Warn about a container that cannot be inspected, and read the others, unless the user asked for that one.
   const uninspectedContainers = selectUninspected(all, name);
@@ -48,10 +47,8 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
     warnOnce(describeFailedInspection(container.name, failure));
 
   const available = named.slice(uninspectedContainers.length);
-  if (available.length === 0) {
-    const where = name === '' ? '' : ` in project "${name}"`;
-    throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
-  }
+  if (available.length === 0)
+    throw new StackError('precondition.no-stack', `cannot read logs: no containers found in project "${name}"`);
 
   const wanted = resolveLogServiceNames(services, available);
   return {

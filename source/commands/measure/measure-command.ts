@@ -15,7 +15,6 @@ import type { DrillLimits, DrillReport, LimitsBySystem } from '../../model/drill
 import { connectPlatform } from '../../platform/connect.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
-import { listForStack } from '../../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import { filterConnectionsByCluster, listClientConnections } from '../cluster-connections.ts';
@@ -26,8 +25,7 @@ import { printDrillHistory } from '../drill/drill-runs-text.ts';
 import { parseTargets } from '../drill/suite.ts';
 import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
-import { findHistoryProject } from '../target/engine-stacks.ts';
-import { warnIfOtherProject } from '../target/other-project.ts';
+import { findHistoryProject, withStackToChange } from '../target/select.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { createLiveView } from './live-view.ts';
 
@@ -57,15 +55,14 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
   };
   keepHeapSmall();
 
-  const monitor = await dependencies.openDrillMonitor();
+  let monitor: DrillMonitor | undefined;
   try {
-    const target = await runUntilAborted(signal, () =>
-      connectToMeasured(dependencies, addresses, label, monitor, signal),
-    );
-    if (label === null) {
-      announceProject(dependencies.stderr, target.context.project);
-      await warnIfOtherProject(dependencies, target.context.project);
-    }
+    const target = await runUntilAborted(signal, async () => {
+      const selected = await withStackToChange(dependencies);
+      monitor = await selected.openDrillMonitor();
+      return connectToMeasured(selected, addresses, label, monitor, signal);
+    });
+    if (label === null) announceProject(dependencies.stderr, target.context.project);
     await askAboutAppCertificates(settings.apps);
     const runs = await repeatMeasurement(dependencies, { ...settings, ...target, signal }).finally(target.close);
     const ending = { stopped: signal.aborted, unfinished: signal.aborted && runs.length < flags.repeat };
@@ -75,7 +72,7 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
     if (signal.aborted && error === signal.reason) return shellExitCodes.interrupted;
     throw error;
   } finally {
-    await monitor.stop();
+    await monitor?.stop();
   }
 }
 
@@ -114,7 +111,7 @@ async function connectToMeasured(
   async function discoverMembers() {
     // A label is not the name of a project that the platform knows.
     const stackName = label ? null : project;
-    const stack = await runStackDiscovery(platform, await listForStack(platform, stackName), { project: stackName });
+    const stack = await runStackDiscovery(platform, await platform.list(stackName ?? []), { project: stackName });
     return filterConnectionsByCluster(flags.cluster ?? null, listClientConnections(stack), monitor.latest());
   }
 

@@ -11,6 +11,7 @@ import { isFirstPollComplete } from '../../monitor/store.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { createDrillReportWatcher } from '../recording/recording-drills.ts';
+import { rejectAmbiguousStack } from '../target/select.ts';
 import { acquireMetricsProcessLock } from './metrics-process.ts';
 import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
 
@@ -20,6 +21,7 @@ import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
  */
 export async function metricsCommand(dependencies: CommandDependencies): Promise<number> {
   const { flags, env, program, stderr, createInterruptSignal } = dependencies;
+  await rejectAmbiguousStack(dependencies);
   const receivers = await loadSelectedAlertReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0)
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');

@@ -6,6 +6,7 @@ import { whenAborted } from '../../base/wait.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
+import { rejectAmbiguousStack } from '../target/select.ts';
 import { createDrillReportWatcher } from './recording-drills.ts';
 
 const progressIntervalMs = 1_000;
@@ -22,6 +23,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
 
   validateNewRecordingName(path);
   const interrupted = createInterruptSignal();
+  await Promise.race([rejectAmbiguousStack(dependencies), whenAborted(interrupted)]);
   const monitor = await openMonitor(true);
   const { store } = monitor;
   const failed = Promise.withResolvers<void>();

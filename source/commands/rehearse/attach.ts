@@ -6,17 +6,18 @@ import { type RehearsalRequest, rehearseAttached } from '../../rehearsal/attach/
 import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
+import { withStackToChange } from '../target/select.ts';
 
 /** Asks for confirmation, and runs the rehearsal on the services named by `--attach`. @throws StackError */
 export async function rehearseServices(
   dependencies: CommandDependencies,
   rehearsal: RehearsalRequest,
 ): Promise<DrillReport> {
-  const context = await openAttachContext(dependencies);
+  const context = await openAttachContext(await withStackToChange(dependencies));
   const cancelLimit = limitHealingAfterInterrupt(rehearsal.signal);
   try {
     const plan = () => planAttachments(context, dependencies.flags.attach, 'rehearsal');
-    const targets = await planAndConfirm(dependencies, plan, rehearsal.signal);
+    const targets = await planAndConfirm(dependencies, context, plan, rehearsal.signal);
     return await rehearseAttached(context, targets, rehearsal);
   } finally {
     cancelLimit();

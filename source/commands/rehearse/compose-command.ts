@@ -10,13 +10,13 @@ export async function rejectComposeUp(dependencies: CommandDependencies): Promis
   const words = parseComposeUp(args);
   if (words === null || flags.listen !== '127.0.0.1') return;
 
-  const { listEngine } = await import('../target/engine-stacks.ts');
-  const { findOwnProject } = await import('../../systems/find/intended-project.ts');
+  const { listEngine, selectStackName } = await import('../target/select.ts');
   const { recogniseContainerRole } = await import('../../systems/find/recognise.ts');
   // If the user gave a database address, `flags.host` holds that address, so use the default engine instead.
   const host = flags.typedAddresses === undefined ? flags.host : undefined;
-  const { all } = await listEngine({ flags: { ...flags, host }, env }).catch(fallbackOnStackError({ all: [] }));
-  const project = flags.project ?? (await findOwnProject(all, env));
+  const engine = { flags: { ...flags, host }, env };
+  const { all } = await listEngine(engine).catch(fallbackOnStackError({ all: [] }));
+  const project = await selectStackName(engine, 'change').catch(fallbackOnStackError(undefined));
   const clients = all
     .filter(({ container }) => container.project === project)
     .filter((details) => (recogniseContainerRole(details) ?? 'backend') === 'backend');

@@ -13,10 +13,6 @@ export async function openSelectedRelays(dependencies: CommandDependencies, addr
   keepHeapSmall();
   if (addresses.length > 0) return openRelays(addresses, { env, listenAt, allowsRemote: flags.yesRemote });
 
-  // Do not guess the stack, because the application may migrate or empty the database that it is given.
-  const { requireIntendedProject } = await import('../target/other-project.ts');
-  await requireIntendedProject(dependencies);
-
   const { readStackEnvironment } = await import('../env/env-command.ts');
   const { variables, notes, isLocal } = await readStackEnvironment(dependencies, 'start a relay');
   const urls = listRelaySupport()

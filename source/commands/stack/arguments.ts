@@ -1,13 +1,13 @@
 /** Interprets the argument of `up` and `down`, and checks the flags that only Compose projects have. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { platformTraitsAt } from '../../platform/address.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
 import type { UpOptions } from './options.ts';
 
-export const includedProfiles = ['minimal', 'backend', 'full', 'proxy'];
+const includedProfiles = ['minimal', 'backend', 'full', 'proxy'];
 
 /**
  * Whether the argument is a folder and not a profile. A profile's name has no slash and no leading dot (compose-spec,
@@ -48,16 +48,20 @@ export function parseStackArgument(
       'usage.unexpected-argument',
       `unexpected argument "${argument}": down takes only a folder, such as ./${argument}`,
     );
+  if (isFolder && statSync(argument, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new StackError(
+      'usage.no-compose-file',
+      `${argument} is not a folder; to name a Compose file, use --compose-file`,
+    );
   if (isFolder && flags.composeFile !== undefined)
     throw conflictingFlagsError('give either a folder or --compose-file, not both');
-  if (flags.resetFiles && !isFolder)
-    throw conflictingFlagsError('--reset-files needs a folder, as in `paws-top up . --reset-files`');
 
   const composeOnly =
     findGiven({
       'a folder': isFolder,
       '--dry-run': flags.dryRun,
       '--leader': flags.leader !== undefined,
+      '--reset-files': flags.resetFiles,
       '--reset-variables': flags.resetVariables,
       '--vars-file': flags.varsFile.length > 0,
     }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });

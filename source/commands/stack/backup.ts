@@ -1,11 +1,10 @@
-import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { checkOutputPath, resolveUserPath } from '../../base/atomic-file.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
 import { backupScopeNote } from '../../systems/contract/actions/operations.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { createTerminalPrompt } from '../drill/drill-confirm.ts';
+import { askToConfirm, hasTerminal } from '../consent.ts';
 import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
@@ -25,12 +24,8 @@ export async function backupCommand(context: CommandDependencies): Promise<numbe
   // A backup only reads, so --read-only allows it.
   const signal = context.createInterruptSignal();
   if (exists && !flags.yes) {
-    const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-    if (confirm === null)
-      throw new StackError('usage.file-exists', `${file} already exists; use --yes to overwrite it`);
-
-    const answer = await confirm(`${file} already exists. Overwrite it? [y/N] `);
-    if (!/^y(es)?$/i.test(answer.trim())) {
+    if (!hasTerminal()) throw new StackError('usage.file-exists', `${file} already exists; use --yes to overwrite it`);
+    if (!(await askToConfirm(`${file} already exists. Overwrite it?`, signal))) {
       stderr.write('cancelled; nothing was changed\n');
       return signal.aborted ? shellExitCodes.interrupted : 1;
     }

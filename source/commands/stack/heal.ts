@@ -2,7 +2,7 @@
  * The three ways in which a command deals with the journal: `heal`, `heal --forget`, and the automatic healing at startup.
  * An entry is *abandoned* if its process has left it behind, and *running* if a drill or an action still owns it.
  */
-import { StackError, toProblem } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { runAbandonedCleanups } from '../../journal/cleanups.ts';
@@ -22,8 +22,8 @@ export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUnd
 type JournalSelection = Pick<HealCommandOptions, 'env' | 'project'>;
 
 type HealInvocation = HealCommandOptions & {
-  /** Returns the project of the working directory, if it has one. */
-  readonly findOwnProject: () => Promise<string | null>;
+  /** Returns the stack that the user means, if there is one. @throws StackError if that is unclear */
+  readonly selectStack: () => Promise<string | undefined>;
   readonly write: (text: string) => Promise<void>;
   readonly stderr: { write(text: string): unknown };
 };
@@ -77,13 +77,9 @@ export async function healCommand(options: HealInvocation): Promise<number> {
   }
 }
 
-/**
- * Returns a test for the running drills and actions that `heal` may interrupt, and prints the others. It may interrupt
- * those of the selected project. Outside any project, it may interrupt a drill if only one project is busy, but never
- * an action, such as a restore.
- */
+/** Returns a test for the running drills and actions that `heal` may interrupt, and prints those of other stacks. */
 async function limitInterruptions(
-  { env, project, findOwnProject, stderr }: HealInvocation,
+  { env, project, selectStack, stderr }: HealInvocation,
   journals: readonly Journal[],
 ): Promise<(entry: JournalEntry) => boolean> {
   if (project !== null) return () => true;
@@ -92,10 +88,8 @@ async function limitInterruptions(
   const runningFaults = running.filter((entry) => isEntryOnEngine(env, entry) && !isLedgerCleanupEntry(entry));
   if (runningFaults.length === 0) return () => false;
 
-  const ownProject = await findOwnProject();
-  const isOneProject = new Set(runningFaults.map((entry) => entry.project)).size === 1;
-  const mayInterrupt = (entry: JournalEntry): boolean =>
-    ownProject === null ? isOneProject && entry.drill !== 'action' : entry.project === ownProject;
+  const selected = await selectStack().catch(fallbackOnStackError(undefined));
+  const mayInterrupt = (entry: JournalEntry): boolean => entry.project === selected;
   for (const entry of runningFaults.filter((candidate) => !mayInterrupt(candidate))) {
     const fact = `"${entry.what}" is left alone, because process ${entry.owner.pid} is still running it`;
     stderr.write(`${sanitizeLine(`${fact}; to undo it, run: paws-top heal --project ${entry.project}`)}\n`);

@@ -6,7 +6,6 @@ import { parseProjectFile } from '../../config/project-file.ts';
 import { shippedComposeDir } from '../../platform/compose/shipped.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { listForStack } from '../../systems/find/intended-project.ts';
 import {
   findComposeFolder,
   projectFileIn,
@@ -17,12 +16,14 @@ import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { remember, toAnswer } from '../../trust/consent.ts';
 import { createFileQuestion } from '../../trust/found-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { withStackToChange } from '../target/select.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
-export async function initCommand({ flags, env, stdout }: CommandDependencies): Promise<number> {
+export async function initCommand(dependencies: CommandDependencies): Promise<number> {
+  const { flags, env, stdout } = await withStackToChange(dependencies);
   const platform = await connectPlatform({ host: flags.host ?? null, env });
   try {
-    const all = await listForStack(platform, flags.project ?? null);
+    const all = await platform.list(flags.project ?? []);
     const project = flags.project ?? null;
     const { topology } = await runStackDiscovery(platform, all, { project });
     if (topology.containers.length === 0)

@@ -1,11 +1,16 @@
-import type { ProjectSelection } from '../../actions/project/intended-project.ts';
 import type { ActionDependenciesOpener } from '../../actions/project/leadership-mover.ts';
 import type { ProgressOutput } from '../../actions/project/progress.ts';
 import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
 import type { RunSubprocess } from '../../base/process/run.ts';
 import type { connectPlatform } from '../../platform/connect.ts';
+import type { ConsentFlags } from '../consent.ts';
 
-export type StackCommandOptions = ProjectSelection & {
+export type StackCommandOptions = ConsentFlags & {
+  readonly project: string | null;
+  readonly composeFile: string | null;
+  /** The folder that the user has named. */
+  readonly folder?: string | null;
+  readonly env: NodeJS.ProcessEnv;
   readonly host: string | null;
   /** Receives the plan of a dry run. Everything else goes to `stderr`. */
   readonly stdout: ProgressOutput;
@@ -18,7 +23,6 @@ export type StackCommandOptions = ProjectSelection & {
   /** Containers may be removed although their data is lost with them. */
   readonly allowDataLoss?: boolean;
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
   readonly services?: readonly string[];
   /** Overrides for tests. */
   readonly connect?: typeof connectPlatform;

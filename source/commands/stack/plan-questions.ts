@@ -1,18 +1,33 @@
-/** Asks the open questions of a plan on the terminal: whether to run a job, and which value of a variable to use. */
+/** Asks the open questions of a plan on the terminal: about jobs, variables, and a port that the included stack holds. */
 
 import { describeJobQuestion, jobAnswerLabels } from '../../actions/jobs/describe.ts';
 import { describeUnclearValue } from '../../actions/project/describe.ts';
+import { describeStackInTheWay, listStacksInTheWay } from '../../actions/project/included/in-the-way.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import type { ProgressOutput } from '../../actions/project/progress.ts';
 import { StackError } from '../../base/errors.ts';
 import { askYesOrNo, findTerminal } from '../../trust/terminal.ts';
-import { askToConfirm } from './confirm.ts';
+import { askToConfirm } from '../consent.ts';
+import { stopIncludedStack } from './stop-included.ts';
 
 type Context = { readonly stderr: ProgressOutput; readonly signal?: AbortSignal | undefined };
 
 /** Returns the plan that follows the answers, which is the given one if there was no question. @throws StackError */
 export async function askPlanQuestions(change: PreparedChange, context: Context): Promise<PreparedChange> {
-  return askAboutValues(await askAboutJobs(change, context.signal), context);
+  const answered = await askAboutValues(await askAboutJobs(change, context.signal), context);
+  return offerToStopIncludedStack(answered, context);
+}
+
+/** After a no, the plan keeps its blocker, which says how to use another port instead. */
+async function offerToStopIncludedStack(change: PreparedChange, { stderr, signal }: Context): Promise<PreparedChange> {
+  const { engine, launch, request, plan } = change;
+  const inTheWay = listStacksInTheWay(plan.blockers);
+  for (const name of inTheWay) {
+    stderr.write(`${describeStackInTheWay(name)}\n`);
+    if (!(await askToConfirm('Stop it?', signal))) return change;
+    await stopIncludedStack(engine, name, signal);
+  }
+  return inTheWay.length === 0 ? change : prepareChange(engine, launch.project, request);
 }
 
 /** Asks about each job that the plan would skip. */

@@ -1,22 +1,17 @@
 /** `up` and `down` on a platform that deploys the included stack by itself, which at present means Kubernetes. */
 
-import { openSync } from 'node:fs';
-import process from 'node:process';
-import { WriteStream } from 'node:tty';
 import { diagnoseProject, scheduleDiagnoses } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
-import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
-import { isInBackground } from '../../base/process/interactive.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Deployer } from '../../platform/deployment.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { invalidValueError } from '../flags.ts';
+import { confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
 import type { DownOptions } from './down.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
@@ -54,12 +49,15 @@ async function withDeployer(options: Options, run: (context: Context) => Promise
 
 export async function up(options: UpOptions): Promise<number> {
   if ((options.profile ?? 'full') !== 'full') throw invalidValueError('Kubernetes supports only the profile "full"');
-  return withDeployer(options, async ({ deployer, progress, signal }) => {
+  return withDeployer(options, async ({ platform, deployer, progress, signal }) => {
+    const project = options.project ?? '';
+    const effects = describeUpdate(selectShipped(await platform.list(project)).length);
     const withBuiltImages = createLocalImageBuilder({ env: options.env, project: options.project, signal, progress });
-    await deployer.deploy({ signal, progress, withBuiltImages });
+    await confirmAndApply(options, { platform, project, effects }, () =>
+      deployer.deploy({ signal, progress, withBuiltImages }),
+    );
     progress.step('health');
 
-    const project = options.project ?? '';
     // Diagnoses the stack from time to time, and throws if waiting cannot make it healthy.
     const assertNoLastingCause = scheduleDiagnoses(() =>
       diagnoseProject(project, options.openDependencies, 'orchestrator'),
@@ -88,45 +86,13 @@ export async function up(options: UpOptions): Promise<number> {
 /** Only the included stack is removed from the namespace. */
 const selectShipped = (all: readonly ContainerDetails[]) => all.filter(({ origin }) => origin.isShipped);
 
-/** A user who pipes the output, as with `2>&1 | tee log`, is still at the terminal, and is asked there. */
-function openPromptOutput(): NodeJS.WriteStream {
-  if (process.stderr.isTTY || !process.stdin.isTTY || isInBackground()) return process.stderr;
-  try {
-    return new WriteStream(openSync('/dev/tty', 'w'));
-  } catch (error) {
-    logIgnoredError('open the terminal', error);
-    return process.stderr;
-  }
-}
-
-/** Asks the user to type the context's name. Without a terminal, it goes ahead unasked, as scripts expect. */
-async function confirmDataRemoval({
-  host,
-  env,
-  project,
-  signal = new AbortController().signal,
-}: DownOptions): Promise<void> {
-  const ask = createTerminalPrompt(process.stdin, openPromptOutput(), signal);
-  if (ask === null) return;
-
-  const platform = await connectPlatform({ host, env });
-  const { name } = platform.machine;
-  platform.close();
-
-  const typed = await ask(
-    `This deletes the stack's data in namespace ${project} of ${name}.\nType ${name} to confirm: `,
-  );
-  if (typed.trim() !== name && !signal.aborted)
-    throw new StackError('precondition.not-confirmed', `the input did not match "${name}"; nothing was removed`);
-}
-
-export async function down(options: DownOptions): Promise<number> {
-  if (options.volumes && !options.yesRemote) await confirmDataRemoval(options);
-  if (options.signal?.aborted) return shellExitCodes.interrupted;
-
-  return withDeployer(options, async ({ platform, deployer, progress, signal }) => {
-    const removal = { platform, project: options.project ?? '', select: selectShipped };
-    if (!options.volumes) await assertRemovalIsSafe(removal, { ...options, progress });
-    await deployer.remove({ signal, progress, volumes: options.volumes });
+export const down = (options: DownOptions): Promise<number> =>
+  withDeployer(options, async ({ platform, deployer, progress, signal }) => {
+    const { volumes } = options;
+    const project = options.project ?? '';
+    if (!volumes) await assertRemovalIsSafe({ platform, project, select: selectShipped }, { ...options, progress });
+    const effects = describeRemoval(selectShipped(await platform.list(project)).length, volumes);
+    await confirmAndApply(options, { platform, project, effects }, () =>
+      deployer.remove({ signal, progress, volumes }),
+    );
   });
-}

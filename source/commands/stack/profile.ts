@@ -5,14 +5,15 @@ import { runProfileChange } from '../../actions/project/profile/run.ts';
 import type { Answers } from '../../actions/project/types.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
+import { findRemoteName } from '../../platform/platform.ts';
 import type { ProfileChangeStep } from '../../systems/contract/actions/scale-down.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { hasTerminal, isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { askToConfirm, hasTerminal } from './confirm.ts';
 import { askPlanQuestions } from './plan-questions.ts';
-import { parseProfileRequest, preferFolderProject } from './profile-request.ts';
+import { parseProfileRequest } from './profile-request.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
 
@@ -30,9 +31,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
   let close: () => unknown = () => {};
 
   try {
-    const opened = await runUntilAborted(signal, async () =>
-      openProjectDependencies(await preferFolderProject(context)),
-    );
+    const opened = await runUntilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
     const { dependencies } = opened;
     const compose = await dependencies.compose();
@@ -48,7 +47,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
 
     /** Asks the open questions about the services that would start, and plans again with the answers. */
     async function askQuestions(proposed: PreparedProfileChange): Promise<PreparedProfileChange> {
-      if (proposed.start === null || flags.yes || flags.dryRun || !hasTerminal()) return proposed;
+      if (proposed.start === null || flags.yes || flags.yesRemote || flags.dryRun || !hasTerminal()) return proposed;
       const answered = await askPlanQuestions(proposed.start, { stderr: context.stderr, signal });
       return answered === proposed.start ? proposed : makePlan(answered.request);
     }
@@ -107,15 +106,11 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     fail(missingCodes[0] ?? 'precondition', missing.join('\n'));
   if (plan.missing.length > 0) return failBlocked(plan);
 
-  // On a terminal, an expected change needs no confirmation. Without a terminal, every change needs --yes.
-  const isAgreed = flags.yes || (context.isExpected && hasTerminal());
-  if (!isAgreed && plan.steps.length > 0) {
-    if (!(await askToConfirm('Apply this plan?', signal)))
-      return fail(
-        'precondition.not-confirmed',
-        'cancelled; nothing was changed',
-        signal.aborted ? shellExitCodes.interrupted : 1,
-      );
+  const remote = findRemoteName(context.dependencies.platform);
+  const isConfirmed = isConfirmedByFlag(flags, remote);
+  if (!isConfirmed && !context.isExpected && plan.steps.length > 0) {
+    const refusal = await requireConsent(flags, { remote, signal }).catch(toRefusal);
+    if (refusal) return fail(refusal.code, refusal.message, signal.aborted ? shellExitCodes.interrupted : 1);
     // The stack may have changed while the prompt was open.
     const { plan: latest } = await context.makePlan(context.start?.request);
     if (latest.missing.length > 0) return failBlocked(latest);
@@ -134,14 +129,14 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     step = null;
   };
 
-  const hint = `run \`${formatCommandLine(context)}\` again to continue`;
+  const hint = 'run the command again to continue';
   // What a failure leaves behind. It is replaced if the change is reverted.
   let outcome = `the change is incomplete; ${hint}`;
   try {
     await runProfileChange({
       ...context,
       isAccepted: () => flags.allowDataLoss,
-      isUnattended: flags.yes,
+      isUnattended: isConfirmed,
       log: progress.note,
       onDetail: progress.detail,
       onReverted(text) {
@@ -166,10 +161,10 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   }
 }
 
-function formatCommandLine({ args, flags }: CommandDependencies): string {
-  const added = flags.add.map((name) => `--add ${name}`);
-  const removed = flags.remove.map((name) => `--remove ${name}`);
-  return ['paws-top profile', ...args, ...added, ...removed].join(' ');
+/** A person's no is a result of the command. A missing flag stays a usage error. */
+function toRefusal(error: unknown): StackError {
+  if (error instanceof StackError && error.kind !== 'usage') return error;
+  throw error;
 }
 
 /** Formats a profile change: its effects, then each step with its exact request or command. Ends with a newline. */

@@ -1,14 +1,14 @@
-import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
-import { ignoreError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
+import { includedStackName } from '../../base/topology.ts';
+import { findRemoteName } from '../../platform/platform.ts';
 import { inPlaceChoice, type RestoreSettings, throwAsUnchanged } from '../../systems/contract/actions/operations.ts';
 import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../systems/contract/actions/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
+import { isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { createProgressReporter } from './progress.ts';
-import { openProjectDependencies, runBackupOrRestore } from './with-project.ts';
+import { runBackupOrRestore } from './with-project.ts';
 
 /**
  * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
@@ -25,16 +25,6 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
     );
 
   const signal = context.createMutationSignal();
-  const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-  if (confirm === null && !flags.yes) {
-    // A server without a container cannot be restored even with --yes, so report that first.
-    const refusal = await peekAtAddressRefusal(context, { file, confirm, signal }).catch(
-      ignoreError('find the primary', null),
-    );
-    if (signal.aborted) return shellExitCodes.interrupted;
-    throw refusal ?? new StackError('usage.confirmation-required', 'restoring without a terminal requires --yes');
-  }
-
   const { check } = await loadDumpOperations();
   try {
     await runUntilAborted(signal, () => check(file, flags.database, signal));
@@ -45,11 +35,11 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
   }
 
   return runBackupOrRestore(context, signal, (dependencies) =>
-    confirmAndRestore(context, dependencies, { file, confirm, signal }),
+    confirmAndRestore(context, dependencies, { file, signal }),
   );
 }
 
-type RestoreRequest = { readonly file: string; readonly confirm: TerminalPrompt; readonly signal: AbortSignal };
+type RestoreRequest = { readonly file: string; readonly signal: AbortSignal };
 
 const toSettings = ({ flags }: CommandDependencies): RestoreSettings => ({
   isAlwaysInPlace: flags.inPlace,
@@ -66,16 +56,6 @@ async function findAddressRefusal(
   const state = dependencies.stackState();
   const operations = await loadDumpOperations(state, command.flags.cluster);
   return operations.findAddressRefusal(state, { ...toSettings(command), file, signal });
-}
-
-/** Opens the stack only to ask `findAddressRefusal`. */
-async function peekAtAddressRefusal(command: CommandDependencies, request: RestoreRequest): Promise<StackError | null> {
-  const { dependencies, close } = await runUntilAborted(request.signal, () => openProjectDependencies(command));
-  try {
-    return await findAddressRefusal(command, dependencies, request);
-  } finally {
-    await close();
-  }
 }
 
 type PlannedRestore = { readonly action: Action; readonly context: ActionContext; readonly preview: ActionPreview };
@@ -112,27 +92,32 @@ async function confirmAndRestore(
   request: RestoreRequest,
 ): Promise<number> {
   const { flags, stdout, stderr, env, color } = command;
-  const { file, confirm, signal } = request;
+  const { file, signal } = request;
   const refusal = await findAddressRefusal(command, dependencies, request).catch(throwAsUnchanged);
   if (refusal !== null) throw refusal;
+  // A restore cannot be undone, so it does not choose between the folder's project and the stack of this variable.
+  if (
+    env.PAWS_PROJECT &&
+    (flags.project ?? flags.composeFile) === undefined &&
+    includedStackName(env) !== dependencies.project
+  )
+    throw new StackError(
+      'usage.ambiguous-stack',
+      `PAWS_PROJECT names "${includedStackName(env)}", but this folder selects "${dependencies.project}"; name the one that you mean with --project`,
+    );
   const { action, context, preview } = await planRestore(command, dependencies, request).catch(throwAsUnchanged);
   const { effects, choices } = preview;
   await stdout.write(`${effects.join('\n')}\n`);
 
   // The preview offers an in-place restore if the disk cannot hold both copies. That needs --in-place, not only --yes.
   const isInPlace = choices.includes(inPlaceChoice);
-  if (isInPlace && flags.yes && !flags.inPlace) {
+  const remote = findRemoteName(dependencies.platform);
+  if (isInPlace && isConfirmedByFlag(flags, remote) && !flags.inPlace) {
     const message = 'this restore must drop the old data first, which requires --in-place; nothing was changed';
     throw new StackError('precondition.in-place-required', message);
   }
-  if (!flags.yes && confirm !== null) {
-    const purpose = isInPlace ? inPlaceChoice.label : 'confirm';
-    const typed = await confirm(`Type ${dependencies.project} to ${purpose}: `);
-    if (typed.trim() !== dependencies.project) {
-      stderr.write('cancelled; nothing was changed\n');
-      return signal.aborted ? shellExitCodes.interrupted : 1;
-    }
-  }
+  const summary = isInPlace ? { summary: `This will ${inPlaceChoice.label}.` } : {};
+  await requireConsent(flags, { remote, subject: 'restoring', ...summary, word: dependencies.project, signal });
 
   const progress = createProgressReporter({ output: stderr, env, color });
   progress.step('restore');

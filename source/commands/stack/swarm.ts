@@ -1,19 +1,25 @@
 /** `up --swarm` and `down --swarm`. */
 
+import { existsSync } from 'node:fs';
 import { diagnoseProject } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
+import { includedStackName } from '../../base/topology.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
+import { readServiceContainers } from '../../platform/compose/project/find.ts';
+import { secretsFilePath } from '../../platform/compose/secrets.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Deployer } from '../../platform/deployment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { openSwarmDeployer } from '../../platform/providers.ts';
+import { requireDataLossFlag } from '../consent.ts';
 import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
+import { confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
 import type { DownOptions } from './down.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
@@ -35,8 +41,11 @@ export function up(options: UpOptions): Promise<number> {
     throw invalidValueError(`--swarm supports only the profile "${profile}"`);
   if (options.observe) throw conflictingFlagsError('cannot use --observe with --swarm; use `paws-top metrics` instead');
   return runSwarmCommand(options, async (context) => {
-    const { project, progress, signal, deployer } = context;
-    await deployer.deploy({ signal, progress });
+    const { platform, project, progress, signal, deployer } = context;
+    const effects = describeUpdate((await readServiceContainers(platform, project.name)).length);
+    await confirmAndApply(options, { platform, project: project.name, effects }, () =>
+      deployer.deploy({ signal, progress }),
+    );
 
     const services = servicesInProfile(project.file, profile);
     const diagnose = () => diagnoseProject(project.name, options.openDependencies, 'orchestrator');
@@ -48,9 +57,20 @@ export function up(options: UpOptions): Promise<number> {
 
 export const down = (options: DownOptions): Promise<number> =>
   runSwarmCommand({ ...options, install: false }, async ({ platform, project, deployer, progress, signal }) => {
-    const removal = { platform, project: project.name, select: (all: readonly ContainerDetails[]) => all };
-    if (!options.volumes) await assertRemovalIsSafe(removal, { ...options, progress });
-    await deployer.remove({ signal, progress, volumes: options.volumes });
+    const { volumes, env } = options;
+    const { name } = project;
+    const containers = await readServiceContainers(platform, name);
+    // `--project` can also name a stack that the user has deployed.
+    const isIncludedName = name === includedStackName(env) || existsSync(secretsFilePath(env, name));
+    const isIncluded = containers.length === 0 ? isIncludedName : containers.every(({ origin }) => origin.isShipped);
+    const removal = { platform, project: name, select: (all: readonly ContainerDetails[]) => all };
+    if (!volumes) await assertRemovalIsSafe(removal, { ...options, progress });
+    else if (!isIncluded) requireDataLossFlag(name, options);
+
+    const effects = describeRemoval(containers.length, volumes);
+    await confirmAndApply(options, { platform, project: name, effects }, () =>
+      deployer.remove({ signal, progress, volumes }),
+    );
     return 0;
   });
 

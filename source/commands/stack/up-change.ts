@@ -4,17 +4,17 @@
  */
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
-import { isHarmlessStart, withoutRoutineJobs } from '../../actions/project/consent.ts';
+import { isHarmlessStart } from '../../actions/project/consent.ts';
 import { summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
-import { assertChangeIsSafe, listRemarks } from '../../actions/project/guard.ts';
+import { assertChangeIsSafe } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { describeInterruptions, listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
+import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
 import { exists, isEnabled } from '../../actions/project/select.ts';
-import type { PlannedChange, ProjectRequest } from '../../actions/project/types.ts';
+import type { ProjectRequest } from '../../actions/project/types.ts';
 import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
 import type { UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
@@ -28,14 +28,14 @@ import {
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
-import { listHeldContainers } from '../../journal/held-faults.ts';
-import { lockStack } from '../../journal/stack-lock.ts';
 import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { hasTerminal, printPlan, requireConsent } from './confirm.ts';
+import { findRemoteName } from '../../platform/platform.ts';
+import { hasTerminal, isConfirmedByFlag, requireConsent } from '../consent.ts';
 import type { UpOptions } from './options.ts';
 import { askPlanQuestions } from './plan-questions.ts';
+import { printPlan } from './print-plan.ts';
 
 type Context = Omit<UpOptions, 'project'> &
   UpContext & {
@@ -45,7 +45,7 @@ type Context = Omit<UpOptions, 'project'> &
   };
 
 /** Translates the flags of `up` into a request for the planner. */
-async function readRequestFlags(context: Context): Promise<Partial<ProjectRequest>> {
+function readRequestFlags(context: Context): Partial<ProjectRequest> {
   const { build = false, noCache = false, renewAnonVolumes = false, runJobs = false, pull, files } = context;
   return {
     builds: build,
@@ -57,53 +57,34 @@ async function readRequestFlags(context: Context): Promise<Partial<ProjectReques
     values: context.resetVariables ? 'reset' : 'update',
     files,
     leader: context.leader,
-    // The containers that another process has stopped, paused or disconnected, and will restore.
-    held: await listHeldContainers(context.env, context.project.name, context.setup.platform.address),
   };
 }
 
-/** Scripts use `--compose-file` and the included stack, so these need no `--yes`, and run even if the stack is locked. */
-const isScripted = ({ composeFile, project }: Context): boolean => composeFile !== null || project.isShipped;
-const mayAsk = (context: Context): boolean => !context.yes && !context.dryRun && !isScripted(context);
+const mayAsk = (context: Context): boolean =>
+  !context.dryRun && !isConfirmedByFlag(context, findRemoteName(context.setup.platform));
 
-/** Locks the stack against other changes and drills. Returns the function that releases the lock. */
-async function lock(context: Context): Promise<() => Promise<void>> {
-  try {
-    const { release } = await lockStack(context.env, context.project.name);
-    return release;
-  } catch (error) {
-    if (!(error instanceof StackError) || !isScripted(context)) throw error;
-    if (error.code === 'precondition.busy') context.progress.note('warning: a drill or another change is under way');
-    return async () => {};
-  }
-}
+/** `up` holds the stack's lock from its first check to its last, so the steps in between need none of their own. */
+const lock = async () => async (): Promise<void> => {};
 
 /** Prints the plan, has it checked and confirmed, and returns what was confirmed. @throws StackError */
 async function review(context: Context, proposed: PreparedChange): Promise<PreparedChange> {
   const asksOnTerminal = mayAsk(context) && hasTerminal();
   const change = asksOnTerminal ? await askPlanQuestions(proposed, context) : proposed;
-  const { plan, facts } = change;
+  const { plan } = change;
   const effects = await describeStart(change);
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  const guardRemarks = listRemarks(await assertChangeIsSafe(change, context));
-  // `notices` are warnings about the choice of Compose files. With `--compose-file`, a notice means that the file takes
-  // over another folder's project.
-  const isTakeover = context.composeFile !== null && facts.notices.length > 0;
-  if (isTakeover && hasTerminal() && !context.yes && !context.dryRun)
-    await requireConsent('Apply this plan?', context.signal);
+  await assertChangeIsSafe(change, context);
   if (!mayAsk(context)) return change;
 
-  const removesContainers = plan.departures.length > 0;
-  const needsConsent = removesContainers || (asksOnTerminal && needsAttention(change));
+  const needsConsent =
+    plan.departures.length > 0 || !isHarmlessStart(change) || (asksOnTerminal && needsAttention(change));
   // A harmless start goes ahead unasked. The user has then not agreed to `possibleChanges`, which would follow from a
   // new image, so they are left out of the confirmed plan.
-  if (!needsConsent && isHarmlessStart(change)) return { ...change, plan: { ...plan, possibleChanges: [] } };
-  // On a terminal, a rebuild that the user asked for needs no confirmation. Without a terminal, it needs --yes.
-  if (!needsConsent && asksOnTerminal && guardRemarks.length === 0 && (await isOnlyRebuild(change))) return change;
+  if (!needsConsent) return { ...change, plan: { ...plan, possibleChanges: [] } };
 
-  await requireConsent('Apply this plan?', context.signal);
+  await requireConsent(context, { remote: findRemoteName(context.setup.platform), signal: context.signal });
   return change;
 }
 
@@ -111,20 +92,6 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
 function needsAttention({ plan, facts }: PreparedChange): boolean {
   if (plan.sharesNetwork) return true;
   return !facts.services.some(exists) && facts.notices.length > 0;
-}
-
-/** Whether a change only gives running applications the images that the user has asked to build. */
-async function isOnlyRebuild(change: PreparedChange): Promise<boolean> {
-  const { plan, request, facts } = change;
-  const built = facts.services.filter(({ image }) => image.isBuilt).map(({ name }) => name);
-  const isNewImage = ({ service, kind, outcome, differences }: PlannedChange): boolean =>
-    built.includes(service) &&
-    kind === 'replace' &&
-    outcome === 'runs' &&
-    differences.every((difference) => difference.kind === 'newer-image');
-  const changes = withoutRoutineJobs(change, [...plan.changes, ...plan.possibleChanges]);
-  const onlyReplacesImages = request.builds === true && plan.losses.length === 0 && changes.every(isNewImage);
-  return onlyReplacesImages && (await describeInterruptions(change)).length === 0;
 }
 
 /** Like `review`, but ends the progress step first, because its redrawing would erase the question. */
@@ -137,7 +104,7 @@ async function reviewAgain(context: Context, change: PreparedChange): Promise<Pr
 }
 
 export async function startProfile(context: Context, profile: string): Promise<void> {
-  const start = { ...context, profile, request: await readRequestFlags(context) };
+  const start = { ...context, profile, request: readRequestFlags(context) };
   if (context.dryRun) {
     await review(context, await planProfileStart(start));
     return;
@@ -145,7 +112,7 @@ export async function startProfile(context: Context, profile: string): Promise<v
 
   const started = await bringUp({
     ...start,
-    lock: () => lock(context),
+    lock,
     review: mayAsk(context) ? (change) => review(context, change) : undefined,
     confirmAgain: mayAsk(context) ? (change) => reviewAgain(context, change) : undefined,
   });
@@ -156,7 +123,7 @@ export async function startProfile(context: Context, profile: string): Promise<v
 
 export async function startProject(context: Context): Promise<void> {
   const { project, progress, services = [], signal } = context;
-  const request = requestServices(services, await readRequestFlags(context));
+  const request = requestServices(services, readRequestFlags(context));
   const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
   assertAnyServiceIsOn(proposed);
   const change = await review(context, proposed);
@@ -177,7 +144,7 @@ export async function startProject(context: Context): Promise<void> {
 
   const [applied = change] = await executeChanges([change], {
     ...waitOptions,
-    lock: () => lock(context),
+    lock,
     isUnattended: !mayAsk(context),
     isAccepted: () => context.allowDataLoss === true,
     confirmAgain: mayAsk(context) ? (next) => reviewAgain(context, next) : undefined,
@@ -216,7 +183,7 @@ async function waitForVerdict(context: Context, change: PreparedChange): Promise
   const { project, progress } = context;
   progress.done('');
   const services = servicesInAnyProfile(project.file, change.facts.profiles);
-  await waitForStack({ ...context, services, request: change.request });
+  await waitForStack({ ...context, services });
 }
 
 /** Prints the closing line, unless only some services were started. */

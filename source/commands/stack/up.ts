@@ -1,27 +1,25 @@
+import { resolve } from 'node:path';
 import { defaultIncludedProfile } from '../../actions/project/included/checks.ts';
-import {
-  loadGivenProject,
-  meansIncludedStack,
-  selectProjectName,
-  suggestFolder,
-} from '../../actions/project/intended-project.ts';
-import { createLeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { StackError } from '../../base/errors.ts';
+import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
+import type { ProgressReporter } from '../../actions/project/progress.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { includedStackName } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
+import { readComposeFlags } from '../../config/startup.ts';
+import { withStackLock } from '../../journal/stack-lock.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
-import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
+import { findComposeFiles, readComposeChoice } from '../../platform/compose/compose-files.ts';
 import type { ComposeEngine } from '../../platform/compose/engine.ts';
-import { findComposeProject } from '../../platform/compose/project/find.ts';
+import { findComposeProject, listServiceContainers } from '../../platform/compose/project/find.ts';
+import { isFromShippedFolder, isShippedFile } from '../../platform/compose/shipped.ts';
 import { assertNoOtherWatch } from '../../platform/compose/watch-lock.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
-import {
-  createDetailsNeededError,
-  listAllContainersOn,
-  omitUninspected,
-  requireInspected,
-} from '../../platform/listing.ts';
+import { createDetailsNeededError, listAllContainersOn, omitUninspected } from '../../platform/listing.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
+import { type SelectedStack, selectStack } from '../../systems/find/select-stack.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
@@ -35,63 +33,40 @@ import { startProfile, startProject } from './up-change.ts';
  * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`, `not-permitted`
  */
 export async function up(options: UpOptions): Promise<number> {
-  const { stderr, env, folder = null } = options;
-  // Guess the project before connecting. The guess is certain only for the included stack and for `--compose-file`. In
-  // the other cases, only the engine can tell which project a name or a folder means.
-  const guessedProject = folder === null ? await loadGivenProject(options) : null;
-  const certainProject = meansIncludedStack(options) || options.composeFile !== null ? guessedProject : null;
-  if (certainProject !== null) checkFlags(certainProject, options);
-  if (guessedProject !== null) announceProject(stderr, guessedProject.name);
-  stderr.write(await suggestFolder('up', options));
-
+  const { stderr, env } = options;
   const progress = createProgressReporter({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
-  let setup: ComposeEngine | null = null;
   const connect = options.connect ?? connectPlatform;
-  const installer = await openEngineInstaller({ ...options, project: guessedProject, progress, connect });
-  const interruptHint = `any containers already started will keep running; run ${folder === null ? '`paws-top up`' : 'the command'} again to continue`;
-  // Existing containers take their Compose files from the named folder, or else from their own labels.
-  const defaultFileChoice = folder ? 'folder' : 'labels';
-  const files = options.composeFile === null ? defaultFileChoice : 'given';
-
+  let installer: Awaited<ReturnType<typeof openEngineInstaller>> | undefined;
+  let setup: ComposeEngine | undefined;
+  const interruptHint = 'any containers already started will keep running; run the command again to continue';
   const watches = options.watch === true && !options.dryRun;
   let startedProject = '';
 
   const code = await runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
-    // A dry run must not install or start an engine, so fail here if none is running.
-    if (options.dryRun) (await connect(options)).close();
+    // The engine may have yet to be installed or started, which a dry run must not do. What is known without it lets a
+    // mistake in the flags fail at once, and lets the installer begin to build the included stack's images.
+    const listing = connect(options).then((platform) => listAllContainersOn(platform).finally(() => platform.close()));
+    const listed = await listing.catch(options.dryRun ? undefined : fallbackOnStackError(null));
+    const expected = await select(options, listed ?? []);
+    announceProject(stderr, expected.name);
+    const project = await loadKnownProject(options, expected, listed ?? []);
+    installer = await openEngineInstaller({ ...options, project, progress, connect });
+
     progress.step('engine');
-    setup = await installer.ensureEngine();
-    progress.done(`${await setup.platform.version()}, Compose ${setup.compose.version}`);
+    const engine = await installer.ensureEngine();
+    setup = engine;
+    progress.done(`${await engine.platform.version()}, Compose ${engine.compose.version}`);
+    const selected = await select(options, listed ?? (await retryOnce(() => listAllContainersOn(engine.platform))));
+    if (selected.name !== expected.name) announceProject(stderr, selected.name);
 
-    const { platform } = setup;
-    const listed = await retryOnce(() => listAllContainersOn(platform));
-    const name = await selectProjectName('up', options, listed);
-    const { containers, platform: checkedPlatform } = await requireDetails(platform, listed, name, options);
-    const { omitted = [] } = checkedPlatform;
-    setup = { ...setup, platform: checkedPlatform };
-    if (guessedProject === null) announceProject(stderr, name);
-    // `isReplaceable` marks an orchestrator's containers. On a Docker engine, those are Swarm tasks.
-    if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
-      throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
-
-    const query = { project: name, folder, composeFile: options.composeFile, env, mayFetch: true };
-    // `isShipped` marks the included stack, for which the project loaded before connecting is preferred.
-    const found = certainProject?.isShipped
-      ? certainProject
-      : await findComposeProject({ ...query, containers: [...containers, ...omitted] });
-    const project = found.isShipped ? (guessedProject ?? found) : found;
-    checkFlags(project, options);
-    if (watches) await assertNoOtherWatch(project.name, env);
-    const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
-    rejectIfVerdictIsNeeded(omitted, { ...options, profile });
-    const context = { ...options, project, files, profile, progress, mover, setup, containers } as const;
-    await (profile === null ? startProject(context) : startProfile(context, profile));
-    startedProject = project.name;
+    const start = () => startSelected({ ...options, progress, mover }, engine, selected);
+    await (options.dryRun ? start() : withStackLock(env, selected.name, start));
+    startedProject = selected.name;
     return 0;
   }).finally(async () => {
     // Remove the files of an image build that the installer began. After an interrupt, the next run removes them.
-    if (!options.signal?.aborted) await installer.cleanUp();
+    if (!options.signal?.aborted) await installer?.cleanUp();
     setup?.platform.close();
   });
   if (code !== 0 || !watches) return code;
@@ -101,17 +76,74 @@ export async function up(options: UpOptions): Promise<number> {
   return watchInForeground({ ...options, project: startedProject, services, connect: () => connect(options) });
 }
 
+const select = (options: UpOptions, listed: readonly ListedContainer[]): Promise<SelectedStack> =>
+  selectStack(listed, { ...options, purpose: 'start' });
+
+/** Loads the file of `--compose-file`, or the included stack's, and checks the flags. Null for any other project. */
+async function loadKnownProject(
+  options: UpOptions,
+  selected: SelectedStack,
+  all: readonly ListedContainer[],
+): Promise<ComposeProject | null> {
+  const { composeFile, env, stderr } = options;
+  if (composeFile === null) {
+    const isIncluded = selected.folder === null && selected.name === includedStackName(env);
+    if (!isIncluded || !listServiceContainers(all, selected.name).every(isFromShippedFolder)) return null;
+    const included = await loadComposeProject({ project: selected.name, composeFile, env });
+    checkFlags(included, options);
+    return included;
+  }
+
+  const path = resolve(composeFile);
+  const { files } = await readComposeChoice(process.cwd(), env, { ...readComposeFlags(env), composeFile: path });
+  const project = await loadComposeProject({ ...options, composeFile: files, mayFetch: true });
+  checkFlags(project, options);
+  stderr.write(await warnOfOmittedOverride(path, env));
+  return project;
+}
+
+async function warnOfOmittedOverride(composeFile: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const files = await findComposeFiles(resolve(composeFile, '..'), env).catch(fallbackOnStackError(null));
+  if (files === null || isShippedFile(files.path)) return '';
+  const [override] = files.overrides;
+  if (files.path !== composeFile || override === undefined) return '';
+  return `${sanitizeLine(`warning: like -f, --compose-file leaves out ${override}; to use it, run \`paws-top up\` in its folder`)}\n`;
+}
+
+async function startSelected(
+  options: UpOptions & { readonly progress: ProgressReporter; readonly mover: LeadershipMover },
+  engine: ComposeEngine,
+  { name, folder }: SelectedStack,
+): Promise<void> {
+  const { env, composeFile } = options;
+  const { containers, platform } = await requireDetails(engine.platform, name, options);
+  const { omitted = [] } = platform;
+  // `isReplaceable` marks an orchestrator's containers. On a Docker engine, those are Swarm tasks.
+  if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
+    throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
+
+  const query = { project: name, folder, composeFile, env, mayFetch: true };
+  const found = await findComposeProject({ ...query, containers: [...containers, ...omitted] });
+  // The included stack gets its own file alone, also if its containers record an override.
+  const isPlainIncluded = found.isShipped && composeFile === null && folder === null;
+  const project = isPlainIncluded ? await loadComposeProject({ project: name, composeFile, env }) : found;
+  checkFlags(project, options);
+  if (options.watch && !options.dryRun) await assertNoOtherWatch(project.name, env);
+  const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
+  rejectIfVerdictIsNeeded(omitted, { ...options, profile });
+
+  // Existing containers take their Compose files from the folder, or else from their own labels.
+  const files = composeFile === null ? (folder ? 'folder' : 'labels') : 'given';
+  const context = { ...options, project, files, profile, setup: { ...engine, platform }, containers } as const;
+  await (profile === null ? startProject(context) : startProfile(context, profile));
+}
+
 /**
  * Returns the containers' details, and fails if one of the project's cannot be inspected. With `--allow-data-loss`, it
  * instead returns a platform that leaves such containers out, and lists them in `omitted`.
  */
-async function requireDetails(
-  platform: ComposeEngine['platform'],
-  listed: readonly ListedContainer[],
-  project: string,
-  { allowDataLoss }: UpOptions,
-) {
-  if (!allowDataLoss) return { platform, containers: await requireInspected(platform, listed, project) };
+async function requireDetails(platform: ComposeEngine['platform'], project: string, { allowDataLoss }: UpOptions) {
+  if (!allowDataLoss) return { platform, containers: await retryOnce(() => platform.list(project)) };
   const lenient = await omitUninspected(platform, project);
   return { platform: lenient, containers: await lenient.list(project) };
 }
@@ -128,11 +160,11 @@ function checkFlags({ file, isShipped }: ComposeProject, options: UpOptions): vo
   if (profile !== null) requireProfile(file, profile);
   if (observe && !isShipped)
     throw conflictingFlagsError(
-      '--observe works only with the included stack; for your own stack, use `paws-top metrics`',
+      '--observe works only with the included stack, which is --project paws; for your own, use `paws-top metrics`',
     );
   const ownProjectFlag = findOwnProjectFlag(options);
   if (isShipped && ownProjectFlag !== undefined)
-    throw conflictingFlagsError(`${ownProjectFlag} is for your own project; name its folder, as in \`paws-top up .\``);
+    throw conflictingFlagsError(`${ownProjectFlag} is for your own project; run the command in its folder`);
   const isSelected = (name: string): boolean => services.length === 0 || services.includes(name);
   if (options.watch && !file.services.some(({ name, isWatchable }) => isWatchable && isSelected(name)))
     throw conflictingFlagsError('--watch needs a service that declares develop.watch; add that to the Compose file');

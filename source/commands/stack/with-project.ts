@@ -1,7 +1,6 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
-import { loadGivenProject } from '../../actions/project/intended-project.ts';
 import { errorCodeOf, StackError, shellExitCodes } from '../../base/errors.ts';
-import { startAddressPrefix } from '../../config/startup.ts';
+import { includedStackName } from '../../base/topology.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
@@ -9,7 +8,7 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';
-import { warnIfOtherProject } from '../target/other-project.ts';
+import { selectStackName } from '../target/select.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 
 /**
@@ -55,9 +54,8 @@ export async function runBackupOrRestore(
 export async function openProjectDependencies(context: CommandDependencies): ReturnType<typeof openActionDependencies> {
   const { flags, env, program } = context;
   const { host = null, cluster = null, composeFile = null } = flags;
-  const project = await resolveProjectName(context);
+  const project = (await selectStackName(context, 'change')) ?? (await readWatchedName(context));
   announceProject(context.stderr, project);
-  await warnIfOtherProject(context, project);
 
   const openDrillMonitor = async () => {
     const monitor = await context.openDrillMonitor(project);
@@ -78,16 +76,8 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
   });
 }
 
-/** Returns the project named by flags or environment, or else the one that `status` shows. */
-async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDependencies): Promise<string> {
-  if (flags.project !== undefined) return flags.project;
-  if (flags.composeFile !== undefined) {
-    const project = await loadGivenProject({ project: null, composeFile: flags.composeFile, env });
-    return project.name;
-  }
-  // PAWS_PROJECT names a Compose project, so it does not apply if the user gave a database server's address.
-  if (env.PAWS_PROJECT && !flags.host?.startsWith(startAddressPrefix)) return env.PAWS_PROJECT;
-
+/** Servers that are given by address are named after their cluster. */
+async function readWatchedName({ env, openDrillMonitor }: CommandDependencies): Promise<string> {
   const monitor = await openDrillMonitor();
   await monitor.refresh();
   const snapshot = monitor.latest()?.snapshot;
@@ -97,5 +87,5 @@ async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDepen
   // Fail instead of using the default name. If the next connection worked, the command would change the wrong stack.
   const problem = snapshot?.engine.problem ?? null;
   if (problem !== null) throw new StackError(errorCodeOf(problem), problem.message);
-  return 'paws';
+  return includedStackName(env);
 }

@@ -25,6 +25,7 @@ export type VerdictFlags = Partial<Pick<Flags, 'cluster' | 'heartbeat' | 'client
 
 /** Raise it when the question or the answer changes, because an open screen may be of an earlier release. */
 const protocolVersion = 1;
+export const selectingVariable = /^(COMPOSE_|PAWS_PROJECT$)/;
 export const answerTimeoutMs = 1_000;
 
 export const screenSocketDir = (env: NodeJS.ProcessEnv): string => join(cacheDir(env), 'screens');
@@ -45,7 +46,7 @@ export async function askOpenScreens(flags: Flags, env: NodeJS.ProcessEnv): Prom
     settings: describeVerdictSettings(flags, env),
     project: flags.project ?? null,
     folder: process.cwd(),
-    composeVariables: Object.fromEntries(Object.entries(env).filter(([name]) => name.startsWith('COMPOSE_'))),
+    composeVariables: Object.fromEntries(Object.entries(env).filter(([name]) => selectingVariable.test(name))),
   };
   const folder = screenSocketDir(env);
   const names = await readdir(folder).catch(ignoreError('list the open screens', []));

@@ -13,6 +13,7 @@ import {
   answerTimeoutMs,
   describeVerdictSettings,
   screenSocketDir,
+  selectingVariable,
   type VerdictAnswer,
   type VerdictFlags,
   type VerdictQuestion,
@@ -68,8 +69,8 @@ async function findAnswer(question: VerdictQuestion, options: Options): Promise<
   const { monitor, flags, env, selectStack } = options;
   if (question.settings !== describeVerdictSettings(flags, env)) return null;
 
-  // Select the stack as the asker would: with its Compose variables, and without this process's `npm start` or flags.
-  const shared = Object.entries(env).filter(([name]) => !/^(COMPOSE|npm)_/.test(name));
+  // Select the stack as the asker would: with its variables, and without this process's flags.
+  const shared = Object.entries(env).filter(([name]) => !selectingVariable.test(name));
   const askerEnv = { ...Object.fromEntries(shared), ...question.composeVariables };
   setComposeFlags(askerEnv, {});
   const stack = question.project ?? (await selectStack(askerEnv, question.folder));

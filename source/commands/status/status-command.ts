@@ -1,7 +1,8 @@
-import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { StackError } from '../../base/errors.ts';
 import { hasJournalEntries } from '../../journal/leftovers.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { hasTerminal } from '../consent.ts';
 import { printLiveStatus } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
@@ -24,19 +25,19 @@ export async function statusCommand(dependencies: CommandDependencies): Promise<
 
   const waitMs = flags.wait ? flags.timeout : null;
   const monitor = await openMonitor(false);
-  const code = await printLiveStatus({ ...printOptions, monitor, waitMs });
+  const code = await printLiveStatus({
+    ...printOptions,
+    monitor,
+    waitMs,
+    mayAsk: isTerminal && !flags.line && hasTerminal(),
+  });
   if (!flags.line) await printHints(dependencies, monitor);
   return code;
 }
 
 /** Hints go to stderr, because they are no part of the report. */
 async function printHints({ flags, stderr, env }: CommandDependencies, monitor: Monitor): Promise<void> {
-  const { stack, profile } = monitor.store.get()?.snapshot ?? {};
-  // Only the included stack has a `profile`. Warn if it is shown because this folder's project is down.
-  if (stack && profile) {
-    const { warnIfOtherProject } = await import('../target/other-project.ts');
-    await warnIfOtherProject({ flags, env }, stack).catch(fallbackOnStackError(null));
-  }
+  const stack = monitor.store.get()?.snapshot.stack;
   if (stack && hasJournalEntries(env, stack)) {
     const { describeAttachments } = await import('../../journal/attachments.ts');
     for (const note of await describeAttachments(env, stack)) stderr.write(`paws-top: ${note}\n`);

@@ -1,3 +1,4 @@
+import { StackError } from '../../base/errors.ts';
 import { sampleReport, waitForOkReport } from '../../evidence/sample-report.ts';
 import { toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
@@ -17,10 +18,12 @@ export type LiveStatusOptions = PrintReportOptions & {
   readonly monitor: Monitor;
   /** How long to wait for an `ok` verdict, in ms. Null means do not wait. */
   readonly waitMs: number | null;
+  /** If it is unclear which stack is meant, throws instead of reporting that, so that a person is asked. */
+  readonly mayAsk?: boolean;
 };
 
 /** Prints one report and returns the exit code of its verdict. */
-export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatusOptions): Promise<number> {
+export async function printLiveStatus({ monitor, waitMs, mayAsk, ...options }: LiveStatusOptions): Promise<number> {
   const sampling = waitMs === null ? sampleReport(monitor) : waitForOkReport(monitor, waitMs);
   const report = await sampling.catch((error: unknown) => {
     // After a bug in paws-top, the monitor publishes a report with the verdict `unknown`. Print that instead of failing.
@@ -29,6 +32,8 @@ export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatu
     return view.report;
   });
   await monitor.stop();
+  const { code, error = '' } = report.engine;
+  if (mayAsk && code === 'usage.ambiguous-stack') throw new StackError(code, error);
   return printReport(report, options);
 }
 

@@ -9,19 +9,17 @@ import { chooseScope } from '../../drills/plan/scope.ts';
 import type { Subjects } from '../../drills/plan/subjects.ts';
 import { systemOfMemberName } from '../../drills/plan/targets.ts';
 import { waitForFirstState } from '../../drills/plan/when-ready.ts';
-import { membersOf } from '../../ledger/measured-systems.ts';
 import { assertValidProjectFiles, isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { hasNameOrId, isPublishedAt, parseHostAndPort } from '../../platform/container-reference.ts';
 import { isWaitingForAnswers, slowResponseMs } from '../../stack/late-members.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
-import { listStacks } from '../../systems/find/choose-stack.ts';
+import { listStacks } from '../../systems/find/stacks.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { announceProject } from './announce.ts';
-import { type EngineListing, listEngine } from './engine-stacks.ts';
-import { warnIfOtherProject } from './other-project.ts';
+import { type EngineListing, listEngine, selectStackName } from './select.ts';
 
 export type OpenTarget = StackScope & {
   readonly project: string;
@@ -42,7 +40,8 @@ export async function openTarget(
   purpose: 'run a drill' | 'inject a fault' = 'run a drill',
 ): Promise<OpenTarget> {
   const { flags, stderr, openDrillMonitor } = dependencies;
-  let monitor = await openDrillMonitor();
+  const selected = await runUntilAborted(signal, () => selectOrLocate(dependencies, subjects));
+  let monitor = await openDrillMonitor(selected);
   const poll = (): Promise<void> => runUntilAborted(signal, () => monitor.refresh());
 
   async function switchTo(project: string, scope?: StackScope): Promise<void> {
@@ -65,10 +64,10 @@ export async function openTarget(
     if (flags.project === undefined && location.project !== undefined) await switchTo(location.project);
 
     const state = await waitForFirstState(monitor, signal, purpose);
+    // If there was no stack, the one that has appeared since may be another folder's.
+    if (selected === undefined) await runUntilAborted(signal, () => selectOrLocate(dependencies, subjects));
     const project = flags.project ?? state.snapshot.stack;
     announceProject(stderr, project);
-    // Do not warn if a target named a container, because the user then chose that stack on purpose.
-    if (aliases.size === 0) await runUntilAborted(signal, () => warnIfOtherProject(dependencies, project));
 
     const references = subjects.references.map((reference) => aliases.get(reference) ?? reference);
     // Wait for the members' answers, which show the links between them that `chooseScope` needs.
@@ -82,7 +81,19 @@ export async function openTarget(
   }
 }
 
-/** Looks on the whole engine for the targets and systems that the selected stack lacks. */
+/** A target that is given by a container's name, id or address names its stack too. @throws StackError */
+async function selectOrLocate(dependencies: CommandDependencies, subjects: Subjects): Promise<string | undefined> {
+  try {
+    return await selectStackName(dependencies, 'change');
+  } catch (error) {
+    if (!(error instanceof StackError) || subjects.references.length === 0) throw error;
+    const { project } = locateContainers(subjects.references, await listEngine(dependencies));
+    if (project === undefined) throw error;
+    return project;
+  }
+}
+
+/** Looks on the whole engine for the targets that the selected stack lacks. */
 async function locate(
   dependencies: CommandDependencies,
   subjects: Subjects,
@@ -91,23 +102,15 @@ async function locate(
   const inSelectedStack = { aliases: new Map<string, string>() };
   if (state === null || isWithoutEngine(state.snapshot)) return inSelectedStack;
 
-  // A reference is a target that the user gave by name, id or address. `targeted` lists the systems targeted by role.
+  // A reference is a target that the user gave by name, id or address.
   const unknownReferences = subjects.references.filter((reference) => systemOfMemberName(reference, state) === null);
-  const missingSystems = subjects.targeted.filter((system) => membersOf(state.snapshot, system).length === 0);
-  if (unknownReferences.length === 0 && missingSystems.length === 0) return inSelectedStack;
+  if (unknownReferences.length === 0) return inSelectedStack;
   assertValidProjectFiles(state.snapshot);
 
   const listing = await listEngine(dependencies).catch(fallbackOnStackError({ all: [], engineHost: null }));
   const location = locateContainers(unknownReferences, listing);
   // If any target is in the selected stack, stay there, because its name may mean another container elsewhere.
-  if (unknownReferences.length < subjects.references.length) return { aliases: location.aliases };
-  if (unknownReferences.length > 0) return location;
-
-  // Switch to the included stack if it has the missing systems, so that the manual's examples work from any folder.
-  const [largest] = listStacks(listing.all);
-  const shippedRoles = largest?.containers.filter(({ details }) => details.origin.isShipped).map(({ role }) => role);
-  const hasSystems = missingSystems.every((system) => shippedRoles?.some((role) => role === system));
-  return hasSystems ? { ...inSelectedStack, project: largest?.name } : inSelectedStack;
+  return unknownReferences.length < subjects.references.length ? { aliases: location.aliases } : location;
 }
 
 /** Finds containers by name, id or published address. Service names are skipped, since any project may use them. */

@@ -1,17 +1,25 @@
 import { plainStackName } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { StackChoice } from '../../platform/platform.ts';
-import { type ContainerGroup, listStacks } from '../../systems/find/choose-stack.ts';
+import { type ContainerGroup, findStack, listStackNames, listStacks } from '../../systems/find/stacks.ts';
 import { systemByName } from '../../systems/systems.ts';
 
 type Selection = { readonly project: string; readonly cluster?: string | undefined };
 type Choice = Selection & { readonly label: string };
 
-/** Lists an engine's projects that have members, and then its plain databases, except what is already selected. */
-export function listStackChoices(all: readonly ContainerDetails[], current: Selection): readonly StackChoice[] {
-  const projects = listStacks(all.filter(({ container }) => container.project !== null));
-  const choices: Choice[] = projects.map(({ name, containers }) => ({
-    label: markIfStopped(`project ${name}`, containers),
+/**
+ * Lists an engine's projects and the folder's own, and then its plain databases, except what is already selected.
+ * `folderProject` may have no containers.
+ */
+export function listStackChoices(
+  all: readonly ContainerDetails[],
+  current: Selection,
+  folderProject: string | null,
+): readonly StackChoice[] {
+  const inProjects = all.filter(({ container }) => container.project !== null);
+  const names = new Set([...(folderProject === null ? [] : [folderProject]), ...listStackNames(inProjects)]);
+  const choices: Choice[] = [...names].map((name) => ({
+    label: markIfStopped(`project ${name}`, findStack(inProjects, name).containers),
     project: name,
   }));
 

@@ -3,7 +3,6 @@ import { toProblem } from '../../base/errors.ts';
 import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
 import { planAttachment, planAttachments } from '../../rehearsal/attach/plan.ts';
 import type { AttachController } from '../../rehearsal/attach/types.ts';
-import { listForStack } from '../../systems/find/intended-project.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import type { FileUse } from '../../trust/reach.ts';
 import { openAttachContext } from '../attach-context.ts';
@@ -17,7 +16,7 @@ export async function openAttachController(
   const context = await openAttachContext(options, findProject);
 
   async function loadProjectFile(uses: readonly FileUse[]) {
-    const all = await listForStack(context.platform, findProject());
+    const all = await context.platform.list(findProject() ?? []);
     const inStack = all.filter(({ container }) => container.project === findProject());
     return loadStackProjectFile(inStack, all, process.cwd(), uses);
   }

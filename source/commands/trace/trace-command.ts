@@ -8,6 +8,7 @@ import type { TraceListener } from '../../rehearsal/attach/types.ts';
 import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
+import { withStackToChange } from '../target/select.ts';
 import { createStatementQueue, formatJsonLines, formatTextLines } from './trace-output.ts';
 
 /** How long statements wait for the end of their transaction before they are printed. */
@@ -19,11 +20,12 @@ export async function traceCommand(dependencies: CommandDependencies): Promise<n
   if (service === undefined)
     throw new StackError('usage.missing-argument', 'trace requires a SERVICE, as in: paws-top trace web');
   const signal = dependencies.createMutationSignal();
-  const context = await openAttachContext(dependencies);
+  const context = await openAttachContext(await withStackToChange(dependencies));
   const cancelLimit = limitHealingAfterInterrupt(signal);
   try {
     const [target] = await planAndConfirm(
       dependencies,
+      context,
       async () => [await planAttachment(context, service, 'trace')],
       signal,
     );

@@ -1,4 +1,5 @@
 /** Reads the "facts" for planning a drill: what a snapshot lacks, such as the journal, the storage and the permissions. */
+
 import process from 'node:process';
 import { doPartsOverlap } from '../../base/process/lock.ts';
 import { readCrashLosses } from '../../guard/crash-losses.ts';
@@ -9,6 +10,7 @@ import { isAttachmentEntry, isLedgerCleanupEntry } from '../../journal/journal-e
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { findRemoteName } from '../../platform/platform.ts';
 import { toCommandTarget } from '../../systems/contract/drills/command-targets.ts';
 import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../../systems/contract/drills/types.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
@@ -62,7 +64,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
     withRandomPorts: details.filter(({ hasRandomPort }) => hasRandomPort).map(({ container }) => container.name),
     netem: before.netem,
     allowed: before.allowed ?? [],
-    remote: platform.local || platform.machine.isOwnVirtualMachine ? null : platform.machine.name,
+    remote: findRemoteName(platform),
     areServersLocal: await checkServersAreLocal(platform, access),
     journal: entries.filter((_, index) => isAbandoned[index]),
     activeEntries,

@@ -2,7 +2,7 @@
 import { ignoreError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { isSettledOk } from '../../model/finding.ts';
-import { assertValidProjectFiles } from '../../model/snapshot.ts';
+import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
@@ -37,8 +37,7 @@ export async function waitForFirstState(
     hasMonitoredTargets(snapshot) || snapshot.engine.problem?.kind === 'usage';
   const state = await monitor.until(isDecided, readyTimeoutMs, signal);
   if (state === null) {
-    const { problem } = monitor.latest()?.snapshot.engine ?? {};
-    const why = problem?.message || 'no container of a supported system was found';
+    const why = describeMissingStack(monitor.latest()?.snapshot);
     throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${why}`);
   }
 

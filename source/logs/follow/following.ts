@@ -7,7 +7,7 @@ import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../
 import { listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { isInspected, isUninspected } from '../../platform/platform.ts';
-import { chooseStack } from '../../systems/find/choose-stack.ts';
+import { findStack } from '../../systems/find/stacks.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
 import { assignLogReplicaNames, isLogSourceSelected, logSourceName, toLogOrigin } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
@@ -174,7 +174,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   #syncSources(needsUpdate: (containerId: string) => boolean): void {
     const all = [...this.#containersById.values()];
     const project = this.#options.project();
-    const { name: stack, containers } = chooseStack(all, project);
+    const { name: stack, containers } = findStack(all, project);
     // A container of `docker compose run` becomes a source only while it runs, and then stays one.
     const oneOffs = all.filter(
       ({ origin, container }) =>

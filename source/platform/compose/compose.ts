@@ -2,6 +2,7 @@
  * Loads a Compose project from its files, finds and runs Compose, and interprets the results of Compose and of the engine's
  * CLI. "Shipped" refers to the included stack, whose files come with paws-top.
  */
+
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +14,7 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../base/process/run.ts';
+import { includedStackName, normalizeName } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
 import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
 import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
@@ -77,7 +79,7 @@ export async function loadComposeProject(options: {
   }
 
   const [text = '', ...overrideTexts] = texts;
-  const shippedName = explicitName ?? normalizeName(variables.PAWS_PROJECT || 'paws');
+  const shippedName = explicitName ?? includedStackName(variables);
   // Only the included stack, and a shipped file that adds to it, have addresses that paws-top may choose.
   const stack = isShipped ? shippedName : options.stack;
   const addresses = stack === undefined ? undefined : readAdjustableAddresses({ ...options, stack }, text, defaults);
@@ -164,14 +166,6 @@ function findNameKey(text: string): string {
   if (!/\bname["']?\s*:/.test(text)) return '';
   const tree = parseYamlMapping(text, { asTyped: true }) ?? parseYamlMapping(text.match(/^name:.*/gm)?.at(-1) ?? '');
   return String(tree?.name ?? '');
-}
-
-/** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */
-export function normalizeName(name: string): string {
-  return name
-    .toLowerCase()
-    .replace(/[^a-z0-9_-]/g, '')
-    .replace(/^[_-]+/, '');
 }
 
 type ProjectLocation = ComposeFilePaths & { readonly envFiles: readonly string[]; readonly name: string | null };

@@ -11,6 +11,7 @@ import { cidrsOverlap, type EngineNetwork, readLocalRoutes } from '../networks.t
 import type { Platform } from '../platform.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, type PublishedPort, servicesInProfile } from './compose-file.ts';
+import { isFromShippedFolder } from './shipped.ts';
 
 /** A problem that would prevent the stack from starting. The message includes the fix. */
 export type PreflightProblem = {
@@ -22,6 +23,8 @@ export type PreflightProblem = {
    * this persists, the engine was stopped mid-start and holds the port until it restarts (tested on Docker 20.10).
    */
   readonly isHeldByDockerProxy?: true;
+  /** The project name of the included stack, if it holds a port that a project of the user's needs. */
+  readonly includedStack?: string;
 };
 
 export type PreflightInput = {
@@ -96,7 +99,12 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
       const message = `${text}, although no running container publishes it; restart the engine, or ${fix}`;
       return [{ id: 'port', code: 'precondition.port-in-use', message, isHeldByDockerProxy: true }];
     }
-    return [{ id: 'port', code: 'precondition.port-in-use', message: `${text}; ${fix}` }];
+    const details = containers.find((other) => other.container.name === container);
+    const includedStack = !isPawsTopFile && details && isFromShippedFolder(details) ? details.container.project : null;
+    if (includedStack === null) return [{ id: 'port', code: 'precondition.port-in-use', message: `${text}; ${fix}` }];
+
+    const message = `${text} of the included stack; stop that with \`paws-top down --project ${includedStack}\`, which keeps its data, or ${fix}`;
+    return [{ id: 'port', code: 'precondition.port-in-use', message, includedStack }];
   });
   return (await Promise.all(findings)).flat();
 }
@@ -239,7 +247,7 @@ function suggestMemoryFix(profile: string | null, minimalBytes: number, availabl
 
   const size = formatMegabytes(minimalBytes);
   const wouldMinimalFit = minimalBytes > 0 && minimalBytes <= availableBytes;
-  if (wouldMinimalFit) return `the minimal profile needs only ${size}, so try paws-top up minimal`;
+  if (wouldMinimalFit) return `the minimal profile needs only ${size}, so start that profile instead`;
   return `free some memory (the minimal profile needs ${size})`;
 }
 

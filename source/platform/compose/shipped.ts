@@ -34,6 +34,10 @@ export function isShippedFile(path: string): boolean {
   return manifest === null ? !existsSync(path) : /"name":\s*"paws-top"/.test(manifest);
 }
 
+/** Whether Compose has created the container from the files of a paws-top installation. */
+export const isFromShippedFolder = ({ origin }: Pick<ContainerDetails, 'origin'>): boolean =>
+  origin.folder !== undefined && isShippedFile(join(origin.folder, 'compose.yaml'));
+
 /** compose/observe.yaml sets this label. It tells that project apart from an unrelated one with the same name. */
 export const observabilityLabel = 'paws-top.observe';
 export const isObservabilityContainer = ({ labels }: Pick<ContainerDetails, 'labels'>): boolean =>

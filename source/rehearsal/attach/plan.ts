@@ -23,7 +23,6 @@ import type { Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { KnownClient } from '../../systems/contract/relay/attach-support.ts';
 import type { RowReader } from '../../systems/contract/relay/rows.ts';
-import { listForStack } from '../../systems/find/intended-project.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { type ProtocolFacts, plainConnectionHint } from './agent-types.ts';
 import { listAddresses, listRoutes, listServers, openSessions, type Server } from './servers.ts';
@@ -76,7 +75,7 @@ export async function planAttachments(
     throw refusal('precondition.attach-unsupported', formatList(names), `${why}; ${withoutAttachingHint}`);
   }
 
-  const all = assignReplicaNames(await listForStack(platform, context.findProject?.() ?? null));
+  const all = assignReplicaNames(await platform.list(context.findProject?.() ?? []));
   const stack = await context.discover(all);
   const project = stack.topology.stack;
   const targets: AttachTarget[] = [];

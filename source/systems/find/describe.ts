@@ -8,12 +8,12 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import type { ContainerGroup } from './choose-stack.ts';
 import { extractCommands } from './command.ts';
 import type { ListedCluster, MemberConfig } from './discovery-types.ts';
 import { joinHostPort } from './ports.ts';
 import type { findListenOverrides } from './project-config.ts';
 import { recogniseContainer } from './recognise.ts';
+import type { ContainerGroup } from './stacks.ts';
 
 /** `project`: the stack that was asked for, if any. */
 export function logContainers(

@@ -24,7 +24,6 @@ import {
   type MemberNetworkPlacement,
   type NetworkedContainer,
 } from './aliases.ts';
-import { type ContainerGroup, chooseStack } from './choose-stack.ts';
 import { configWithoutFiles, pruneConfigCache, readMemberConfig } from './config.ts';
 import { logChangedLogins, logContainerSettings, logContainers } from './describe.ts';
 import { type ListenConfig, type MemberConfig, noCredentials, withOwnPostgres } from './discovery-types.ts';
@@ -38,6 +37,7 @@ import { findPublishedPorts } from './published-ports.ts';
 import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withholdPasswordsIfUnverified } from './server-trust.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
+import { type ContainerGroup, findStack } from './stacks.ts';
 import { isRecentlyStarted } from './start-cache.ts';
 import { assignClusters, type MemberClusterConfig } from './stores.ts';
 
@@ -56,7 +56,7 @@ export type ExpectedServices = {
 };
 
 type Options = {
-  /** The Compose project; null selects the one with the most members. */
+  /** The Compose project; null selects the only one with members. */
   readonly project: string | null;
   readonly expectedServices?: ExpectedServices | null;
   readonly projectFile?: ProjectFile | null;
@@ -71,7 +71,7 @@ export async function discoverTopology(
   { project, expectedServices = null, projectFile = null, triesLogins = false }: Options,
 ): Promise<DiscoveredStack> {
   pruneConfigCache(platform, allContainers);
-  const group = withoutReplaced(chooseStack(allContainers, project));
+  const group = withoutReplaced(findStack(allContainers, project));
   if (debug !== null) logContainers(debug, allContainers, group, project);
 
   const replicaOf = createReplicaNamer(group.containers.map(({ details }) => details.container));

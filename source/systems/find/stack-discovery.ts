@@ -17,15 +17,13 @@ import type {
 } from '../../platform/container.ts';
 import { selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { isFailedRequest, isInspected } from '../../platform/platform.ts';
+import { isFailedRequest } from '../../platform/platform.ts';
 import { noteOwnContainers } from '../../trust/own-addresses.ts';
 import type { FileUse } from '../../trust/reach.ts';
-import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';
 import { discoverTopology } from './discovery.ts';
 import { listInstancePorts, mayStartSeveral } from './instances.ts';
-import { findIntendedProjectOn } from './intended-project.ts';
 import { findOneOffs } from './one-offs.ts';
 import type { discoverProject } from './project/project.ts';
 import type { ProjectWatch } from './project/watch.ts';
@@ -38,12 +36,14 @@ import {
 } from './project-config.ts';
 import { conclusiveContainerRole, recogniseContainerRole } from './recognise.ts';
 import { identifyRegisteredContainers } from './registered-members.ts';
+import { selectStack } from './select-stack.ts';
+import { findStack } from './stacks.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 import { applyTypedPasswords } from './typed-passwords.ts';
-import { addUninspected, findLargestPossibleStack } from './uninspected.ts';
+import { addUninspected } from './uninspected.ts';
 
 type StackDiscoveryOptions = {
-  /** Null selects the stack that the user's environment and folder suggest. */
+  /** Null leaves the choice to `selectStack`. */
   readonly project: string | null;
   /** Selects the containers without a Compose project, all or only the named members, and names their stack `project`. */
   readonly plainContainers?: 'all' | readonly string[] | undefined;
@@ -89,7 +89,7 @@ async function discoverStack(
     return { ...(await discoverListedStack(membersFile)), ...pickStackSettings(membersFile) };
 
   const inspected = await attachProcessLists(platform, listed, requestedProject);
-  const { intended, uninspected } = await selectStack(platform, [...inspected, ...(query.uninspected ?? [])], query);
+  const { intended, uninspected } = await selectWatchedStack([...inspected, ...(query.uninspected ?? [])], query);
   const { projectFile, project, ...configured } = await applyProjectFile(platform, inspected, intended, query);
   const allContainers = keepPlainMembers(configured.allContainers, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
@@ -145,13 +145,11 @@ async function discoverStack(
   return addUninspected(marked, uninspected);
 }
 
-/** Returns the stack's name, or null for the largest, and those of its containers that have no details. */
-async function selectStack(platform: Platform, all: readonly ListedContainer[], { project }: StackDiscoveryOptions) {
-  const named = project ?? (await findIntendedProjectOn(platform, all));
-  if (all.every(isInspected)) return { intended: named, uninspected: [] };
-
-  const intended = named ?? findLargestPossibleStack(all);
-  return { intended, uninspected: selectUninspected(all, intended).filter(({ origin }) => !origin.isOneOff) };
+/** Returns the stack's name, or null if there is none, and those of its containers that have no details. */
+async function selectWatchedStack(all: readonly ListedContainer[], { project }: StackDiscoveryOptions) {
+  const { name, isDefault } = await selectStack(all, { purpose: 'watch', project, env: process.env });
+  if (isDefault) return { intended: null, uninspected: [] };
+  return { intended: name, uninspected: selectUninspected(all, name).filter(({ origin }) => !origin.isOneOff) };
 }
 
 /** Reads the stack's Compose files; null if it has none that can be read from here. */
@@ -166,17 +164,6 @@ const readComposeProject: typeof discoverProject = async (query) => {
   return project.discoverProject(query);
 };
 
-/** Returns the name of the stack that a discovery without a project would select in this folder. */
-export async function selectStackName(
-  platform: Platform,
-  listed: readonly ContainerDetails[],
-  env: NodeJS.ProcessEnv,
-  folder: string,
-): Promise<string> {
-  const inspected = await attachProcessLists(platform, listed, null);
-  return chooseStack(inspected, await findIntendedProjectOn(platform, inspected, env, folder)).name;
-}
-
 /** Loads the project file of the stack that a discovery would select, without contacting any member. @throws StackError */
 export async function loadSelectedProjectFile(
   platform: Platform,
@@ -184,7 +171,7 @@ export async function loadSelectedProjectFile(
   uses: readonly FileUse[],
 ): Promise<ProjectFile | null> {
   const inspected = await attachProcessLists(platform, await platform.list([]), project);
-  const { intended } = await selectStack(platform, inspected, { project });
+  const { intended } = await selectWatchedStack(inspected, { project });
   return (await applyProjectFile(platform, inspected, intended, { uses })).projectFile;
 }
 
@@ -216,7 +203,7 @@ async function applyProjectFile(
   requestedProject: string | null,
   { folder, uses = ['members'] }: Pick<StackDiscoveryOptions, 'folder'> & { readonly uses?: readonly FileUse[] },
 ): Promise<ConfiguredStack> {
-  const chosen = chooseStack(inspected, requestedProject);
+  const chosen = findStack(inspected, requestedProject);
   const monitored = chosen.containers.map((entry) => entry.details);
   // If no stack was recognised, a project file may still define one.
   const candidates = monitored.length > 0 || requestedProject !== null ? monitored : inspected;
@@ -229,7 +216,7 @@ async function applyProjectFile(
   const allContainers = labelConfiguredMembers(projectFile, inspected);
   // Labels from the project file must not change which stack is chosen.
   const project = chosen.name === '' ? requestedProject : chosen.name;
-  const containers = chooseStack(allContainers, project).containers.map((entry) => entry.details);
+  const containers = findStack(allContainers, project).containers.map((entry) => entry.details);
   return { projectFile, project, allContainers, containers };
 }
 

@@ -1,28 +1,10 @@
 /** Adds containers that could not be inspected to their stack, so that they count as neither missing nor healthy. */
 
-import { type Container, compareByName, type Member, plainStackName } from '../../base/topology.ts';
+import { type Container, compareByName, type Member } from '../../base/topology.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
-import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
-import { isInspected, isUninspected } from '../../platform/platform.ts';
-import { chooseStack } from './choose-stack.ts';
+import type { UninspectedContainer } from '../../platform/container.ts';
 import { noCredentials } from './discovery-types.ts';
 import { recogniseContainerRole } from './recognise.ts';
-
-const mayBeMember = (listed: ListedContainer): boolean =>
-  !listed.origin.isOneOff && (isUninspected(listed) || recogniseContainerRole(listed) !== null);
-
-/** Returns the name of the stack with the most members, counting each uninspected container as a member. */
-export function findLargestPossibleStack(all: readonly ListedContainer[]): string {
-  const largest = chooseStack(all.filter(isInspected), null);
-  let { name } = largest;
-  let size = largest.containers.filter(({ role }) => role !== null).length;
-  for (const [project, containers] of Map.groupBy(all.filter(mayBeMember), ({ container }) => container.project)) {
-    if (containers.length <= size || !containers.some(isUninspected)) continue;
-    name = project ?? plainStackName;
-    size = containers.length;
-  }
-  return name;
-}
 
 /** Takes the role from the container's service in the Compose files, or else from its label or image. */
 function toContainer({ container, origin }: UninspectedContainer, declared: Container | undefined): Container {

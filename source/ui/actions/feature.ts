@@ -3,6 +3,7 @@ import { ignoreError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { KeyIntent } from '../../keys/types.ts';
+import { findRemoteName } from '../../platform/platform.ts';
 import { refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionController } from '../../systems/contract/actions/types.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
@@ -125,7 +126,7 @@ function perform(context: ActionContext, intent: KeyIntent): boolean | KeyIntent
  */
 function withFillInOffer({ monitor }: FeatureContext, state: UiState): UiState {
   const platform = monitor.readPlatform?.()?.platform;
-  const isLocal = platform?.local === true || platform?.machine.isOwnVirtualMachine === true;
+  const isLocal = platform != null && findRemoteName(platform) === null;
   const isIncluded = monitor.store.get()?.snapshot.project?.isShipped === true;
   const canFillIn = isLocal && isIncluded && findRequiredText(state) !== null;
   return canFillIn === state.canFillIn ? state : { ...state, canFillIn };

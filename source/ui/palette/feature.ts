@@ -3,7 +3,10 @@ import { actionBusyReason } from '../actions/state-actions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
-import { type StackListing, toggleLayer, updateTopLayer } from '../layers.ts';
+import { type StackListing, toggleLayer, type UiState, updateTopLayer } from '../layers.ts';
+
+const toggleStackPicker = (state: UiState): UiState =>
+  toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: { state: 'loading' } });
 
 /**
  * The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. This
@@ -17,11 +20,11 @@ export const paletteFeature: Feature = {
     },
     stacks: {
       isAvailable: ({ canSwitchStack }) => canSwitchStack,
-      reduce: (state) => toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: { state: 'loading' } }),
+      reduce: toggleStackPicker,
     },
   },
   scopes: { palette: () => ['text', 'dialog', 'global'], dialog: () => ['dialog', 'list', 'global'] },
-  createEffects({ state, setState, layout, dependencies: { stacks, drills, actions } }) {
+  createEffects({ state, setState, layout, monitor, dependencies: { stacks, drills, actions } }) {
     const findBusyReason = (): string | null => drillBusyReason(drills) ?? actionBusyReason(actions);
     async function listStacks(): Promise<StackListing> {
       const busyReason = findBusyReason();
@@ -30,10 +33,22 @@ export const paletteFeature: Feature = {
     }
     const showStacks = (listing: StackListing): void =>
       setState(updateTopLayer(state(), 'palette', (layer) => (layer.stacks ? { stacks: listing } : {})));
+    const loadStacks = (): void =>
+      void listStacks().then(showStacks, (error) => showStacks({ state: 'failed', message: toProblem(error).message }));
     return {
+      // If it is unclear which stack the user means, the picker opens by itself, once.
+      start() {
+        const unsubscribe = monitor.store.subscribe(() => {
+          if (monitor.store.get()?.report.engine.code !== 'usage.ambiguous-stack') return;
+          unsubscribe();
+          if (stacks === null || state().layers.length > 0) return;
+          setState(toggleStackPicker(state()));
+          loadStacks();
+        });
+        return unsubscribe;
+      },
       perform(intent) {
-        if (intent.ui === 'stacks')
-          listStacks().then(showStacks, (error) => showStacks({ state: 'failed', message: toProblem(error).message }));
+        if (intent.ui === 'stacks') loadStacks();
         if (intent.ui === 'switch') {
           const busyReason = findBusyReason();
           if (busyReason !== null) {

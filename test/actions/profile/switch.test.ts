@@ -120,6 +120,7 @@ async function openProject(existing: readonly string[]) {
 
   const upTo = (profile: string): Promise<number> =>
     up({
+      yesRemote: true,
       profile,
       project: 'shop',
       composeFile,

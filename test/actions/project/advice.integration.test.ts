@@ -90,7 +90,7 @@ test('a tool that publishes a port and exits is a job once the advice is followe
   project.write('.paws-top.yaml', /`(jobs: [^`]+)`/.exec(failed.stderr.replaceAll(/\s+/g, ' '))?.[1] ?? '');
   await expectChange(project, 'up . --yes', {});
   await expectChange(project, 'status', {});
-  for (const command of ['up .', 'up --compose-file compose.yaml']) {
+  for (const command of ['up .', 'up --compose-file compose.yaml --yes']) {
     await project.compose('down');
     const { code, stderr } = await project.paws(command);
     expect(code, stderr).toBe(0);

@@ -21,11 +21,11 @@ test("a project's name selects its own files, and never those of the included st
   const elsewhere = await runCli(['up', '--project', project.name], {
     env: { XDG_STATE_HOME: join(project.folder, 'state') },
   });
-  expect(elsewhere).toMatchObject({ code: 1, stderr: expect.stringContaining('`paws-top up .`') });
+  expect(elsewhere).toMatchObject({ code: 1, stderr: expect.stringContaining('`paws-top up` in its folder') });
   expect(elsewhere.stderr).not.toContain('--volumes');
 
   await expectChange(project, `up --project ${project.name}`, { 'db-1': created });
-  const unnamed = await project.watch(() => project.paws('down --volumes', { PAWS_PROJECT: project.name }));
+  const unnamed = await project.watch(() => project.paws('down --volumes --yes', { PAWS_PROJECT: project.name }));
   expect([unnamed.result.code, unnamed.events]).toEqual([1, {}]);
   expect(await sql(project, 'TABLE orders')).toBe('42');
 });
@@ -46,9 +46,8 @@ test('a day of commands: start, rebuild, switch profiles, take down and start ag
   await shop.compose('up -d --no-deps --no-recreate --scale web=2 web');
   await expectChange(shop, 'profile --add tools --add debug --yes', { 'admin-1': created, 'debug-1': created });
   await expectChange(shop, 'profile --remove debug --yes', { 'debug-1': removed });
-  expect((await shop.paws('down', { PAWS_PROJECT: `${shop.name}-included` })).stderr).toContain('`paws-top down .`');
 
-  await expectChange(shop, 'down .', {}, 64);
+  await expectChange(shop, 'down', {}, 64);
   expect((await shop.paws('down . --yes')).code).toBe(0);
   await expectChange(shop, 'up . --service db', { 'db-1': created });
   await expectChange(shop, 'up .', {
@@ -68,7 +67,7 @@ test('--compose-file leaves the override out and says so, and the folder brings 
   });
   await project.compose('up -d');
   expect(await expectChange(project, 'up --compose-file compose.yaml --dry-run', {})).toMatch(
-    /compose\.override\.yaml.*`paws-top up \.`/,
+    /compose\.override\.yaml.*`paws-top up`/,
   );
   await project.compose('-f compose.yaml up -d');
   expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).toContain('variable MODE');

@@ -205,19 +205,19 @@ if (runsLongScenarios()) {
     expect(await plan()).toContain('APP_UID');
   });
 
-  test('a rebuild asks at a terminal only if it also applies an edit', async () => {
-    const web = { build: '.', environment: { MODE: 'old' } };
-    const project = projectOf({ 'compose.yaml': { services: { web } }, Dockerfile: dockerfile, version: 'v1' });
+  test('a rebuild asks, because it replaces a container', async () => {
+    const project = projectOf({
+      'compose.yaml': { services: { web: { build: '.' } } },
+      Dockerfile: dockerfile,
+      version: 'v1',
+    });
     await project.compose('up -d');
     project.write('version', 'v2');
     await expectChange(project, 'up . --build', {}, 64);
-    await open(project, 'up', '.', '--build')([], /is up/);
-    expect(await project.exec('web', 'cat', '/version')).toBe('v2');
-
-    project.edit('compose.yaml', 'old', 'new');
-    const press = open(project, 'up', '.', '--build');
+    const press = open(project, 'up', '--build');
     await press([], /Apply this plan/);
-    await press(['n', 'Enter'], /cancelled/);
+    await press(['y', 'Enter'], /is up/);
+    expect(await project.exec('web', 'cat', '/version')).toBe('v2');
   });
 
   test('a secret from an earlier shell is missed before its container is removed', async () => {

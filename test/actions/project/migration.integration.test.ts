@@ -82,18 +82,18 @@ test('after B and Enter, the application answers from the column of a new migrat
   expect(plan).toMatch(/Rebuild ── api[\s\S]*migrate[\s\S]*› rebuild/);
 });
 
-test('up --compose-file applies a migration that Compose has built, without --yes or an answer', async () => {
+test('up --compose-file applies a migration that Compose has built, without an answer', async () => {
   rmSync(join(stackStateDir(process.env, project.name), 'jobs.json'));
   addColumn(3, 'country', 'NL');
   await project.compose('build');
-  const { code, stdout, stderr } = await project.paws('up --compose-file compose.yaml');
+  const { code, stdout, stderr } = await project.paws('up --compose-file compose.yaml --yes');
   expect(code, stdout + stderr).toBe(0);
   expect(await sql(project, 'SELECT max(name) FROM knex_migrations')).toBe('3.js');
   await expect.poll(ask).toBe('{"country":"NL"}');
 });
 
 test('up --compose-file also runs the job if nothing has changed', async () => {
-  const { result, events } = await project.watch(() => project.paws('up --compose-file compose.yaml'));
+  const { result, events } = await project.watch(() => project.paws('up --compose-file compose.yaml --yes'));
   expect(result.code, result.stdout + result.stderr).toBe(0);
   expect(events).toEqual({ 'migrate-1': 'start' });
 });

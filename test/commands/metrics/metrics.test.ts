@@ -16,7 +16,7 @@ test('the monitor gets the program that removes its test writes if the process i
     throw opened;
   });
   const program = ['node', 'paws-top'];
-  const dependencies: Partial<CommandDependencies> = { flags: defaultFlags, env: {}, program };
+  const dependencies: Partial<CommandDependencies> = { flags: { ...defaultFlags, project: 'paws' }, env: {}, program };
   await expect(metricsCommand(dependencies as CommandDependencies)).rejects.toBe(opened);
   expect(openMonitor).toHaveBeenCalledWith(expect.objectContaining({ program }));
 });

@@ -35,9 +35,9 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     const lists = await Promise.all(entries.map(({ project }) => openJournal({ env, project }).list()));
     return lists.flatMap((list) => list.entries.map(({ project }) => project));
   };
-  const run = (ownProject: string | null = null) =>
+  const run = (selected?: string) =>
     healCommand({
-      findOwnProject: async () => ownProject,
+      selectStack: async () => selected,
       ...healing,
       write: async (text) => void out.push(text),
       stderr: { write: (text: string) => stderrLines.push(text) },
@@ -47,12 +47,12 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
   return { env, out, stderrLines, left, run, atStart };
 }
 
-test('heal undoes and lists the faults of every project, including those of a running drill', async () => {
+test('heal undoes and lists the faults that any project has left, and those of its running drill', async () => {
   const { run, out, left } = await withJournal([
     paused('bank'),
     { ...paused('shop'), owner: await currentProcessIdentity() },
   ]);
-  expect(await run()).toBe(0);
+  expect(await run('shop')).toBe(0);
   expect(out).toEqual(['patroni2 of bank unpaused\n', 'patroni2 of shop unpaused\n']);
   expect(await left()).toEqual([]);
 });
@@ -60,7 +60,7 @@ test('heal undoes and lists the faults of every project, including those of a ru
 test.each([
   { folder: 'bank', project: null, drill: 'action', isLeft: true },
   { folder: 'bank', project: null, drill: 'pause', isLeft: true },
-  { folder: null, project: null, drill: 'action', isLeft: true },
+  { folder: undefined, project: null, drill: 'action', isLeft: true },
   { folder: 'shop', project: null, drill: 'action', isLeft: false },
   { folder: 'bank', project: 'shop', drill: 'action', isLeft: false },
 ])(

@@ -16,10 +16,10 @@ test('up builds a missing image of a third-party stack, reports a failed build, 
     runCli([...args, '--compose-file', file, '--project', project], { timeoutMs: 100_000 });
   const upWith = (line: string): ReturnType<typeof runCli> => {
     writeFileSync(join(folder, 'Dockerfile'), `FROM paws-top/redis\n${line}\n`);
-    return run('up');
+    return run('up', '--yes');
   };
   onTestFinished(async () => {
-    await run('down', '--volumes');
+    await run('down', '--volumes', '--yes', '--allow-data-loss');
     rmSync(folder, { recursive: true });
     await docker.getImage(image).remove();
   }, 60_000);

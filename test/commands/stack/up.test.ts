@@ -116,6 +116,7 @@ const base = ({ engine, run }: FakeDocker) => ({
   },
   stdout: process.stdout,
   color: false,
+  yesRemote: true,
   connect: engine.connect,
   run,
   openDependencies: async (): Promise<never> => {
@@ -125,7 +126,7 @@ const base = ({ engine, run }: FakeDocker) => ({
 const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
   up({ ...base(fake), profile: 'small', install: false, ...change });
 const downWith = (fake: FakeDocker, change: Partial<DownOptions> = {}) =>
-  down({ ...base(fake), volumes: false, ...change });
+  down({ ...base(fake), volumes: false, allowDataLoss: change.volumes === true, ...change });
 
 const removalOf = (service: string) => expect.stringMatching(`^docker compose .*rm --stop --force ${service}$`);
 const start = 'docker compose --profile small up --detach db';
@@ -291,13 +292,37 @@ test('up exits with 1 if the stack is unhealthy after members were removed', asy
   expect(stderr).toContain('no leader');
 });
 
+test.each([
+  { change: 'a start', containers: [], flags: {}, result: 0 },
+  { change: 'a removal', containers: ['db', 'web'], flags: {}, result: 'usage.confirmation-required' },
+  { change: 'a removal', containers: ['db', 'web'], flags: { yes: true }, result: 'usage.confirmation-required' },
+  { change: 'a removal', containers: ['db', 'web'], flags: { yesRemote: true }, result: 0 },
+])('on a remote engine, $change by up with $flags ends with $result', async ({ containers, flags, result }) => {
+  const fake = fakeDocker(
+    containers.map((name) => member(name)),
+    [member('db')],
+  );
+  expect(await upWith(fake, { yesRemote: false, ...flags }).catch((error) => error.code)).toBe(result);
+  expect(fake.changed().length > 0).toBe(result === 0);
+});
+
+test.each([
+  [{ yes: true, yesRemote: false }, 'usage.confirmation-required'],
+  [{ volumes: true, allowDataLoss: false }, 'precondition.volatile-data'],
+])('down on a remote engine with %j shows its plan, and changes nothing', async (flags, code) => {
+  const fake = fakeDocker([member('db')]);
+  await expect(downWith(fake, flags)).rejects.toMatchObject({ code });
+  expect(stderr).toMatch(/^plan\n.*theirs-db-1/m);
+  expect(fake.changed()).toEqual([]);
+});
+
 test('an unknown profile is a usage error before anything is done', async () => {
   const fake = fakeDocker([]);
   await expect(upWith(fake, { profile: 'huge' })).rejects.toMatchObject({
     code: 'usage.unknown-profile',
     message: expect.stringContaining('small, large'),
   });
-  expect(fake.engine.calls.connect).toBe(0);
+  expect(fake.changed()).toEqual([]);
 });
 
 test('a Compose failure exits with 1 and shows the Compose error', async () => {
@@ -330,7 +355,7 @@ test('Ctrl+C interrupts up immediately while it is waiting', async () => {
     return { done: false, lines: [] };
   };
   expect(await upWith(fake, { ready, signal: controller.signal })).toBe(130);
-  expect(stderr).toMatch(/interrupted.*`paws-top up`/);
+  expect(stderr).toMatch(/interrupted.*again/);
 });
 
 test('Ctrl+C interrupts down immediately while it is waiting', async () => {
@@ -342,7 +367,7 @@ test('Ctrl+C interrupts down immediately while it is waiting', async () => {
     return new Promise(() => {});
   };
   expect(await downWith(fake, { run, signal: controller.signal })).toBe(130);
-  expect(stderr).toMatch(/interrupted.*`paws-top down`/);
+  expect(stderr).toMatch(/interrupted.*again/);
 });
 
 test('down runs compose down with the profiles that are in use', async () => {
@@ -397,12 +422,11 @@ test.each([
   { volumes: `${included} theirs_db`, code: 0, deleted: included },
   { volumes: 'theirs_db theirs_mail', remembered: ['theirs_db'], code: 0, deleted: 'theirs_db' },
   { volumes: 'theirs_mail', remembered: ['theirs_db'], code: 0 },
-  { volumes: 'theirs_mail', remembered: ['theirs_db'], allowDataLoss: true, code: 0, deleted: 'theirs_mail' },
   { volumes: included, code: 0, deleted: included },
   { volumes: `${included} theirs_db`, hasPasswords: true, code: 0, deleted: included },
   { volumes: '', code: 0 },
 ])('down --volumes without files or containers goes by the label, but spares an evident namesake: %j', async (row) => {
-  const { volumes, allowDataLoss = false, hasPasswords, code, deleted } = row;
+  const { volumes, hasPasswords, code, deleted } = row;
   mkdirSync(join(folder, 'state/paws-top/theirs'), { recursive: true });
   if (hasPasswords) writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env'), 'A=b');
   const answers = { 'docker volume ls': volumes };
@@ -430,7 +454,7 @@ test.each([
     if (argv.includes('rm')) answers['docker volume ls'] = left.join(' ');
     return fake.run(argv, options);
   };
-  const result = downWith({ ...fake, run }, { composeFile: null, volumes: true, allowDataLoss });
+  const result = downWith({ ...fake, run }, { composeFile: null, volumes: true });
   expect(await result.catch((error: StackError) => error.code)).toBe(code);
   const removals = fake.changed().filter((line) => line.startsWith('docker volume rm'));
   expect(

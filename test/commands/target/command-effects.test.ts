@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../../source/commands/command-table.ts';
-import { changingCommands, otherCommands } from './command-effects.ts';
+import { changingLines, commandsWithEffect, commandsWithoutStack, watchingLines } from './command-effects.ts';
 
-test('command-effects.ts says of every command whether it changes a stack', () => {
-  const changing = new Set(changingCommands.map(({ args }) => args[0]));
-  expect([...changing, ...otherCommands].toSorted()).toEqual(Object.keys(commands).toSorted());
+test('command-effects.ts says of every command what it does with a stack', () => {
+  const listed = [
+    ...Object.keys({ ...watchingLines, ...changingLines }),
+    ...commandsWithEffect,
+    ...commandsWithoutStack,
+  ];
+  expect(['up', ...listed].toSorted()).toEqual(Object.keys(commands).toSorted());
 });

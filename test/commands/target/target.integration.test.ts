@@ -10,7 +10,6 @@ import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
-import { changingCommands } from './command-effects.ts';
 
 const image = await resolveImage('postgres:17');
 const redisCommand = ['redis-server', '--protected-mode', 'no', '--dir', '/tmp'];
@@ -33,8 +32,7 @@ afterAll(() => rmSync(env.XDG_STATE_HOME, { recursive: true, force: true }));
 
 const docker = async (...args: string[]): Promise<string> => (await execa('docker', args)).stdout;
 const inspect = (name: string, field: string) => docker('inspect', '--format', `{{.${field}}}`, name);
-const paws = async (args: readonly string[], variables = {}) =>
-  runCli(args, { cwd: await small.folder(), env: { ...env, ...variables }, timeoutMs: 150_000 });
+const paws = async (args: readonly string[]) => runCli(args, { cwd: await small.folder(), env, timeoutMs: 150_000 });
 
 async function hold(fault: string, target: string): Promise<Api.HeldFault> {
   vi.stubEnv('XDG_STATE_HOME', env.XDG_STATE_HOME);
@@ -185,23 +183,29 @@ describe('relays', () => {
   });
 });
 
-test.each(changingCommands)(
-  '$args names its project first, and spares the other',
-  async ({ args, isForIncludedStack }) => {
-    if (args[0] === 'heal') await hold('pause', 'db');
-    const project = isForIncludedStack ? 'target-included' : 'target-small';
-    const variables = isForIncludedStack ? { PAWS_PROJECT: project, COMPOSE_PROJECT_NAME: 'target-small' } : {};
-    const readBigEvents = watchEvents('target-big');
-    const readSmallEvents = watchEvents('target-small');
+test.each([
+  'env',
+  'break kill db --yes -- true',
+  'heal',
+  'drill --file pause.yaml --yes',
+  'measure --settle 500ms -- true',
+  'backup dump.sql',
+  'restore dump.sql --yes',
+  'profile cached --yes',
+  'up cached',
+  'down --volumes --yes --allow-data-loss',
+])('%s names its project first, and spares the other', async (line) => {
+  const args = line.split(' ');
+  if (args[0] === 'heal') await hold('pause', 'db');
+  const readBigEvents = watchEvents('target-big');
+  const readSmallEvents = watchEvents('target-small');
 
-    const { code, stdout, stderr } = await paws(args, variables);
-    expect(code, stdout + stderr).toBe(0);
-    expect(stderr.split('\n')[0]).toContain(project);
-    expect(stdout).not.toContain('password-of-big');
-    expect(await readBigEvents()).toBe('');
+  const { code, stdout, stderr } = await paws(args);
+  expect(code, stdout + stderr).toBe(0);
+  expect(stderr.split('\n')[0]).toContain('target-small');
+  expect(stdout).not.toContain('password-of-big');
+  expect(await readBigEvents()).toBe('');
 
-    const smallEvents = await readSmallEvents();
-    if (isForIncludedStack) expect(smallEvents).toBe('');
-    if (args[0] === 'break') expect(smallEvents).toContain('kill');
-  },
-);
+  const smallEvents = await readSmallEvents();
+  if (args[0] === 'break') expect(smallEvents).toContain('kill');
+});

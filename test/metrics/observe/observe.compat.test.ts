@@ -29,7 +29,7 @@ let upOutput = '';
 async function upObserved(profile: string): Promise<void> {
   // This name is invalid, so the pull fails without a request to any registry.
   const env = { PAWS_GRAFANA_IMAGE: 'Invalid' };
-  const { code, stderr } = await runCli(['up', profile, '--observe', '--install', ...projectArgs], {
+  const { code, stderr } = await runCli(['up', profile, '--observe', '--install', '--yes', ...projectArgs], {
     env,
     timeoutMs: 590_000,
   });
@@ -38,7 +38,7 @@ async function upObserved(profile: string): Promise<void> {
 }
 
 async function down(): Promise<void> {
-  const { code, stderr } = await runCli(['down', '--volumes', ...projectArgs], { timeoutMs: 110_000 });
+  const { code, stderr } = await runCli(['down', '--volumes', '--yes', ...projectArgs], { timeoutMs: 110_000 });
   expect(code, stderr).toBe(0);
 }
 

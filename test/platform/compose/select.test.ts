@@ -1,12 +1,12 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { selectProjectName } from '../../../source/actions/project/intended-project.ts';
 import { setComposeFlags } from '../../../source/config/startup.ts';
 import { listComposePaths, listNamedEnvFiles } from '../../../source/platform/compose/compose-files.ts';
 import { listNotices, listOfferedFiles } from '../../../source/platform/compose/project/advice.ts';
 import { saveLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import { selectProject } from '../../../source/platform/compose/project/select.ts';
+import { selectStack } from '../../../source/systems/find/select-stack.ts';
 import { createTemporaryFolder } from '../../drills/measure/harness.ts';
 import { containerWith } from '../containers.ts';
 
@@ -175,12 +175,11 @@ test.each<[string, Situation, string | null, 'notice'?]>([
 test.each<[Situation, string]>([
   [{ files: { ...main, ...dev }, running: [devStart] }, 'precondition.foreign-project'],
   [{ files: { ...main, ...other }, running: ['shop ../other/compose.yaml'] }, 'precondition.foreign-project'],
-  [{ running: ['a compose.yaml', 'b compose.yaml'] }, 'usage.missing-argument'],
+  [{ running: ['a compose.yaml', 'b compose.yaml'] }, 'usage.ambiguous-stack'],
   [{ files: dev }, 'usage.no-compose-file'],
 ])('no volumes are deleted on a guess: %#', async (situation, code) => {
   const { cwd: folder, env, containers } = await arrange(situation);
-  const selection = { project: null, composeFile: null, folder, env, volumes: true };
-  const selecting = selectProjectName('down', selection, containers);
+  const selecting = selectStack(containers, { purpose: 'delete', project: null, folder, env });
   await expect(selecting).rejects.toMatchObject({ code });
 });
 

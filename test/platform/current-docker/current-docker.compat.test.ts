@@ -56,7 +56,7 @@ test('the machine has Docker 28 or later, with the containerd image store', asyn
 });
 
 test('up builds all included images, and the stack becomes healthy', { timeout: timeoutMs }, async () => {
-  onTestFinished(() => pawsTop('down', '--volumes'));
+  onTestFinished(() => pawsTop('down', '--volumes', '--yes'));
   await pawsTop('up', 'proxy');
   await pawsTop('status', '--wait');
 });
@@ -66,7 +66,7 @@ test("the included stack ignores an HTTP proxy in Docker's configuration", { tim
   await machine.sh(`echo '${config}' >~/.docker/config.json`);
   onTestFinished(async () => {
     await machine.sh('rm ~/.docker/config.json');
-    await pawsTop('down', '--volumes');
+    await pawsTop('down', '--volumes', '--yes');
   });
   await pawsTop('up', 'minimal');
   const variables = await machine.sh('docker exec "$(docker ps --quiet --filter name=etcd1)" env');

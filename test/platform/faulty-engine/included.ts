@@ -55,7 +55,7 @@ export async function openIncludedStack() {
 
   const addressesPath = join(stackStateDir(env, name, engine.address), 'addresses.json');
   writeFile(addressesPath, `${JSON.stringify({ version: 1, variables: addresses }, null, 2)}\n`);
-  await run('up minimal').catch(async (error: unknown) => {
+  await run('up minimal --yes').catch(async (error: unknown) => {
     await remove();
     throw error;
   });
@@ -82,7 +82,7 @@ export async function openIncludedStack() {
 const repeatedUp: Scenario<IncludedStack> = {
   name: 'up of the running included stack',
   arrange: async (stack) => stack.restoreSettings(),
-  run: ({ shell }, requests) => runCommand('up minimal', shell, requests),
+  run: ({ shell }, requests) => runCommand('up minimal --yes', shell, requests),
   healthyCode: 0,
   failureCodes,
   isAtomic: true,
@@ -95,7 +95,7 @@ const downWithVolumes: Scenario<IncludedStack> = {
     await stack.createVolumes();
     stack.restoreSettings();
   },
-  run: ({ shell }, requests) => runCommand('down --volumes', shell, requests),
+  run: ({ shell }, requests) => runCommand('down --volumes --yes', shell, requests),
   healthyCode: 0,
   failureCodes,
   isAtomic: false,

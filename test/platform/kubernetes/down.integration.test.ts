@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { shippedLabels } from '../../../source/platform/kubernetes/operators.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { cli, openTerminal } from '../../helpers/pty.ts';
+import { openTerminal } from '../../helpers/pty.ts';
 import { startDeployableCluster } from './deployable-cluster.ts';
 import { folderWith } from './mock-server.ts';
 import { metadata } from './objects.ts';
@@ -43,21 +43,8 @@ test.each([
   expect([(await openDown().exit).code, hasPasswords()]).toEqual([0, isKept]);
 });
 
-test('without a terminal, --volumes alone deletes the data', async () => {
-  const { args, env, hasPasswords } = await setUp('--volumes');
-  expect([(await runCli(args, { env })).code, hasPasswords()]).toEqual([0, false]);
-});
-
-test('a user who pipes the output is still asked', async () => {
-  const { args, env, hasPasswords } = await setUp('--volumes');
-  const terminal = openTerminal({
-    command: 'sh',
-    args: ['-c', '"$0" "$@" 2>&1 | cat', process.execPath, cli, ...args],
-    env,
-  });
-  onTestFinished(terminal.close);
-  await terminal.waitFor(/Type staging/, 45_000);
-  terminal.press('Enter');
-  await terminal.exit;
+test.each([[[]], [['--yes']]])('without a terminal, --volumes with %j is refused', async (flags) => {
+  const { args, env, hasPasswords } = await setUp('--volumes', ...flags);
+  expect(await runCli(args, { env })).toMatchObject({ code: 64, stderr: expect.stringContaining('--yes-remote') });
   expect(hasPasswords()).toBe(true);
 });

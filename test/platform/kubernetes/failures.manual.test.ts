@@ -21,7 +21,7 @@ describe('failures of the cluster', { timeout: 400_000 }, () => {
   const paws = inNamespace('paws');
   beforeAll(async () => {
     expect(await paws.run('up')).toMatchObject({ code: 0 });
-    return async () => void (await paws.run('down --volumes'));
+    return async () => void (await paws.run('down --volumes --yes-remote'));
   });
   /** Words with which the timeline would blame a member. */
   const blame = /refus\w+ connections|closes connections|→ (down|degraded)|no leader|lost its quorum/;

@@ -130,7 +130,7 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
   });
 
   test('down --volumes removes everything that up created', async () => {
-    expect(await paws.run('down --volumes')).toMatchObject({ code: 0 });
+    expect(await paws.run('down --volumes --yes-remote')).toMatchObject({ code: 0 });
     const left = () =>
       paws.kubectl('get all,pvc,secret,configmap,pdb,role,endpoints -l app.kubernetes.io/part-of=paws-top -o name');
     await expect.poll(left, pollOptions).toBe('');

@@ -41,9 +41,11 @@ test("npm start reaches OK, a leader kill passes, and the user's servers are lef
 
 test('up --observe needs no shared folder, and warns if containers cannot reach the laptop', { timeout }, async () => {
   const grafana = ['FROM paws-top/redis', 'WORKDIR /etc/grafana/provisioning', 'USER 472', 'CMD ["sleep", "inf"]'];
-  await laptop.sh(`echo '${grafana.join('\n')}' | docker build --tag grafana-stand-in -; ${pawsTop} down --volumes`);
+  await laptop.sh(
+    `echo '${grafana.join('\n')}' | docker build --tag grafana-stand-in -; ${pawsTop} down --volumes --yes`,
+  );
   await laptop.engine.sh('umount /home/dev');
-  const up = `umask 077; export PAWS_GRAFANA_IMAGE=grafana-stand-in; ${pawsTop} up minimal --observe 2>&1`;
+  const up = `umask 077; export PAWS_GRAFANA_IMAGE=grafana-stand-in; ${pawsTop} up minimal --yes --observe 2>&1`;
   expect(await laptop.sh(up)).not.toContain('cannot reach');
 
   const files = '/etc/grafana/provisioning/datasources/prometheus.yml /etc/paws/dashboards/overview.json';

@@ -106,7 +106,7 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
       });
 
     test('down removes all containers and volumes', async () => {
-      await sh('paws-top down --volumes');
+      await sh('paws-top down --volumes --yes');
       expect(await sh('podman ps -aq; podman volume ls -q')).toBe('');
     });
   });

@@ -77,9 +77,9 @@ test('up and profile avoid taken ports and a taken subnet, and a second up recre
   expect(await laptop.sh('docker port paws-backend-1')).toContain('127.0.0.1:18080');
 
   const ids = await laptop.sh('docker ps --quiet');
-  await laptop.sh('paws-top up backend');
+  await laptop.sh('paws-top up backend --yes');
   expect(await laptop.sh('docker ps --quiet')).toBe(ids);
   expect(await laptop.sh('paws-top env')).toContain('127.0.0.1:15432');
-  await laptop.sh('paws-top down --volumes');
+  await laptop.sh('paws-top down --volumes --yes');
   expect(await laptop.sh('find .local -name addresses.json')).toBe('');
 }, 900_000);

@@ -171,7 +171,7 @@ test('up over TLS reuses the existing images', longTimeout, async () => {
   );
   await remote.until(': </dev/tcp/127.0.0.1/2376');
   await desk.sh(`${write}; echo '${remote.address} far' >>/etc/hosts`);
-  const { code, stderr } = await desk.cli(['up', 'full', '--host', 'https://far:2376'], {
+  const { code, stderr } = await desk.cli(['up', 'full', '--yes-remote', '--host', 'https://far:2376'], {
     ...slow,
     env: { DOCKER_CERT_PATH: '/srv/tls' },
   });
@@ -238,7 +238,7 @@ test(
   async () => {
     const own = secretsFilePath(process.env, project);
     await desk.run('touch', own);
-    const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
+    const { code, stderr } = await desk.cli(['down', '--volumes', '--yes-remote', ...overSsh], slow);
     expect(code, stderr).toBe(0);
     expect(await remote.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
     expect(await desk.sh(`ls ${own.replace('.env', '*.env')}`)).toBe(own);

@@ -33,7 +33,7 @@ const prefixes = (text: string): readonly string[] => (text.match(/\bapi\S*(?= .
 const longPoll = { timeout: 30_000 };
 
 test('up counts containers, and shows each replica', async () => {
-  const { code, stderr } = await run('up', '--compose-file', join(await stack.folder(), 'compose.yaml'));
+  const { code, stderr } = await run('up', '--yes', '--compose-file', join(await stack.folder(), 'compose.yaml'));
   expect({ code, stderr }).toEqual({
     code: 0,
     stderr: expect.stringMatching(/api-3: running.*is up: 4 containers\n$/s),

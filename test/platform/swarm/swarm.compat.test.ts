@@ -90,8 +90,8 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
 
   test('Compose commands refuse a swarm stack, and volumes are not removed from only some nodes', async () => {
     await expect(sh(a, 'paws-top up')).rejects.toThrow('add --swarm');
-    await expect(sh(a, 'paws-top down --volumes')).rejects.toThrow('add --swarm');
-    await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('volumes on b');
+    await expect(sh(a, 'paws-top down --volumes --yes')).rejects.toThrow('add --swarm');
+    await expect(sh(a, 'paws-top down --swarm --volumes --yes')).rejects.toThrow('volumes on b');
   });
 
   // Both kills share one wait for Swarm's restart delays.
@@ -148,7 +148,7 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
   });
 
   test('down --swarm --volumes leaves nothing on either node', async () => {
-    await sh(workstation, `paws-top down --swarm --volumes ${both}`);
+    await sh(workstation, `paws-top down --swarm --volumes --yes-remote ${both}`);
     for (const node of [a, b]) expect(await node.sh('docker ps -aq; docker volume ls -q')).toBe('');
   });
 });

@@ -11,7 +11,7 @@ async function start(defer: Defer): Promise<Shell> {
   await assertUnusedProject(project);
   const block = await reserveAddresses();
   const shell = openShell(defer, stackEnvironment({ ...block, project }));
-  defer(() => shell.run(`paws-top down --volumes --project ${project} < /dev/null`));
+  defer(() => shell.run(`paws-top down --volumes --yes --project ${project} < /dev/null`));
   await shell.run(`paws-top up --project ${project}`);
   await shell.run(`echo 'project: ${project}' > .paws-top.yaml && paws-top status --wait`);
   return shell;

@@ -72,8 +72,10 @@ export const images: SceneSet = {
   record: () =>
     withCleanUp(async (defer) => {
       const shell = openShell(defer, stackEnvironment(await reserveAddresses()));
-      defer(() => shell.run('paws-top down --volumes --project "$PAWS_PROJECT" < /dev/null'));
-      for (const step of readSteps(/^\d\. Build/)) await runStep(shell, step);
+      defer(() => shell.run('paws-top down --volumes --yes --allow-data-loss --project "$PAWS_PROJECT" < /dev/null'));
+      // The developer's own included stack must stay as it is.
+      for (const command of readSteps(/^\d\. Build/).flatMap(({ commands }) => commands))
+        await shell.run(command.replace('--project paws', '--project "$PAWS_PROJECT"'));
     }),
 };
 

@@ -90,10 +90,13 @@ if (runsLongScenarios()) {
     expect(code, stderr).toBe(0);
   });
 
-  test.each(['up .', 'up --compose-file compose.yaml'])('%s fails for a server that exits with 0', async (command) => {
-    const project = create({ web: mixedServices.daemon, other: server });
-    expect((await project.paws(command)).code).toBe(1);
-  });
+  test.each(['up .', 'up --compose-file compose.yaml --yes'])(
+    '%s fails for a server that exits with 0',
+    async (command) => {
+      const project = create({ web: mixedServices.daemon, other: server });
+      expect((await project.paws(command)).code).toBe(1);
+    },
+  );
 
   test('a slow start is healthy, and status --wait waits for its port', async () => {
     const code = `process.on('SIGUSR2', () => { ${listen('::')} }); console.log('compiling'); setInterval(() => {}, 9999)`;

@@ -255,11 +255,9 @@ const member = (project: string | null, service: string, rest: Parameters<typeof
 const stackOf = async (all: ContainerDetails[], project: string | null = null) =>
   (await discoverTopology(engineWith(), all, { project })).topology;
 
-test('the project with the most members is chosen, with ties going to the included stack and then by name', async () => {
+test('of several projects, only the named one is discovered', async () => {
   const containers = [member('zoo', 'a'), member('zoo', 'b'), member('paws', 'a')];
-  expect((await stackOf(containers)).stack).toBe('zoo');
-  expect((await stackOf([member('abc', 'a'), member('paws', 'a')])).stack).toBe('paws');
-  expect((await stackOf([member('b', 'x'), member('a', 'x')])).stack).toBe('a');
+  expect((await stackOf(containers)).members).toEqual([]);
   expect((await stackOf(containers, 'paws')).members).toHaveLength(1);
 });
 

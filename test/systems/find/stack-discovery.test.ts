@@ -165,7 +165,7 @@ test('ignores the config file of a project that is not being monitored', async (
   });
   const engine = await fakeEngine([]).connect();
   engine.processes = async () => [{ owner: '0:0', argv: ['redis-server'] }];
-  const { topology } = await runStackDiscovery(engine, [other, ...supervised], { project: null });
+  const { topology } = await runStackDiscovery(engine, [other, ...supervised], { project: 'shop' });
   expect(topology.members.map(({ name }) => name)).toEqual(['a', 'b']);
 });
 

@@ -19,7 +19,7 @@ export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedCha
   const { isShipped, name, file, variables } = launch.project;
   if (!isShipped) return [];
 
-  const command = ['paws-top up', ...facts.profiles].join(' ');
+  const command = ['paws-top up', ...facts.profiles, '--project', name].join(' ');
   const built = plan.calls.filter(isImageCall).flatMap(({ services }) => services);
   const images = new Set(
     facts.services.filter((service) => built.includes(service.name)).map(({ image }) => image.name),
@@ -57,7 +57,7 @@ export async function assertNameIsFree(
   const foreign = [...volumes].filter(([key]) => !ownKeys.includes(key)).map(([, volume]) => volume);
   if (foreign.length === 0) return;
 
-  const hint = 'run `paws-top up .` in its folder, or give the included stack another name with --project';
+  const hint = 'run `paws-top up` in its folder, or give the included stack another name with --project';
   throw new StackError(
     'precondition.foreign-project',
     `"${name}" is another project, which has data in ${formatList(foreign)}; ${hint}`,

@@ -188,7 +188,7 @@ const awaitStep = (wanted: string): ProfileChangeStep => ({
 function collectBlockers(input: ProfilePlanInput, wanted: string, others: readonly Blocker[]): readonly Blocker[] {
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
-  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${traitsOf(input.project).hasOneProfile ? wanted : '.'} to start it safely`;
+  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${traitsOf(input.project).hasOneProfile ? `${wanted} --project ${input.project.name}` : '.'} to start it safely`;
   return [{ code: 'precondition.stack-not-running', message }];
 }
 
@@ -250,7 +250,7 @@ export type ProfilePlan = {
   readonly effects: readonly string[];
   /** How the screen arranges the effects. It is not part of the JSON output. */
   readonly dialog?: Pick<ActionPreview, 'losses' | 'table'>;
-  /** The plan only starts what the user has named, so a terminal does not ask. Not part of the JSON output. */
+  /** The plan only starts what the user has named, so it needs no consent. Not part of the JSON output. */
   readonly isExpected?: boolean;
   /** Messages about effects that cannot be predicted because services were not recognised. */
   readonly unknown: readonly string[];

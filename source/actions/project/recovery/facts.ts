@@ -3,21 +3,20 @@ import { type ResolvedLaunchService, readDifferences } from '../../../platform/c
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { EngineNetwork } from '../../../platform/networks.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';
-import type { ProjectRequest, ServiceFacts } from '../types.ts';
+import type { ServiceFacts } from '../types.ts';
 import { listReconnections } from './networks.ts';
 
 export type RecoveryFacts = {
   /** The engine's networks; null if no container needed them to be read. */
   readonly networks: readonly EngineNetwork[] | null;
   /** Returns the networks that the service's containers must join again, and whether a drill holds a fault on one. */
-  describe(service: ResolvedLaunchService): Pick<ServiceFacts, 'reconnections' | 'isHeld'>;
+  describe(service: ResolvedLaunchService): Pick<ServiceFacts, 'reconnections'>;
 };
 
 /** @throws StackError */
 export async function readRecoveryFacts(
   engine: ProjectEngine,
   services: readonly ResolvedLaunchService[],
-  { held = [] }: ProjectRequest,
 ): Promise<RecoveryFacts> {
   const listLost = (service: ResolvedLaunchService, networks: RecoveryFacts['networks'], isEdited: boolean) =>
     service.containers.flatMap((details) => listReconnections(service, details, networks, isEdited));
@@ -35,10 +34,7 @@ export async function readRecoveryFacts(
     networks,
     describe(service) {
       const isEdited = differences?.get(service.declared.name)?.some(({ kind }) => kind !== 'newer-image') === true;
-      const isHeld = service.containers.some(
-        ({ container }) => held.includes(container.id) || held.includes(container.name),
-      );
-      return { reconnections: listLost(service, networks, isEdited), isHeld };
+      return { reconnections: listLost(service, networks, isEdited) };
     },
   };
 }

@@ -75,8 +75,7 @@ const isAnyMemberDown = (services: readonly ResolvedLaunchService[], changes: re
 
 /** Lists the included stack's running but unhealthy containers, whose start scripts may be waiting for `--leader`. */
 function listAwaitedContainers(services: readonly ResolvedLaunchService[], request: ProjectRequest): readonly string[] {
-  // `held` lists the containers on which a running drill holds a fault.
-  if (request.starts !== 'all' || request.held?.length) return [];
+  if (request.starts !== 'all') return [];
   return services
     .filter(({ project, declared }) => project.isShipped && (request.services?.includes(declared.name) ?? true))
     .flatMap(({ containers }) => containers)

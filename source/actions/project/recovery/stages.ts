@@ -1,4 +1,4 @@
-/** Writes the steps of a start that Compose cannot do in one go: in stages, with reconnections, or around a held fault. Pure. */
+/** Writes the steps of a start that Compose cannot do in one go: in stages, or with reconnections. Pure. */
 import {
   createCall,
   createUpCall,
@@ -44,15 +44,12 @@ export function listStagedSteps(
     const mustWait = selection.dependenciesOf([service]).some((dependency) => findOrderedStage(dependency) > 0);
     return mustWait && started.includes(service) ? stages.length : 0;
   }
-  /** Whether the service starts in a later stage, or not at all because a drill holds a fault on it. */
-  const isDeferredAt = (stage: number, service: ServiceFacts): boolean =>
-    service.isHeld === true || findStage(service) > stage;
 
   function listSteps(stage: number): readonly PlanStep[] {
     const inStage = facts.services.filter((service) => findStage(service) === stage);
     const select = (services: Services): Services => services.filter((service) => inStage.includes(service));
     const due = reconnections.filter(({ container }) => inStage.some(({ name }) => name === serviceOf(container)));
-    const deferred = facts.services.filter((service) => isDeferredAt(stage, service));
+    const deferred = facts.services.filter((service) => findStage(service) > stage);
     const task = stages[stage]?.task;
 
     const steps: PlanStep[] = splitByInput(select(resumed)).map((group) =>

@@ -6,24 +6,20 @@ import { listDeclaredJobs } from '../../jobs/answers.ts';
 import { addDiagnosis, createAcceptanceCheck, diagnoseProject } from '../diagnosis.ts';
 import type { ActionDependenciesOpener } from '../leadership-mover.ts';
 import { assertNoneFailed, waitForContainers } from '../readiness.ts';
-import type { ProjectRequest } from '../types.ts';
 import type { UpContext } from './context.ts';
 import { type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 type Context = UpContext &
   Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & {
     readonly openDependencies: ActionDependenciesOpener;
-    readonly request?: Pick<ProjectRequest, 'held'>;
   };
 
 /** Waits for the verdict, and then for the services' ports. @throws StackError with the diagnosis */
 export async function waitForStack(context: Context): Promise<void> {
   const { setup, project, services, progress, signal } = context;
   const { platform } = setup;
-  // A fault that a drill holds looks like a lasting cause, but the drill will end it.
-  const isFaultHeld = Boolean(context.request?.held?.length);
   // Without `ready`, the wait is for healthy containers and not for the verdict.
-  const mayDiagnose = context.ready !== undefined && !isFaultHeld;
+  const mayDiagnose = context.ready !== undefined;
   const diagnose = mayDiagnose ? () => diagnoseProject(project.name, context.openDependencies) : undefined;
   // Only the included stack `isRepeatable`. It needs no check for exits or ports: its members may exit until their
   // peers are up, and its health checks cover the ports.
@@ -37,7 +33,7 @@ export async function waitForStack(context: Context): Promise<void> {
   const hasEnded = ({ container: { state, finishedAt } }: ContainerDetails): boolean =>
     state === 'exited' || (state === 'restarting' && (finishedAt ?? 0) > waitStartedAt + restartPatienceMs);
   const assertMayRecover = (containers: readonly ContainerDetails[]): Promise<void> =>
-    assertNoneFailed(platform, isFaultHeld ? [] : containers.filter(isAwaited).filter(hasEnded));
+    assertNoneFailed(platform, containers.filter(isAwaited).filter(hasEnded));
   try {
     await waitForHealthyServices({ ...context, platform, assertMayRecover, diagnose });
 

@@ -1,16 +1,24 @@
 /** Builds hints about other Compose files or projects that the user could select, with commands for the current folder. */
+import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../../base/format.ts';
 import { quoteForShell } from '../../../base/shell.ts';
+import { normalizeName } from '../../../base/topology.ts';
 import { readComposeFlags } from '../../../config/startup.ts';
 import { readText } from '../../../config/text-file.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { isSamePath } from '../../host-paths.ts';
-import { normalizeName, readProjectName } from '../compose.ts';
-import { areSameFiles, type ComposeFilePaths, listComposePaths, listNamedEnvFiles } from '../compose-files.ts';
+import { readProjectName } from '../compose.ts';
+import {
+  areSameFiles,
+  type ComposeFilePaths,
+  listComposePaths,
+  listNamedEnvFiles,
+  readComposeChoice,
+} from '../compose-files.ts';
 import { isShippedFile } from '../shipped.ts';
-import { findCandidateFiles } from './folders.ts';
+import { findCandidateFiles, isWithin } from './folders.ts';
 import { type Selection, type SelectionQuery, selectProject } from './select.ts';
 
 export function formatPath(path: string): string {
@@ -104,26 +112,55 @@ export async function nameUnchosenProject(folder: string, env: NodeJS.ProcessEnv
   return offered.length === 0 ? null : normalizeName(basename(folder)) || null;
 }
 
-export const formatOffers = (command: string, paths: readonly string[]): string =>
-  paths.map((path) => `\`paws-top ${command} --compose-file ${formatPath(path)}\``).join(' or ');
+const formatFileFlags = (paths: readonly string[]): string =>
+  paths.map((path) => `\`--compose-file ${formatPath(path)}\``).join(' or ');
 
 export async function suggestOtherFiles(env: NodeJS.ProcessEnv): Promise<string | null> {
   const selection = await selectProject({ project: null, containers: [], env });
   const offered = await listOfferedFiles(process.cwd(), env, selection?.files);
   const what = selection?.files ? "another of this folder's files" : "this folder's project";
-  return offered.length === 0 ? null : `to start ${what}, run ${formatOffers('up', offered)}`;
+  return offered.length === 0 ? null : `to start ${what}, run \`paws-top up\` with ${formatFileFlags(offered)}`;
 }
 
-export async function createNoFileError(
-  command: 'up' | 'down',
-  folder: string,
-  env: NodeJS.ProcessEnv,
-): Promise<StackError> {
+export async function createNoFileError(folder: string, env: NodeJS.ProcessEnv): Promise<StackError> {
   const offered = await listOfferedFiles(folder, env);
   const where = `${sanitizeLine(folder)} or its parents`;
   const message =
     offered.length === 0
       ? `there is no Compose file in ${where}; name one with --compose-file`
-      : `there is no Compose file with a default name in ${where}; run ${formatOffers(command, offered)}`;
+      : `there is no Compose file with a default name in ${where}; add ${formatFileFlags(offered)}`;
   return new StackError('usage.no-compose-file', message);
+}
+
+/**
+ * Refuses to change a project that was started neither from the folder, nor above or below it.
+ * @throws StackError `precondition`
+ */
+export async function assertStartedFromFolder(
+  { name, otherFolder, start, explicit, composeFiles }: Selection,
+  {
+    folder,
+    env,
+    deletesData,
+  }: { readonly folder: string; readonly env: NodeJS.ProcessEnv; readonly deletesData: boolean },
+): Promise<void> {
+  const startFolder = start?.folder;
+  // If the project was never started, or its folder is gone, there is no other folder that it could belong to.
+  if (startFolder === undefined || !existsSync(startFolder)) return;
+  // If this folder has Compose files of its own, a project in a subfolder may not be the one whose data is meant.
+  const isInSubfolder = isWithin(startFolder, folder) && !(deletesData && composeFiles !== null);
+  // If the user has chosen the Compose file, as with COMPOSE_FILE, the project is not a guess.
+  const isOwn = explicit.path !== undefined || isWithin(folder, startFolder) || isInSubfolder;
+  if (isOwn && otherFolder === null) return;
+
+  const lines = [
+    `the project "${name}" was started from ${startFolder}; if you mean it, add ${formatProjectFlag(name)}`,
+  ];
+  // The name is taken by an unrelated folder, such as another Git worktree. Compose would take over its containers.
+  if (otherFolder !== null) {
+    const { adviseSecondCopy } = await import('../clash-advice.ts');
+    const choice = await readComposeChoice(folder, env, readComposeFlags(env)).catch(fallbackOnStackError(null));
+    lines.push(...(await adviseSecondCopy(choice?.files ?? null, env)));
+  }
+  throw new StackError('precondition.foreign-project', lines.map(sanitizeLine).join('\n'));
 }

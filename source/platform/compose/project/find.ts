@@ -22,24 +22,20 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
   const files = selection?.files ?? null;
   if (files === null && containers.length > 0)
     throw new StackError('precondition.no-compose-file', `no compose file is recorded in the labels of "${project}"`);
-  if (files === null && query.folder) throw await createNoFileError('up', query.folder, env);
+  if (files === null && query.folder) throw await createNoFileError(query.folder, env);
 
   const loaded = await loadComposeProject({ project, env, mayFetch, composeFile: files }).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind === 'timeout' || query.composeFile) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
   });
-  if (loaded.isShipped) rejectEnvFiles(env);
+  // The included stack takes its settings from `./.env`.
+  if (loaded.isShipped && readComposeFlags(env).envFiles !== undefined)
+    throw new StackError(
+      'usage.unexpected-argument',
+      '--vars-file is for your own project; run the command in its folder, or add --compose-file',
+    );
   if (selection === null || loaded.isShipped) return loaded;
   return { ...loaded, explicit: selection.explicit, notices: await listNotices(selection, query) };
-}
-
-/** Rejects `--vars-file` for the included stack, which takes its settings from `./.env`. @throws StackError `usage` */
-export function rejectEnvFiles(env: NodeJS.ProcessEnv): void {
-  if (readComposeFlags(env).envFiles === undefined) return;
-  throw new StackError(
-    'usage.unexpected-argument',
-    '--vars-file is for your own project; select that with its folder or --compose-file',
-  );
 }
 
 /** Leaves out other projects, and the containers of `docker compose run`. */

@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import { includedStackName } from '../../../base/topology.ts';
 import { type ComposeFlags, readComposeFlags } from '../../../config/startup.ts';
 import type { ContainerSummary } from '../../container.ts';
 import { isSamePath } from '../../host-paths.ts';
@@ -213,9 +214,9 @@ async function belongsToFolder(
 
   const { env, project } = query;
   if (project === null) return true;
-  const isIncludedStack =
-    anyStart === undefined && (name === (env.PAWS_PROJECT || 'paws') || existsSync(secretsFilePath(env, name)));
-  return !isIncludedStack && name === (await readComposeName());
+  if (anyStart !== undefined) return name === (await readComposeName());
+  // A new name stands for this folder's files, as with Compose's `-p`, unless it is a name of the included stack.
+  return name !== includedStackName(env) && name !== 'paws' && !existsSync(secretsFilePath(env, name));
 }
 
 const hasSameMainFile = (start: Start | undefined, { files }: ComposeChoice): boolean =>

@@ -49,7 +49,7 @@ async function loadSecrets({ env, project, platform: engine, manager }: SwarmCon
   const { name, file, variables: userVariables } = project;
   const containers = (await engine.list(name)).filter(({ container }) => container.project === name);
   if (!containers.every(isSwarmTask)) {
-    const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
+    const message = `"${name}" is running under Compose: run paws-top down --project ${name} first, or choose another name`;
     throw new StackError('precondition.compose-stack', message);
   }
 

@@ -166,6 +166,8 @@ export type ActionDependencies = {
   readonly engine: ProjectEngine;
   /** Finds the Compose project, whether or not it runs. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeDependencies>;
+  /** Stops another stack, the included one, under its own lock. */
+  readonly stopIncludedStack?: (name: string, signal: AbortSignal) => Promise<void>;
   /** Makes the screen show the project of this file, as `--compose-file` would. Absent if that flag was given. */
   readonly selectComposeFile?: ((path: string) => Promise<void>) | undefined;
   /** Runs `docker` or `podman` against the selected engine. */

@@ -414,7 +414,7 @@ function describeRoles(source: NodeFacts, { sentinels }: GroupFacts): string {
 
 function refuseStaleStart(started: readonly NodeFacts[], source: NodeFacts, { isIncluded }: GroupFacts): StartOrder {
   const problem = `${formatNames(started)} may become the master without the last writes, which only ${source.name} is known to have`;
-  const command = isIncluded ? 'paws-top up full' : 'paws-top up .';
+  const command = isIncluded ? 'paws-top up full --project NAME' : 'paws-top up .';
   return refuseStart(`${problem}; start ${source.name} first, or start everything with ${command}`);
 }
 

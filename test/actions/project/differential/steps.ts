@@ -198,7 +198,10 @@ export function chooseCommand(situation: Situation): Command {
 
   if (containers.length > 0 && chance(0.1)) {
     const flags = pick([[], ['--volumes']] as const);
-    return { line: ['down .', ...flags].join(' '), request: { kind: 'down', flags } };
+    return {
+      line: flags.length === 0 ? 'down .' : 'down . --volumes --allow-data-loss',
+      request: { kind: 'down', flags },
+    };
   }
   if (containers.length > 0 && chance(0.18)) {
     const service = serviceNamed(design, pick(manualProfiles));

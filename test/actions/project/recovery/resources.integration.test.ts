@@ -1,8 +1,6 @@
 /** A stopped container relied on something that is now gone or taken. */
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { currentProcessIdentity } from '../../../../source/base/process/identity.ts';
-import { openJournal } from '../../../../source/journal/journal.ts';
 import { reserveAddresses } from '../../../helpers/addresses.ts';
 import { createProject, server } from '../own-project.ts';
 
@@ -88,28 +86,4 @@ test('a refusal names the container that has taken the port', async () => {
   const { result, events } = await project.watch(() => project.paws('up .'));
   expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining(holder) });
   expect(events).toEqual({});
-});
-
-test('a fault that a running drill holds is left alone', async () => {
-  const project = await startProject();
-  await docker(`pause ${project.container}`);
-  await docker(`stop ${project.name}-worker-1`);
-  const journal = openJournal({ env: process.env, project: project.name });
-  await journal.write({
-    schema: 1,
-    id: 'held',
-    project: project.name,
-    host: null,
-    drill: 'pause',
-    what: 'pause: web',
-    createdAt: Date.now(),
-    deadlineAt: Date.now() + 600_000,
-    undo: [{ op: 'unpause', container: project.container, name: 'web' }],
-    owner: await currentProcessIdentity(),
-  });
-  onTestFinished(() => journal.remove('held'));
-
-  const { result, events } = await project.watch(() => project.paws('up . --yes'));
-  expect(result.code, result.stderr).toBe(0);
-  expect(events).toEqual({ 'worker-1': 'start' });
 });

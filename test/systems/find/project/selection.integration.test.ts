@@ -50,7 +50,7 @@ test('the screen applies --compose-file and --vars-file to their own project', a
 test("a dev container's file is offered, and its project is then the repository's", async () => {
   const mine = projectOf({ '.git': '' });
   mine.write('.devcontainer/compose.yaml', { name: mine.name, ...define('old') });
-  const advice = expect.stringContaining('`paws-top up --compose-file .devcontainer/compose.yaml`');
+  const advice = expect.stringContaining('`--compose-file .devcontainer/compose.yaml`');
   expect(await mine.paws('up .')).toMatchObject({ code: 64, stderr: advice });
 
   // The name keeps another test's included stack from standing in.

@@ -1,6 +1,8 @@
+/** Groups an engine's containers into stacks. select-stack.ts says which of them the user means. */
 import { type ContainerRole, defaultNetworks, plainStackName } from '../../base/topology.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
-import { systems } from '../systems.ts';
+import { isObservabilityContainer } from '../../platform/compose/shipped.ts';
+import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import { isInspected } from '../../platform/platform.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
 export type ContainerGroup = {
@@ -8,12 +10,12 @@ export type ContainerGroup = {
   readonly containers: readonly { readonly details: ContainerDetails; readonly role: ContainerRole }[];
 };
 
-/** The project name of the included stack. It is chosen if another stack has the same number of members. */
-const shippedProject = 'paws';
-
-/** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
-export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
-  if (project === null) return listStacks(all)[0] ?? { name: '', containers: [] };
+/** Returns the containers of the named stack. Null stands for the only group that has members. */
+export function findStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
+  if (project === null) {
+    const [only, ...others] = listStacks(all);
+    return only === undefined || others.length > 0 ? { name: '', containers: [] } : only;
+  }
 
   // Skip other projects' containers first, because recognising a container means parsing its command.
   const groups = groupByProject(all.filter(({ container }) => (container.project ?? project) === project));
@@ -21,18 +23,24 @@ export function chooseStack(all: readonly ContainerDetails[], project: string | 
   return { name: project, containers: group?.containers ?? [] };
 }
 
-/** Lists the groups that have members, the largest first. */
-export function listStacks(all: readonly ContainerDetails[]): readonly ContainerGroup[] {
-  const shippedFirst = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
-  return groupByProject(all)
-    .filter((group) => memberCount(group) > 0)
-    .sort(
-      (a, b) =>
-        relatedCount(b) - relatedCount(a) ||
-        memberCount(b) - memberCount(a) ||
-        shippedFirst(a) - shippedFirst(b) ||
-        (a.name < b.name ? -1 : 1),
-    );
+/** Lists the groups that have members. */
+export const listStacks = (all: readonly ContainerDetails[]): readonly ContainerGroup[] =>
+  groupByProject(all).filter(hasMembers);
+
+/**
+ * Names the engine's stacks: every Compose project, running or stopped, and the containers without a project if one of
+ * them may be a member. What `up --observe` adds is a part of the included stack.
+ */
+export function listStackNames(all: readonly ListedContainer[]): readonly string[] {
+  const services = all.filter((listed) => !listed.origin.isOneOff && !isObservabilityContainer(listed));
+  const projects = new Set(services.map(({ container }) => container.project).filter((name) => name !== null));
+  const plain = services.filter(({ container }) => container.project === null);
+  const [group] = listStacks(plain.filter(isInspected));
+  const names = [...projects].sort();
+  if (group === undefined && plain.every(isInspected)) return names;
+
+  // That group is named after its network, and a Compose project may have that name too.
+  return [...names, group === undefined || projects.has(group.name) ? plainStackName : group.name];
 }
 
 /**
@@ -48,12 +56,8 @@ function hasPlainName({ containers }: ContainerGroup, wanted: string): boolean {
 }
 
 /** The role `backend` is the included sample application, which is not a member. */
-const memberCount = ({ containers }: ContainerGroup): number =>
-  containers.filter(({ role }) => role !== null && role !== 'backend').length;
-
-/** Counts the members except plain databases. Almost every project has one of those, so they only break a tie. */
-const relatedCount = ({ containers }: ContainerGroup): number =>
-  containers.filter(({ role }) => role !== null && role !== 'backend' && !systems[role].mayBeUnrelated).length;
+const hasMembers = ({ containers }: ContainerGroup): boolean =>
+  containers.some(({ role }) => role !== null && role !== 'backend');
 
 function groupByProject(all: readonly ContainerDetails[]): ContainerGroup[] {
   const recognised = all

@@ -1,0 +1,110 @@
+/** Decides which stack the user means, for the screen and every command. manual/discovery.md states the rule. */
+
+import { debug } from '../../base/debug.ts';
+import { StackError } from '../../base/errors.ts';
+import { formatFullList, sanitizeLine } from '../../base/format.ts';
+import { includedStackName } from '../../base/topology.ts';
+import { readComposeFlags } from '../../config/startup.ts';
+import { listAncestors } from '../../platform/compose/project/folders.ts';
+import type { Selection } from '../../platform/compose/project/select.ts';
+import { isFromShippedFolder } from '../../platform/compose/shipped.ts';
+import type { ListedContainer } from '../../platform/container.ts';
+import { readProjectFileIn } from './project-config.ts';
+import { listStackNames } from './stacks.ts';
+
+export type StackQuery = {
+  /**
+   * `change` also covers the commands that print passwords or copy data. `start` is the purpose of `up`, which outside
+   * any project means the included stack, and `delete` that of `down --volumes`.
+   */
+  readonly purpose: 'watch' | 'change' | 'start' | 'delete';
+  /** The values of `--project` and `--compose-file`. */
+  readonly project: string | null;
+  readonly composeFile?: string | null | undefined;
+  /** The folder that the user has named, as in `up DIR`. */
+  readonly folder?: string | null | undefined;
+  readonly cwd?: string;
+  readonly env: NodeJS.ProcessEnv;
+};
+
+export type SelectedStack = {
+  readonly name: string;
+  /** The folder whose Compose project this is; null if the stack was selected in another way. */
+  readonly folder: string | null;
+  /** Nothing has selected a stack, so `name` is the included stack's, which need not exist. */
+  readonly isDefault?: true;
+};
+
+/**
+ * `all` lists the containers of the whole engine. Where the rule does not decide, the error has the code
+ * `usage.ambiguous-stack`, and a person may then be asked. @throws StackError `usage`, `precondition`
+ */
+export async function selectStack(all: readonly ListedContainer[], query: StackQuery): Promise<SelectedStack> {
+  if (query.project !== null) return { name: query.project, folder: query.folder ?? null };
+
+  // A namespace's containers come from no folder.
+  const isNamespace = all.some(({ origin }) => origin.isNamespaced);
+  const selected = (isNamespace ? null : await selectInFolder(all, query)) ?? selectOutsideProject(all, query);
+  debug?.writeIfNew('discovery', `selected the stack "${selected.name}", folder: ${selected.folder ?? 'none'}`);
+  return selected;
+}
+
+/** Returns null outside any project. The code for Compose is loaded on first use, because addresses never need it. */
+async function selectInFolder(all: readonly ListedContainer[], query: StackQuery): Promise<SelectedStack | null> {
+  const { env, purpose, cwd = process.cwd() } = query;
+  const folder = query.folder ?? cwd;
+  const { selectProject } = await import('../../platform/compose/project/select.ts');
+  const selection = await selectProject({ ...query, containers: all });
+
+  const named = query.folder ? null : await findGivenName(selection, query);
+  if (named !== null) return { name: named, folder: null };
+
+  if (selection === null) {
+    const { createNoFileError, nameUnchosenProject } = await import('../../platform/compose/project/advice.ts');
+    const name = await nameUnchosenProject(folder, env);
+    if (query.folder || (name !== null && purpose !== 'watch')) throw await createNoFileError(folder, env);
+    return name === null ? null : { name, folder };
+  }
+
+  const { name, rivals } = selection;
+  if (rivals.length > 0) throw createAmbiguityError('several projects belong to this folder', [name, ...rivals].sort());
+  if (purpose !== 'watch') {
+    const { assertStartedFromFolder } = await import('../../platform/compose/project/advice.ts');
+    await assertStartedFromFolder(selection, { folder, env, deletesData: purpose === 'delete' });
+  }
+  return { name, folder };
+}
+
+/** Returns the name that `--compose-file`, `COMPOSE_PROJECT_NAME` or the nearest project file gives, or null. */
+async function findGivenName(selection: Selection | null, query: StackQuery): Promise<string | null> {
+  const { env, composeFile, cwd = process.cwd() } = query;
+  if (selection !== null && (composeFile || readComposeFlags(env).composeFile || env.COMPOSE_PROJECT_NAME))
+    return selection.name;
+
+  for (const parent of listAncestors(cwd, selection?.start?.folder ?? selection?.files?.folder)) {
+    const name = (await readProjectFileIn(parent, env))?.project;
+    if (name) return name;
+  }
+  return null;
+}
+
+function selectOutsideProject(all: readonly ListedContainer[], { purpose, env }: StackQuery): SelectedStack {
+  if (env.PAWS_PROJECT) return { name: includedStackName(env), folder: null };
+
+  const names = purpose === 'start' ? [] : listStackNames(all);
+  if (names.length > 1) throw createAmbiguityError('this folder has no project, and there are several stacks', names);
+
+  const name = names[0] ?? includedStackName(env);
+  const isOfOtherFolder = all.some(
+    (listed) => listed.container.project === name && listed.origin.folder !== undefined && !isFromShippedFolder(listed),
+  );
+  if (isOfOtherFolder && purpose !== 'watch')
+    throw createAmbiguityError("this folder has no project, and this one is another folder's", [name]);
+  return names.length === 0 ? { name, folder: null, isDefault: true } : { name, folder: null };
+}
+
+const createAmbiguityError = (problem: string, names: readonly string[]): StackError =>
+  new StackError(
+    'usage.ambiguous-stack',
+    sanitizeLine(`${problem}: ${formatFullList(names)}; name the one that you mean with --project`),
+  );
