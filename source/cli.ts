@@ -357,13 +357,15 @@ async function healOrListLeftoverFaults(flags: Flags, isHeadless: boolean): Prom
 }
 
 async function logs(flags: Flags, services: readonly string[]): Promise<number> {
+  const { sanitizeLine } = await import('./base/format.ts');
   const options = {
     flags,
     services,
     connect: async () => (await import('./platform/connect.ts')).connectPlatform({ host: flags.host ?? null, env }),
     stdout: process.stdout,
     color: supportsColor(process.stdout, flags, env),
-    print: printNotice,
+    // The notices name services and files.
+    print: (line: string) => printNotice(sanitizeLine(line)),
     interrupted: createInterruptSignal(),
   };
   if (flags.archive !== undefined) {

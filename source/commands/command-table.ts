@@ -319,7 +319,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     argsUsage: '[SERVICE…]',
     maxArgs: Number.POSITIVE_INFINITY,
     completion: 'service',
-    flags: [...logFilterFlags, 'follow', 'json', 'timestamps', 'archive', 'archiveSize', 'from'],
+    flags: [...logFilterFlags, 'follow', 'json', 'timestamps', 'raw', 'archive', 'archiveSize', 'from'],
     flagOverrides: {
       follow: { description: 'print the existing lines and exit' },
       json: { description: 'print one JSON object per line' },

@@ -347,6 +347,7 @@ export const flagTable = {
   },
   follow: { type: 'boolean', description: 'keep printing new output' },
   timestamps: { type: 'boolean', default: false, description: 'print the time before each line' },
+  raw: { type: 'boolean', default: false, description: 'print or archive the original lines, with their secrets' },
   archive: {
     type: 'string',
     placeholder: 'DIR',

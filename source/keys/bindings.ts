@@ -104,7 +104,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'log.right', chords: ['right'], scope: 'log', intent: { ui: 'log-shift', by: 1 },
     label: 'scroll right', help: 'Scroll right (when line wrapping is off)', hint: { priority: 35, keys: ['left', 'right'], label: 'scroll' } },
   { id: 'log.raw', chords: ['u'], scope: 'log', intent: { ui: 'log-raw' },
-    label: 'raw', help: 'Switch between raw lines and lines parsed into message and fields', hint: { priority: 32 } },
+    label: 'raw', help: 'Switch between raw lines, with their secrets, and masked, parsed lines', hint: { priority: 32 } },
   { id: 'log.ansi', chords: ['A'], scope: 'log', intent: { ui: 'log-ansi' },
     label: 'ANSI colours', help: 'Keep or strip the ANSI colours in log lines' },
   { id: 'log.time', chords: ['T'], scope: 'log', intent: { ui: 'log-time' },

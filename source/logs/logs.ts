@@ -95,6 +95,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       connect,
       project,
       sink: withoutOwnStatements(add),
+      isRaw: true,
       maxLines: bounds.lines,
       includesOneOffs: true,
       now,

@@ -1,3 +1,4 @@
+import { sanitizeLine } from '../base/format.ts';
 import { createReplicaNamer } from '../base/replicas.ts';
 import { serviceWithHostSuffix, withoutHostSuffix } from '../base/topology.ts';
 import type { ListedContainer } from '../platform/container.ts';
@@ -13,6 +14,9 @@ export const toLogOrigin = ({ container }: ListedContainer): LogOrigin => ({
 
 /** Returns the name shown in front of a source's lines. */
 export const logSourceName = ({ service, replica }: LogOrigin): string => replica ?? service;
+
+/** A label or an archive may name a service with any text, escape sequences included. */
+export const formatLogSourceName = (origin: LogOrigin): string => sanitizeLine(logSourceName(origin));
 
 /** Whether one of these names selects the source: a service selects all its replicas. null selects every source. */
 export const isLogSourceSelected = ({ service, replica }: LogOrigin, names: readonly string[] | null): boolean =>

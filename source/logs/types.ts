@@ -148,12 +148,15 @@ export type StackLogFollower = {
   readonly isListed: boolean;
   /** A one-line description of the current engine error, or null. */
   readonly error: string | null;
+  /** Masks the secrets in a line, also the passwords of every container that the stack has had so far. */
+  readonly mask: (line: string) => string;
   subscribe(listener: () => void): () => void;
   stop(): void;
 };
 
 /** The log buffer, search and streams behind the UI. They are opened on first use. */
 export type LogPipeline = {
+  /** Holds the original lines, for raw mode. Everywhere else, they must pass through `follower.mask`. */
   readonly buffer: LogBuffer;
   readonly finder: LogFinder;
   readonly follower: StackLogFollower;

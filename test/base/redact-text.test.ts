@@ -9,7 +9,8 @@ import {
 } from '../../source/base/redact/arguments.ts';
 import { codeOf, extractSafeMessage } from '../../source/base/redact/error-message.ts';
 import { maskSpans } from '../../source/base/redact/find-secrets.ts';
-import { createLogRedactor, createSecretMasker, redactLoggedSql } from '../../source/base/redact/log-redactor.ts';
+import { createLogRedactor, redactLoggedSql } from '../../source/base/redact/log-redactor.ts';
+import { createSecretFinder, listSecretTexts } from '../../source/base/redact/printed-secrets.ts';
 import { mentionsSecret, namesSecretValue } from '../../source/base/redact/secret-words.ts';
 import { maskKeys, redactVariable } from '../../source/base/redact/variables.ts';
 
@@ -20,9 +21,16 @@ function expectMasks(redact: (text: string) => string, marked: string, mask = '*
 
 const redactLine = createLogRedactor({});
 
+function maskSecretsOf(env: Record<string, string>): (line: string) => string {
+  const find = createSecretFinder(listSecretTexts(env, []));
+  return (line) => maskSpans(line, find(line), '***');
+}
+
 test.each([
   'redis://:«hush»@db and postgres://app:«hush»@db',
   'postgres://app@db:5432/shop',
+  'http://localhost:5173/@vite/client https://shop.example/a?at=10:30&to=ann@shop',
+  'http://web:80/go?to=redis://:«hush»@db http://ann:«a/hush»@web redis://ann:«12/hush»@db',
   'open app:«hush»@tcp(db)/shop or :«hu:sh»@tcp6(db) or app:«hush»@unix(/run/db)',
   'at 10:30 open app@tcp(db:3306)/shop',
   `${'long '.repeat(60)}app:«hush»@tcp(db)/shop`,
@@ -153,11 +161,11 @@ test.each<[string, string]>([
   ['Hush1', 'hush1 stays, «Hush1» does not'],
   ['a://b,cde', 'cde stays'],
 ])('the password %j in a line', (password, marked) => {
-  expectMasks(createSecretMasker({ DB_PASSWORD: password }, []), marked);
+  expectMasks(maskSecretsOf({ DB_PASSWORD: password }), marked);
 });
 
 test('each line of a secret is masked', () => {
-  expectMasks(createSecretMasker({ API_TOKEN: 'first\nsecond' }, []), '«first» and «second»');
+  expectMasks(maskSecretsOf({ API_TOKEN: 'first\nsecond' }), '«first» and «second»');
 });
 
 test.each([

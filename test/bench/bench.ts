@@ -13,6 +13,7 @@ const names = [
   'goals',
   'logs',
   'flood',
+  'backlog',
   'errors',
   'status',
   'record',

@@ -12,7 +12,10 @@ import sys, time
 rate, seconds, history = int(sys.argv[1]), float(sys.argv[2]), int(sys.argv[3])
 write = sys.stdout.buffer.write
 pad = 'GET /api/orders/7f3a 200 in 12 ms, 3 rows'
+templates = sys.argv[4:]
 def line(number, ms):
+    if templates:
+        return templates[number % len(templates)].replace('{n}', '%010d' % number) + '\\n'
     return '%010d at=%d flood %s%s\\n' % (number, ms, 'ERROR ' if number % 1000 == 999 else 'INFO ', pad.ljust(104 - 40, '.'))
 def batch(first, end):
     ms = time.time_ns() // 1000000
@@ -43,6 +46,10 @@ export type LogGeneratorOptions = {
   readonly seconds?: number;
   /** Number of lines written at once, before the rate-limited ones. */
   readonly history?: number;
+  /** The lines to write in turn, instead of the usual ones. `{n}` stands for the line's number. */
+  readonly templates?: readonly string[];
+  /** The container's variables, as `NAME=VALUE`. */
+  readonly variables?: readonly string[];
 };
 
 export type LogGenerator = {
@@ -62,13 +69,14 @@ export const generatedLinePattern = /(\d{10}) at=(\d{13}) flood/;
  */
 export async function startGenerator(options: LogGeneratorOptions = {}): Promise<LogGenerator> {
   const { project = 'paws', service = 'flood', rate = 0, seconds = 0, history = 0 } = options;
-  const { docker = new Docker() } = options;
+  const { docker = new Docker(), templates = [], variables = [] } = options;
   await removeGenerators({ project, service }); // left over from a killed test run
   const container = await docker.createContainer({
     name: `${project}-${service}-${randomUUID().slice(0, 8)}`,
     Image: 'paws-top/patroni',
     Entrypoint: [],
-    Cmd: ['python3', '-c', script, String(rate), String(seconds), String(history)],
+    Cmd: ['python3', '-c', script, String(rate), String(seconds), String(history), ...templates],
+    Env: [...variables],
     Healthcheck: { Test: ['NONE'] },
     StopSignal: 'SIGKILL',
     Labels: {

@@ -12,6 +12,7 @@ function setUp({ own = false } = {}) {
     select: () => {},
     sources: [],
     isListed: true,
+    mask: (line) => line,
     error: null,
     subscribe(listener) {
       follower.listener = listener;

@@ -11,6 +11,7 @@ export type Part = {
 export const speedTests = /300,000 characters|linear time|is bounded/;
 
 const maskingTests = [
+  'base/line-masker.test.ts',
   'base/log-redactor.test.ts',
   'base/redact-sql.test.ts',
   'base/redact-text.test.ts',

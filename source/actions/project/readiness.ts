@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
-import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { isApplication } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ObservedService } from '../../evidence/observe/service-run.ts';
 import { ServiceObserver } from '../../evidence/observe/services.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { createContainerRedactor } from '../../platform/container-secrets.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
 import type { Platform, UsageSampler } from '../../platform/platform.ts';
 import { judgeService } from '../../stack/services/state.ts';
@@ -90,13 +90,14 @@ function isReady({ container, state }: JudgedService, now: number): boolean {
 
 /** Returns the end of a container's log since its last start, without its secrets; nothing if it cannot be read. */
 export async function readLastLines(
-  platform: Pick<Platform, 'logs'>,
-  { container, lastStartAt, env }: ContainerDetails,
+  platform: Pick<Platform, 'list' | 'logs'>,
+  details: ContainerDetails,
 ): Promise<readonly string[]> {
+  const { container, lastStartAt } = details;
   const secondBeforeStart = (lastStartAt ?? 0) / 1_000 - 1;
   const range = { tail: logLineCount, since: secondBeforeStart.toFixed(0) };
   const lines = await readLogLines({ platform, id: container.id }, range).catch(fallbackOnStackError([]));
-  const redact = createLogRedactor(env);
+  const redact = createContainerRedactor(details, await platform.list().catch(fallbackOnStackError([])));
   return lines.map(({ text }) => redact(sanitizeLine(text)));
 }
 

@@ -2,7 +2,7 @@
  * Finds the secrets in a command or a line of output. Other people's text may be huge, so every search takes linear
  * time: a pattern either consumes what it has scanned, or scans a bounded length.
  */
-import { namesSecretValue } from './secret-words.ts';
+import { namesSecretValue, secretStems } from './secret-words.ts';
 
 /** `end` is exclusive. */
 export type Span = { readonly start: number; readonly end: number };
@@ -19,23 +19,71 @@ export function maskSpans(text: string, spans: Iterable<Span>, mask: string): st
   return masked + text.slice(position);
 }
 
-export function findSecrets(text: string): readonly Span[] {
-  const finders = [
-    findUrlPasswords,
-    findDsnPasswords,
-    findNamedValues,
-    findOptionValues,
-    findRedisPasswords,
-    findTokens,
-  ];
-  return finders.flatMap((find) => [...find(text)]);
+/** Whole logs are searched, so `find` runs only on a text that has its `hint`, without which it would find nothing. */
+type Finder = { readonly hint: RegExp; readonly find: (text: string) => Iterable<Span> };
+
+/** Finds a secret that shows by its form. */
+function matching(form: RegExp): Finder['find'] {
+  return (text) => listMatches(text, form).map(({ 0: token, index }) => ({ start: index, end: index + token.length }));
 }
+
+/** Like `matchAll`, which takes several times as long on a short text. The pattern must not match an empty text. */
+function listMatches(text: string, pattern: RegExp): readonly RegExpExecArray[] {
+  const matches: RegExpExecArray[] = [];
+  for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) matches.push(match);
+  return matches;
+}
+
+/** These hints begin with a rare character and then look behind, which is the fastest way to search. */
+const punctuationFinders: readonly Finder[] = [
+  { hint: /@(?<=:\/\/[^\s@]*@)/, find: findUrlPasswords },
+  { hint: /@[tuc][a-z46]+\(/, find: findDsnPasswords },
+  { hint: /-(?<![^\s'"`(;|&]-)(?:[A-Za-z]|-+\w)/, find: findOptionValues },
+  { hint: />(?:(?<=\s['"]?>)|>> ')/, find: findRedisRulePasswords },
+  // A JWT, a URL's signature, and a token in place of a URL's user.
+  { hint: /J(?<=eyJ)/, find: matching(/(?<![\w-])eyJ[\w-]+\.[\w.-]+/g) },
+  {
+    hint: /[?&](?:[Kk][Ee]|[Ss][Ii]|[Xx]-)/,
+    find: matching(/(?<=[?&](?:key|sig|(?:x-\w{1,8}-)?signature)=)[^\s&'"]+/gi),
+  },
+  { hint: /@(?<=\/[\w-]{20,}@)/, find: matching(/(?<=https?:\/\/)[\w-]{20,}(?=@)/g) },
+];
+
+/** These hints are what follows one of the `secretStems`. A name that is too long to scan counts as a hint. */
+const wordFinders: readonly Finder[] = [
+  { hint: /[\w-]{0,40}\\*["']?[ \t]*[=:]|[\w-]{40}/, find: findNamedValues },
+  { hint: /["'\s](?<=(?:[e-]pass|[ry]auth)["'\s])/, find: findRedisPasswords },
+  { hint: / (?<=bearer )/, find: matching(/(?<=\bBearer )[\w.~+/=-]+/g) },
+];
+
+const joinHints = (list: readonly Finder[]): string => list.map(({ hint }) => hint.source).join('|');
+const afterStem = (source: string): RegExp => new RegExp(`(?:${secretStems.source})(?:${source})`, 'i');
+const punctuationHint = new RegExp(joinHints(punctuationFinders));
+const wordHint = afterStem(joinHints(wordFinders));
+const finders = [...punctuationFinders, ...wordFinders.map(({ hint, find }) => ({ hint: afterStem(hint.source), find }))];
+
+/** Tells quickly whether `findSecrets` may find anything. */
+export const hasSecretHint = (text: string): boolean => punctuationHint.test(text) || wordHint.test(text);
+
+export function findSecrets(text: string): readonly Span[] {
+  const spans: Span[] = [];
+  for (const { hint, find } of finders) if (hint.test(text)) for (const span of find(text)) spans.push(span);
+  return spans;
+}
+
+const plainRun = /[^\s"'\\]+/y;
 
 /** Returns the end of the value at `start`, as a shell, libpq or JSON would quote it. A quote may be unterminated. */
 function findValueEnd(text: string, start: number): number {
   let index = start;
   let hasQuotes = false;
   while (index < text.length && !/\s/.test(text.charAt(index))) {
+    plainRun.lastIndex = index;
+    if (plainRun.test(text)) {
+      index = plainRun.lastIndex;
+      continue;
+    }
+
     const [quote] = /^(?:\\?"|')/.exec(text.slice(index, index + 2)) ?? [];
     const mayOpenQuote = index === start || hasQuotes || '=:'.includes(text.charAt(index - 1));
     if (quote !== undefined && mayOpenQuote) {
@@ -58,9 +106,13 @@ function findQuoteEnd(text: string, start: number, quote: string): number {
   return index + quote.length;
 }
 
+/** Matches what follows a URL's scheme, unless that is a web address without a login, as in `http://web:80/@ann`. */
+const urlAddress = /:\/\/(?!(?<=https?:\/\/)[\w.-]+(?::\d{2,5})?\/)(\S+)/g;
+
 /** A password runs up to the last `@`, because users often leave `/` and `@` in it unescaped. */
 export function* findUrlPasswords(text: string): Iterable<Span> {
-  for (const { 0: address, index } of text.matchAll(/(?<=:\/\/)\S+/g)) {
+  for (const { 1: address = '', index: schemeEnd } of listMatches(text, urlAddress)) {
+    const index = schemeEnd + '://'.length;
     const colon = address.indexOf(':');
     const at = address.lastIndexOf('@');
     if (colon >= 0 && colon < at) yield { start: index + colon + 1, end: index + at };
@@ -79,8 +131,14 @@ function* findDsnPasswords(text: string): Iterable<Span> {
   }
 }
 
-/** Matches up to the value in `name=value`, `name: value`, `"name": "value"` or `name => value`. */
-const assignment = /(?<![\w-])([\w-]+)(\\?["'])?[ \t]*(=>|=|:(?![:/]))[ \t]*/g;
+/**
+ * Matches from a stem in the name up to the value in `name=value`, `name: value`, `"name": "value"` or `name => value`.
+ * It also consumes a name without a value, so that no name is scanned twice.
+ */
+const assignment = new RegExp(
+  String.raw`((?:${secretStems.source})[\w-]*)(?:(\\*["'])?[ \t]*(=>|=|:(?![:/]))[ \t]*)?`,
+  'gi',
+);
 /**
  * The unquoted value of such a label may have spaces, as in `Authorization: Basic …`. The `secret_id` of Vault's AppRole
  * is a password, which may be any text.
@@ -91,11 +149,32 @@ const portOrSentence = /^:(?:\d{2,5}\b| +(?:[A-Za-z][a-z]{0,14}|[A-Z]{2,7}):? )/
 /** A value that an earlier step has already replaced by an ellipsis. */
 const redactedValue = /^'?…'?(?:[\s,;)]|$)/;
 
+type Assignment = Readonly<{
+  index: number;
+  name: string;
+  quote: string | undefined;
+  separator: string;
+  start: number;
+}>;
+
+/** `index` is where the name begins, and `start` where the value does. */
+function listAssignments(text: string): readonly Assignment[] {
+  const assignments: Assignment[] = [];
+  for (const match of listMatches(text, assignment)) {
+    const { 0: prefix, 1: nameEnding = '', 2: quote, 3: separator } = match;
+    if (separator === undefined) continue;
+    let { index } = match;
+    while (/[\w-]/.test(text.charAt(index - 1))) index -= 1;
+    const name = text.slice(index, match.index + nameEnding.length);
+    assignments.push({ index, name, quote, separator, start: match.index + prefix.length });
+  }
+  return assignments;
+}
+
 /** Finds the values whose name suggests a secret, as in `token=…`. A "label" is an unquoted name that ends in a colon. */
 function* findNamedValues(text: string): Iterable<Span> {
   let end = 0;
-  for (const { 0: prefix, 1: name = '', 2: quote, 3: separator, index } of text.matchAll(assignment)) {
-    const start = index + prefix.length;
+  for (const { index, name, quote, separator, start } of listAssignments(text)) {
     const isInsidePreviousValue = start < end;
     if (isInsidePreviousValue || !namesSecretValue(name) || redactedValue.test(text.slice(start, start + 4))) continue;
 
@@ -188,8 +267,19 @@ function hasPlainPassword(rule: string): boolean {
   return !isIrregular && rest.every((word) => /^[+~&%-]/.test(word));
 }
 
-/** Finds `requirepass SECRET`, and each password of an ACL rule such as `user ann on >SECRET`. */
+/** Finds `requirepass SECRET`. */
 function* findRedisPasswords(text: string): Iterable<Span> {
+  let end = 0;
+  for (const { 0: directive, index } of text.matchAll(redisDirective)) {
+    const start = index + directive.length;
+    if (start < end) continue;
+    end = findValueEnd(text, start);
+    yield { start, end };
+  }
+}
+
+/** Finds the password in a rejected directive, and each password of an ACL rule such as `user ann on >SECRET`. */
+function* findRedisRulePasswords(text: string): Iterable<Span> {
   for (const { 1: name = '', 2: values = '', indices } of text.matchAll(rejectedDirective)) {
     const [start = 0, end = 0] = indices?.[2] ?? [];
     const isMalformedRule = values.includes(' >') && (name !== 'user' || !hasPlainPassword(values));
@@ -198,30 +288,9 @@ function* findRedisPasswords(text: string): Iterable<Span> {
     if (mayHoldPassword || isMalformedRule) yield { start, end };
   }
 
-  let end = 0;
-  for (const { 0: directive, index } of text.matchAll(redisDirective)) {
-    const start = index + directive.length;
-    if (start < end) continue;
-    end = findValueEnd(text, start);
-    yield { start, end };
-  }
-
   // In an ACL rule, which follows `user NAME` or `SETUSER NAME`, each word that begins with `>` is a password.
   const ruleStart = text.search(/(?<![\w-])(?:set)?user \S/i);
   if (ruleStart < 0) return;
   for (const { 0: password, index } of text.matchAll(/(?<=\s['"]?>)\S+/g))
     if (index > ruleStart) yield { start: index, end: index + password.length };
-}
-
-/** Secrets that show by their form: a JWT, a bearer token, a URL's signature, and a token in place of a URL's user. */
-const tokenForms = [
-  /(?<![\w-])eyJ[\w-]+\.[\w.-]+/g,
-  /(?<=\bBearer )[\w.~+/=-]+/g,
-  /(?<=[?&](?:key|sig|(?:x-\w{1,8}-)?signature)=)[^\s&'"]+/gi,
-  /(?<=https?:\/\/)[\w-]{20,}(?=@)/g,
-];
-
-function* findTokens(text: string): Iterable<Span> {
-  for (const form of tokenForms)
-    for (const { 0: token, index } of text.matchAll(form)) yield { start: index, end: index + token.length };
 }

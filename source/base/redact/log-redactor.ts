@@ -1,6 +1,8 @@
 /** Redacts lines of logs and of programs' output. */
-import { findSecrets, maskSpans, type Span } from './find-secrets.ts';
-import { createSecretFinder } from './printed-secrets.ts';
+import { findOptionValues, findSecrets, hasSecretHint, maskSpans, type Span } from './find-secrets.ts';
+import { looksLikeJson, maskJson } from './json-secrets.ts';
+import { createSecretFinder, listSecretTexts } from './printed-secrets.ts';
+import { mentionsSecret, secretStems } from './secret-words.ts';
 import { redactSql } from './sql.ts';
 import { listStackPasswords, type Variables } from './variable-secrets.ts';
 
@@ -12,7 +14,7 @@ let findStackSecrets: (line: string) => readonly Span[] = () => [];
 export function setStackVariables(envs: readonly Variables[]): void {
   let find: typeof findStackSecrets | undefined;
   findStackSecrets = (line) => {
-    find ??= createSecretFinder({}, listStackPasswords(envs));
+    find ??= createSecretFinder(listSecretTexts({}, listStackPasswords(envs)));
     return find(line);
   };
 }
@@ -22,7 +24,7 @@ export function setStackVariables(envs: readonly Variables[]): void {
  * the `knownSecrets`, and whatever looks like a secret, such as `token=…`.
  */
 export function createLogRedactor(env: Variables, knownSecrets: Iterable<string> = []): (line: string) => string {
-  const findKnownSecrets = createSecretFinder(env, knownSecrets);
+  const findKnownSecrets = createSecretFinder(listSecretTexts(env, knownSecrets));
   return (line) => {
     const text = redactLoggedSql(line);
     // All searches see the same text, because masking one secret could hide the name that gives away another.
@@ -30,10 +32,56 @@ export function createLogRedactor(env: Variables, knownSecrets: Iterable<string>
   };
 }
 
-/** Returns a function that masks only the secrets in `env` and the `knownSecrets`, and leaves the rest of a line as it is. */
-export function createSecretMasker(env: Variables, knownSecrets: Iterable<string>): (line: string) => string {
-  const findKnownSecrets = createSecretFinder(env, knownSecrets);
-  return (line) => maskSpans(line, findKnownSecrets(line), mask);
+/** A control sequence, such as a colour. Loggers put one between a name and its value. */
+const controlSequence = /\x1b\[[0-?]*[ -/]*[@-~]/g;
+/** An escape in JSON that may disguise a secret, as `\/` does in a URL. */
+const disguisingEscape = /\\[^"]/;
+
+/**
+ * Returns the function that masks a line of a whole log, given the `secretTexts` of its stack. It finds the same secrets
+ * as a redactor, but keeps JSON valid, and keeps the values of SQL that mentions no secret. A line without a secret is
+ * returned as it is, and one with a secret loses its colours.
+ */
+export function createLineMasker(secretTexts: readonly string[]): (line: string) => string {
+  const findKnownSecrets = createSecretFinder(secretTexts);
+
+  function maskText(line: string): string {
+    const text = redactSecretSql(line);
+    return maskSpans(text, [...findKnownSecrets(text), ...findSecrets(text)], mask);
+  }
+
+  function maskPlainLine(line: string): string {
+    const known = findKnownSecrets(line);
+    const isSuspect = known.length > 0 || hasSecretHint(line) || mayHaveSecretSql(line);
+    if (!isSuspect && !(line.includes('\\') && disguisingEscape.test(line))) return line;
+    if (!looksLikeJson(line)) return isSuspect ? maskText(line) : line;
+
+    // In a list of arguments, an option's value is the next string. A known secret may be a whole JSON document.
+    const values = line.includes('"-') ? [...findOptionValues(line)].map(({ start }) => ({ start, end: start + 1 })) : [];
+    return maskJson(line, maskLine, [...values, ...known]) ?? maskText(line);
+  }
+
+  function maskLine(line: string): string {
+    const plain = line.includes('\x1b') ? line.replace(controlSequence, '') : line;
+    const masked = maskPlainLine(plain);
+    return masked === plain ? line : masked;
+  }
+  return maskLine;
+}
+
+/** PostgreSQL logs a statement's parameters on a line of their own, where nothing shows whether one is a secret. */
+const parameterList = /[Pp]arameters: \$1 = /;
+
+/** Finds what `sqlStart` does and a little more, in a fraction of the time. */
+const sqlHint = /: (?<=(?:ENT|ERY|ent|ers|ing|execute \S+|Process \d+): )|['$](?<=(?:word|WORD) +[Ee]?.)/;
+
+const hasParameterList = (line: string): boolean => line.includes('$') && parameterList.test(line);
+const mayHaveSecretSql = (line: string): boolean => sqlHint.test(line) && (secretStems.test(line) || hasParameterList(line));
+
+function redactSecretSql(line: string): string {
+  const sqlIndex = mayHaveSecretSql(line) ? line.search(sqlStart) : -1;
+  const isSecret = sqlIndex >= 0 && (hasParameterList(line) || mentionsSecret(line.slice(sqlIndex)));
+  return isSecret ? redactLoggedSql(line) : line;
 }
 
 /** Matches where SQL begins in a log line: after a label such as `STATEMENT:`, or at a password clause. */

@@ -9,12 +9,20 @@ const minFragmentLength = 3;
 /** Where a driver may end a password that is not escaped, in a URL or a list of keywords. */
 const delimiters = /[@/?#:;,&\s[\]]/;
 
-/** Returns a function that finds the secrets in `env`, and the `knownSecrets`, which count even if they are public words. */
-export function createSecretFinder(env: Variables, knownSecrets: Iterable<string>): (line: string) => readonly Span[] {
+/** Lists what must not be printed of the secrets in `env`, and of the `knownSecrets`, even if those are public words. */
+export function listSecretTexts(env: Variables, knownSecrets: Iterable<string>): readonly string[] {
   const spellings = [...knownSecrets, ...listVariableSecrets(env)].flatMap(listSpellings);
   const fragments = [...listConnectionPasswords(env)].flatMap(listFragments);
-  const texts = [...new Set([...spellings, ...omitPublicWords(fragments, env)])];
-  return (line) => [...findOccurrences(line, texts)];
+  return [...new Set([...spellings, ...omitPublicWords(fragments, env)])];
+}
+
+const noSpans: readonly Span[] = [];
+
+export function createSecretFinder(texts: readonly string[]): (line: string) => readonly Span[] {
+  if (texts.length === 0) return () => noSpans;
+  // One search rules out most lines, however many secrets there are.
+  const beginnings = new RegExp(texts.map((text) => text.slice(0, 16).replace(/[$(-+.?[-^{-}]/g, '\\$&')).join('|'));
+  return (line) => (beginnings.test(line) ? findOccurrences(line, texts) : noSpans);
 }
 
 /** Lists the ways to print a whole secret: line by line, in JSON, in a URL, and decoded from a URL. */
@@ -43,14 +51,16 @@ function listFragments(password: string): readonly string[] {
     .filter(({ length }) => length >= minFragmentLength);
 }
 
-function* findOccurrences(text: string, secrets: readonly string[]): Iterable<Span> {
+function findOccurrences(text: string, secrets: readonly string[]): readonly Span[] {
+  const spans: Span[] = [];
   for (const secret of secrets) {
-    // Masking `pass` in `password`, or `543` in a port, would reveal it.
-    const isShortWord = /^(?:[a-z]{1,5}|\d{1,3})$/.test(secret);
     for (let start = text.indexOf(secret); start >= 0; start = text.indexOf(secret, start + secret.length)) {
       const end = start + secret.length;
+      // Masking `pass` in `password`, or `543` in a port, would reveal it.
+      const isShortWord = /^(?:[a-z]{1,5}|\d{1,3})$/.test(secret);
       const isInsideWord = isShortWord && /[a-z\d]/.test(text.charAt(start - 1) + text.charAt(end));
-      if (!isInsideWord) yield { start, end };
+      if (!isInsideWord) spans.push({ start, end });
     }
   }
+  return spans;
 }

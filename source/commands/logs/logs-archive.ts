@@ -37,7 +37,10 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
 
   const writeFailure = Promise.withResolvers<never>();
   const sources = createLogSourceRegistry();
-  const sourceOf = (number: number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' };
+  const sourceOf = (number: number) => {
+    const { service = 'unknown', container = 'unknown' } = sources.get(number) ?? {};
+    return { service, container, isMasked: !flags.raw };
+  };
   const writer = await openArchiveWriter({ dir, limit: flags.archiveSize, sourceOf, print });
   const archiveEnds = await readArchiveEnds(await listLogArchive(dir), interrupted);
   /** Maps the follower's source indexes to the numbers in `sources`. */
@@ -67,6 +70,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     connect: selection.connect,
     project: () => selection.project,
     sink,
+    isRaw: flags.raw,
     maxLines: Number.POSITIVE_INFINITY,
     since: (container) => chooseStartTime(archiveEnds.get(container)?.from, requestedSince),
     follow: flags.follow ?? true,
@@ -83,7 +87,8 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
   const flushTimer = setInterval(() => void writer.flush().catch(writeFailure.reject), flushMs);
   const servicesText = selection.services?.join(', ') ?? `all services (${selection.containers.length})`;
   const limit = formatSizeLimit(flags.archiveSize);
-  print(`archiving the logs of ${servicesText} into ${dir} (size limit: ${limit}); secrets in them are not masked`);
+  const warning = flags.raw ? '; secrets in them are not masked' : '';
+  print(`archiving the logs of ${servicesText} into ${dir} (size limit: ${limit})${warning}`);
   follower.select(selection.services);
 
   try {

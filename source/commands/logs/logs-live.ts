@@ -20,6 +20,7 @@ export type LiveLogOptions = {
   /** The number of past lines per source; null for all. */
   readonly tail: number | null;
   readonly follow: boolean;
+  readonly isRaw: boolean;
   readonly printer: LogPrinter;
   /** Returns a container's source number, which is stable for the whole run. */
   readonly sourceOf: (origin: LogOrigin) => number;
@@ -103,7 +104,7 @@ type Pass = LogReadHandle & { readonly follower: HeadlessLogFollower };
  * mark that point, so it is inferred from the first live line or from silence.
  */
 function startPass(
-  { project, services, printer, sourceOf, signal }: LiveLogOptions,
+  { project, services, isRaw, printer, sourceOf, signal }: LiveLogOptions,
   connect: () => Promise<Platform>,
   range: ReadRange,
   errorReporter: LogErrorReporter,
@@ -124,6 +125,7 @@ function startPass(
   const follower = createStackLogFollower({
     connect,
     project: () => project,
+    isRaw,
     sink(line) {
       const source = numbers[line.source] ?? line.source;
       printer.sink(source === line.source ? line : { ...line, source });

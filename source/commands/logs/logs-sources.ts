@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import {
@@ -77,7 +78,10 @@ export function resolveLogServiceNames(wanted: readonly string[], available: rea
   const matchingNames = (service: string) => names.filter((name) => selectsName(service, name));
   const unknown = wanted.find((service) => matchingNames(service).length === 0);
   if (unknown !== undefined)
-    throw new StackError('usage.unknown-service', `unknown service "${unknown}"; available: ${names.join(', ')}`);
+    throw new StackError(
+      'usage.unknown-service',
+      `unknown service "${unknown}"; available: ${sanitizeLine(names.join(', '))}`,
+    );
   return wanted.length === 0 ? null : wanted.flatMap(matchingNames);
 }
 

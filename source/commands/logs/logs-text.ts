@@ -5,7 +5,7 @@ import { toJsonLogLine } from '../../logs/json-line.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
 import { toSanitizedSpans } from '../../logs/sanitize.ts';
-import { logSourceName } from '../../logs/source-names.ts';
+import { formatLogSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
 import { assignServiceColours, type ServiceColour, serviceColours } from '../../text/theme.ts';
 import { decodeLogLine } from './logs-filter.ts';
@@ -95,8 +95,12 @@ export function createJsonLogFormatter(sources: LogSourceRegistry): LogFormatter
     const object = toJsonLogLine({ at, kind, cut, text, level }, sources.get(line.source));
     return `${JSON.stringify({ ...object, message, fields: Object.fromEntries(fields) })}\n`;
   };
-  return (lines) => Buffer.from(lines.map(toJson).join(''));
+  return (lines) => Buffer.from(lines.map(toJson).join('').replace(eightBitControls, escapeForJson));
 }
+
+/** `JSON.stringify` leaves these as they are, and a terminal takes some for the start of an escape sequence. */
+const eightBitControls = /[\x80-\x9f]/g;
+const escapeForJson = (control: string): string => `\\u00${control.charCodeAt(0).toString(16)}`;
 
 function createNameFormatter(sources: LogSourceRegistry, color: boolean): (source: number) => string {
   const names = new Map<number, string>();
@@ -107,8 +111,8 @@ function createNameFormatter(sources: LogSourceRegistry, color: boolean): (sourc
   return (source) => {
     if (sources.all !== measured) {
       measured = sources.all;
-      columns = Math.max(...sources.all.map((origin) => displayWidth(logSourceName(origin))));
-      assignServiceColours(sources.all.map(logSourceName), hues);
+      columns = Math.max(...sources.all.map((origin) => displayWidth(formatLogSourceName(origin))));
+      assignServiceColours(sources.all.map(formatLogSourceName), hues);
       names.clear();
     }
 
@@ -116,7 +120,7 @@ function createNameFormatter(sources: LogSourceRegistry, color: boolean): (sourc
     if (cached !== undefined) return cached;
 
     const origin = sources.get(source);
-    const name = origin === null ? '' : logSourceName(origin);
+    const name = origin === null ? '' : formatLogSourceName(origin);
     const padded = name + ' '.repeat(Math.max(0, columns - displayWidth(name)));
     const hue = hues.get(name);
     const shown = hue === undefined ? padded : paint(padded, serviceColours[hue], color);

@@ -1,9 +1,11 @@
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
+import { type ArchivedSource, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
-import { assignLogReplicaNames, isLogSourceSelected } from '../../logs/source-names.ts';
+import { type LogMasker, withMaskedLines } from '../../logs/mask.ts';
+import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
+import { createArchiveMasker } from './logs-archive-secrets.ts';
 import { createLevelTracker, createLogFilter } from './logs-filter.ts';
 import { parseSince } from './logs-flags.ts';
 import { type LiveLogOptions, type LogReadHandle, readLiveLogs } from './logs-live.ts';
@@ -46,6 +48,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   const common = {
     since: flags.since === undefined ? null : parseSince(flags.since, Date.now()),
     tail: flags.tail ?? null,
+    isRaw: flags.raw,
     printer,
     sourceOf: sources.numberOf,
     print,
@@ -84,8 +87,13 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
     if (archive.sources.length === 0)
       throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
 
-    const services = resolveLogServiceNames(options.services, assignLogReplicaNames(archive.sources));
-    return streamArchivedLogs({ ...common, archive, services });
+    const named = assignLogReplicaNames(archive.sources);
+    const services = resolveLogServiceNames(options.services, named);
+    const chosen = named.filter((source) => isLogSourceSelected(source, services));
+    const unmasked = chosen.filter(({ isMasked }) => !isMasked);
+    if (flags.raw && unmasked.length === 0) print('the archive was written without --raw, so its secrets stay masked');
+    const masker = flags.raw || unmasked.length === 0 ? null : await createArchiveMasker(unmasked, options);
+    return streamArchivedLogs({ ...common, dir, chosen, masker });
   }
 }
 
@@ -94,13 +102,18 @@ function formatFirstNames(names: readonly string[]): string {
   return names.length > 5 ? `${few} and ${names.length - 5} more` : few;
 }
 
-type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
+type ArchivedLogOptions = Pick<LiveLogOptions, 'since' | 'tail' | 'printer' | 'sourceOf' | 'print' | 'signal'> & {
+  readonly dir: string;
+  readonly chosen: readonly (ArchivedSource & LogOrigin)[];
+  /** Null if the lines are printed as they are stored. */
+  readonly masker: LogMasker | null;
+};
 
 /** Reads log lines from an archive; the counterpart of `readLiveLogs`, which reads from an engine. */
 function streamArchivedLogs(options: ArchivedLogOptions): LogReadHandle {
-  const { archive, services, printer, sourceOf } = options;
+  const { chosen, masker, printer, sourceOf } = options;
+  const sink = masker === null ? printer.sink : withMaskedLines(printer.sink, masker);
   const pausedSources = new Map<number, PromiseWithResolvers<void>>();
-  const chosen = assignLogReplicaNames(archive.sources).filter((source) => isLogSourceSelected(source, services));
   const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
   for (const { number } of numbered) printer.open(number);
 
@@ -109,12 +122,11 @@ function streamArchivedLogs(options: ArchivedLogOptions): LogReadHandle {
       const trackers = { out: createMultilineEntryTracker(), err: createMultilineEntryTracker() };
       await readArchivedLines({
         ...options,
-        dir: archive.dir,
         files,
         line(at, kind, text) {
           // `entry` is the time at which a multi-line entry began. Sorting by it keeps a stack trace together.
           const entry = kind === 'note' ? at : trackers[kind](text, at);
-          printer.sink({ source: number, kind, at, entry, text, cut: 0 });
+          sink({ source: number, kind, at, entry, text, cut: 0 });
         },
         ready: async () => pausedSources.get(number)?.promise,
       });

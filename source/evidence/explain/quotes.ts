@@ -7,9 +7,9 @@ import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
 import type { Explanation, Fact } from '../../model/evidence.ts';
 import { idOf } from '../../model/finding.ts';
+import { listProjectSecrets } from '../../platform/container-secrets.ts';
 import { kindOf } from '../../stack/causes/kinds.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
-import { listProjectSecrets } from '../services/secrets.ts';
 import { groupMessages, type MessageLog, type ReadMessages } from './messages.ts';
 import { burstMs, isNoise, minScore, type RankedMessage, rankOngoing, reportsFailure } from './rank.ts';
 import {

@@ -5,8 +5,8 @@ import { formatCommand, listCommandSecrets, redactShellCommand } from '../../bas
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { maskKeys, redactVariable } from '../../base/redact/variables.ts';
 import type { ContainerConfiguration, ContainerDetails, ContainerProcess } from '../../platform/container.ts';
+import { listProjectSecrets } from '../../platform/container-secrets.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { listProjectSecrets } from './secrets.ts';
 import type { DescriptionBlock } from './types.ts';
 
 type Entry = DescriptionBlock['entries'][number];

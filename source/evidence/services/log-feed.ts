@@ -1,17 +1,17 @@
 /** Merges the logs of a stack for the overview. It shares the streams of the diagnosis, so no line is fetched twice. */
 
 import { ignoreError } from '../../base/debug.ts';
-import { createLogRedactor, createSecretMasker } from '../../base/redact/log-redactor.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
 import { createOwnLineTest } from '../../logs/own-statements.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { FollowedLog, Monitor } from '../../monitor/types.ts';
+import { createContainerRedactor } from '../../platform/container-secrets.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
 import { findRequestedPath, formatGetRequest, Responses } from '../classify/responses.ts';
 import { logWindowMs } from '../observe/log-source.ts';
 import { saveRecovery } from '../recoveries.ts';
-import { listProjectSecrets } from './secrets.ts';
 import { ServiceLog } from './service-log.ts';
 import type { FailedGet, LogExcerpt, LogFeed, LoggedError, RecentLine } from './types.ts';
 
@@ -27,8 +27,6 @@ export class StackLogFeed implements LogFeed {
   readonly #unsubscribe: () => void;
   /** By container ID. */
   readonly #logs = new Map<string, ServiceLog>();
-  /** By container name. It outlasts its container, whose lines stay in the log view. */
-  readonly #maskers = new Map<string, { readonly id: string; readonly mask: (line: string) => string }>();
   /** The container whose log is shown, or null for all. While it is undefined, only applications are followed. */
   #shown: string | null | undefined;
   #skippedCount = 0;
@@ -60,16 +58,6 @@ export class StackLogFeed implements LogFeed {
   listErrors(): readonly LoggedError[] {
     const now = this.#monitor.store.get()?.snapshot.at ?? 0;
     return [...this.#logs.values()].flatMap((log) => log.listErrors(now));
-  }
-
-  maskSecrets(name: string, line: string): string {
-    const all = this.#monitor.readPlatform()?.details ?? [];
-    const details = all.find(({ container }) => container.name === name);
-    if (details !== undefined && details.container.id !== this.#maskers.get(name)?.id) {
-      const mask = createSecretMasker(details.env, listProjectSecrets(details, all));
-      this.#maskers.set(name, { id: details.container.id, mask });
-    }
-    return this.#maskers.get(name)?.mask(line) ?? line;
   }
 
   findFailedRequest(container: string): FailedGet | null {
@@ -121,8 +109,7 @@ export class StackLogFeed implements LogFeed {
   }
 
   #open(container: Container, source: FollowedLog): ServiceLog {
-    const secrets = listProjectSecrets(source.details, this.#monitor.readPlatform()?.details ?? []);
-    const redact = createLogRedactor(source.details.env, secrets);
+    const redact = createContainerRedactor(source.details, this.#monitor.readPlatform()?.details ?? []);
     const log = new ServiceLog({ container, source, redact, onChange: this.#onChange });
     this.#readOlderLines(log).catch(ignoreError('read the older lines of a log'));
     return log;

@@ -52,8 +52,6 @@ export type LogFeed = {
   read(container: string | null, count: number, until: number): LogExcerpt;
   /** Lists the errors of the last ten minutes. */
   listErrors(): readonly LoggedError[];
-  /** Masks the secrets of the project's variables and commands in a line of the full log view. */
-  maskSecrets(container: string, line: string): string;
   /** Returns the last failed request in a container's log, if it is a GET and the failure still stands. */
   findFailedRequest(container: string): FailedGet | null;
   stop(): void;

@@ -6,7 +6,12 @@ import { logIgnoredError } from '../../base/debug.ts';
 import { createTimestampReader } from '../timestamp.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
 
-export type ArchiveHeader = { readonly service: string; readonly container: string };
+export type ArchiveHeader = {
+  readonly service: string;
+  readonly container: string;
+  /** The lines were masked when they were written. Without it, they are the originals. */
+  readonly isMasked?: boolean | undefined;
+};
 
 export type ArchiveFile = {
   readonly name: string;
@@ -40,16 +45,17 @@ export function compareArchiveFiles(a: ArchiveFile, b: ArchiveFile): number {
 }
 
 /** Formats the header line of an archive file, which holds the details that do not fit in the file name. */
-export function formatArchiveHeader({ service, container }: ArchiveHeader): string {
-  return `# paws-top archive 1 ${JSON.stringify({ service, container })}\n`;
+export function formatArchiveHeader({ service, container, isMasked }: ArchiveHeader): string {
+  return `# paws-top archive 1 ${JSON.stringify({ service, container, isMasked })}\n`;
 }
 
 /** Returns null if the line is not an archive header. */
 export function parseArchiveHeader(line: string): ArchiveHeader | null {
   if (!line.startsWith('# paws-top archive 1 {')) return null;
   try {
-    const { service, container } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<ArchiveHeader>;
-    return typeof service === 'string' && typeof container === 'string' ? { service, container } : null;
+    const { service, container, isMasked } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<ArchiveHeader>;
+    if (typeof service !== 'string' || typeof container !== 'string') return null;
+    return { service, container, isMasked: isMasked === true };
   } catch (error) {
     logIgnoredError('parse the header of an archive file', error);
     return null;

@@ -13,7 +13,7 @@ import {
   parseArchiveHeader,
 } from './archive-format.ts';
 
-/** The archive files of one container, oldest first. */
+/** The archive files of one container, oldest first. `isMasked` is true if it is true of them all. */
 export type ArchivedSource = ArchiveHeader & { readonly files: readonly ArchiveFile[] };
 
 export type LogArchive = {
@@ -43,9 +43,9 @@ export async function listLogArchive(dir: string): Promise<LogArchive> {
     }
 
     const key = `${header.service} ${header.container}`;
-    const source = sources.get(key) ?? { ...header, files: [] };
-    sources.set(key, source);
-    source.files.push(file);
+    const { files = [], isMasked = true } = sources.get(key) ?? {};
+    files.push(file);
+    sources.set(key, { ...header, files, isMasked: isMasked && header.isMasked });
   }
 
   for (const { files } of sources.values()) files.sort(compareArchiveFiles);

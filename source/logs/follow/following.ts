@@ -9,7 +9,8 @@ import type { Platform } from '../../platform/platform.ts';
 import { isInspected, isUninspected } from '../../platform/platform.ts';
 import { findStack } from '../../systems/find/stacks.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
-import { assignLogReplicaNames, isLogSourceSelected, logSourceName, toLogOrigin } from '../source-names.ts';
+import { createLogMasker, withMaskedLines } from '../mask.ts';
+import { assignLogReplicaNames, formatLogSourceName, isLogSourceSelected, toLogOrigin } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import { createReadThrottle, type InitialLogRange } from './follow.ts';
 import { LogSourceReader } from './following-track.ts';
@@ -22,6 +23,8 @@ export type StackLogFollowerOptions = {
   /** Also follows the containers of `docker compose run`. */
   readonly includesOneOffs?: boolean;
   readonly sink: LogSink;
+  /** Gives the sink the original lines. Default: their secrets are masked. */
+  readonly isRaw?: boolean;
   /** Total number of lines retained for all sources. It limits how much history is read. */
   readonly maxLines: number;
   /** Lines of history to read per source. Default: derived from `maxLines` and the number of sources. */
@@ -62,6 +65,8 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
 class ReconnectingLogFollower implements HeadlessLogFollower {
   readonly #options: StackLogFollowerOptions;
   readonly #follow: boolean;
+  readonly #masker = createLogMasker();
+  readonly #sink: LogSink;
   readonly #stopping = new AbortController();
   readonly #listeners = new Set<() => void>();
   /** The readers by container name. They are never removed, so that a source keeps its index. */
@@ -88,6 +93,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   constructor(options: StackLogFollowerOptions) {
     this.#options = options;
     this.#follow = options.follow ?? true;
+    this.#sink = options.isRaw ? options.sink : withMaskedLines(options.sink, this.#masker);
   }
 
   get sources(): readonly LogSourceState[] {
@@ -109,6 +115,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   get done(): Promise<void> {
     return this.#done.promise;
   }
+
+  readonly mask = this.#masker.mask;
 
   readonly select = (services: readonly string[] | null): void => {
     this.#selectedServices = services;
@@ -184,7 +192,9 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
         container.service !== null &&
         (container.state === 'running' || this.#readers.has(container.name)),
     );
-    const currentByName = chooseCurrentByName([...containers.map(({ details }) => details), ...oneOffs]);
+    const current = [...containers.map(({ details }) => details), ...oneOffs];
+    this.#masker.addContainers(current);
+    const currentByName = chooseCurrentByName(current);
     for (const [name, details] of currentByName) {
       const reader = this.#findReader(name, details.container.id);
       if (reader === undefined) this.#addReader(name, details);
@@ -210,12 +220,13 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     const source: LogSource = { index: this.#readers.size, container: name, service };
     const reader = new LogSourceReader(source, details, {
       ...this.#options,
+      sink: this.#sink,
       follow: this.#follow,
       createEntryTracker: createMultilineEntryTracker,
       throttle: this.#throttle,
       onChange: () => this.#notifyListeners(),
       initialRange: () => this.#buildInitialRange(name),
-      name: () => logSourceName(this.#namedSources[source.index] ?? source),
+      name: () => formatLogSourceName(this.#namedSources[source.index] ?? source),
     });
     this.#readers.set(name, reader);
   }
@@ -327,6 +338,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
       if (mayAddSource) this.#syncSources(() => false);
       return;
     }
+    // A replacement may have other passwords.
+    this.#masker.addContainers([details]);
     // A reader switches to a replacement container only when that one starts.
     if (type === 'started' || reader.id === containerId) reader.handleEvent(event);
   }

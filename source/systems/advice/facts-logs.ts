@@ -1,7 +1,7 @@
 /** Reads the last log lines of failing containers, in which the doctor's checks look for the cause. */
 import { sanitizeLine } from '../../base/format.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
-import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { createContainerRedactor } from '../../platform/container-secrets.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { logTimeoutMs, readLogLines } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -60,6 +60,6 @@ export async function readLogTails(
 
 async function readTail(platform: Platform, details: ContainerDetails): Promise<readonly string[]> {
   const lines = await readLogLines({ platform, id: details.container.id }, { tail: tailLineCount });
-  const redact = createLogRedactor(details.env);
+  const redact = createContainerRedactor(details, []);
   return lines.map(({ text }) => redact(sanitizeLine(toPlainPostgresLine(text)))).filter((line) => line.trim() !== '');
 }

@@ -110,7 +110,7 @@ export type LayerViews = {
   readonly listNodeKeys: (view: StackView | null) => readonly string[];
 };
 
-export type LogPageProps = LayerProps<'log'> & ModelPart<'now' | 'logFeed'> & { readonly logs: LogPipeline };
+export type LogPageProps = LayerProps<'log'> & ModelPart<'now'> & { readonly logs: LogPipeline };
 export type LogDialogProps = Readonly<{ layer: LogDialogLayer; logs: LogPipeline; state: UiState }>;
 
 /** The log data and its components. It is loaded when the first log is opened. */

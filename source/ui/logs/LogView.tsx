@@ -21,7 +21,7 @@ import type { LogLayer } from './log-types.ts';
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function LogView({ layer, logs, view: stackView, state, now, logFeed }: LogPageProps) {
+function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   const theme = use(ThemeContext);
   const display = state.logDisplay;
   const body = useArea();
@@ -50,12 +50,11 @@ function LogView({ layer, logs, view: stackView, state, now, logFeed }: LogPageP
   const shift = display.wrap ? 0 : layer.scrollX;
   // The search pattern, or null if there is no valid one.
   const pattern = finder.state?.error === null ? finder.state.pattern : null;
-  const painter = useMemo(() => {
-    const containerOf = (index: number) =>
-      follower.sources.find(({ source }) => source.index === index)?.source.container;
-    const maskSecrets = (source: number, line: string) => logFeed?.maskSecrets(containerOf(source) ?? '', line) ?? line;
-    return createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, maskSecrets });
-  }, [buffer, finder, follower, logFeed, display, theme, columns, rows, shift, pattern]);
+  const { mask } = follower;
+  const painter = useMemo(
+    () => createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, mask }),
+    [buffer, finder, mask, display, theme, columns, rows, shift, pattern],
+  );
   // A note is a line that paws-top has added, such as "restarted". It never wraps.
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
   const page = layOutLogPage(layer, buffer, filtered, rows, heightOf);

@@ -192,6 +192,13 @@ function noLinesMessage(state: UiState, verb: string): string {
   return hasMarks ? 'the marked lines are no longer in the buffer' : `no lines to ${verb}`;
 }
 
+/** Lines are copied and saved as they are shown: masked, except in raw mode. `remark` says so in the message. */
+function chooseMasking({ logs, state }: LogEffectsContext) {
+  return state().logDisplay.raw
+    ? { mask: (line: string) => line, remark: ', not masked' }
+    : { mask: logs.follower.mask, remark: '' };
+}
+
 function copy(context: LogEffectsContext, layout: ScreenLayout): void {
   const { logs, state, env, write } = context;
   // A step of 0 yields the shown line at the cursor, or the newest line if there is no cursor.
@@ -202,14 +209,15 @@ function copy(context: LogEffectsContext, layout: ScreenLayout): void {
     return;
   }
 
-  const texts = chosen.map(({ slot }) => logs.buffer.text(slot));
+  const { mask, remark } = chooseMasking(context);
+  const texts = chosen.map(({ slot }) => mask(logs.buffer.text(slot)));
   const clipping = fitToClipboard(texts);
   const size = formatBytes(Buffer.byteLength(clipping.text));
   const lineCount = chosen.length === 1 ? '1 line' : `${formatCount(chosen.length)} lines`;
   const message = clipping.isTruncated
     ? `clipboard limit reached: copied ${formatCount(clipping.lines)} of ${plural(chosen.length, 'line')} (${size})`
     : `copied ${lineCount} (${size}) to the clipboard`;
-  showMessage(context, message);
+  showMessage(context, message + remark);
   void setClipboard(clipping.text, env, write);
 }
 
@@ -224,8 +232,9 @@ function save(context: LogEffectsContext, layout: ScreenLayout, typed: string): 
 
   setState(withLogMessage(closeTopLayer(state()), `saving to ${path} …`));
   const sources = logs.follower.sources.map(({ source }) => source);
-  saveLogLines(path, snapshotLogLines(slots, logs.buffer, path), sources)
-    .then((saved) => `saved ${formatCount(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}`)
+  const { mask, remark } = chooseMasking(context);
+  saveLogLines(path, snapshotLogLines(slots, logs.buffer, path), sources, mask)
+    .then((saved) => `saved ${formatCount(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}${remark}`)
     .catch((error: unknown) => describeSaveError(error, path))
     .then((message) => showMessage(context, message));
 }

@@ -13,7 +13,7 @@ export type LogPainterOptions = {
   /** Columns scrolled to the right. */
   readonly shift: number;
   readonly pattern: string | null;
-  readonly maskSecrets?: (source: number, line: string) => string;
+  readonly mask: (line: string) => string;
 };
 
 /** Renders log lines, given by their slots in the buffer, as styled rows. Unchanged lines are cached between frames. */
@@ -51,7 +51,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
       slot,
       display,
       display.wrap ? columns * maxRows : columns + shift,
-      options.maskSecrets,
+      options.mask,
     );
     const rows = display.wrap ? layOutWrappedRows(shown, columns, maxRows) : [layOutScrolledRow(shown, columns, shift)];
     const line: CachedLine = { seq, shown, rows, painted: null };

@@ -2,7 +2,8 @@ import { accessSync, constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { dirname, extname, isAbsolute, join } from 'node:path';
 import { formatIsoTimestamp, toJsonLogLine } from '../../logs/json-line.ts';
-import { logSourceName } from '../../logs/source-names.ts';
+import { maskBytes } from '../../logs/mask.ts';
+import { formatLogSourceName } from '../../logs/source-names.ts';
 import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 
@@ -88,6 +89,7 @@ export async function saveLogLines(
   path: string,
   { lines, text }: LogLinesSnapshot,
   sources: readonly LogSource[],
+  mask: (line: string) => string,
 ): Promise<string> {
   const { file, path: opened } = await createUniqueFile(path);
   const formatLine = isJson(path) ? formatJsonLine : formatPlainLine;
@@ -99,7 +101,8 @@ export async function saveLogLines(
       for (let size = 0; size < chunkBytes && performance.now() < until; next += 1) {
         const line = lines[next];
         if (line === undefined) break;
-        const formatted = formatLine(line, text.subarray(line.from, line.to), byIndex.get(line.source) ?? null);
+        const masked = maskBytes(text.subarray(line.from, line.to), mask);
+        const formatted = formatLine(line, masked, byIndex.get(line.source) ?? null);
         chunk.push(formatted);
         size += formatted.length;
       }
@@ -129,9 +132,9 @@ async function createUniqueFile(path: string): Promise<{ file: FileHandle; path:
 
 const newline = Buffer.from('\n');
 
-/** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`, with its original text. */
+/** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`. */
 function formatPlainLine({ at, cut }: LineCopy, text: Buffer, source: LogSource | null): Buffer {
-  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : logSourceName(source)} | `;
+  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : formatLogSourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes truncated\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }

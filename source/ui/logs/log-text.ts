@@ -14,7 +14,7 @@ const isUtf8Continuation = (byte: number): boolean => (byte & 0xc0) === 0x80;
 const boilerplateFields = new Set(['pid', 'role']);
 
 /**
- * Returns the text to display within `columns`: the message followed by its fields, or the original text in raw mode.
+ * Returns the text to display within `columns`: the masked message followed by its fields, or the original text in raw mode.
  * Only the start of a long line is decoded, so the cost depends on the visible part.
  */
 export function decodeLogDisplayText(
@@ -22,7 +22,7 @@ export function decodeLogDisplayText(
   slot: number,
   display: LogDisplayOptions,
   columns: number,
-  maskSecrets?: (source: number, line: string) => string,
+  mask: (line: string) => string,
 ): LogDisplayText {
   const original = buffer.bytes(slot);
   // If a line overwrites itself with carriage returns, like a progress bar, show its last state as a terminal would.
@@ -44,7 +44,7 @@ export function decodeLogDisplayText(
   const maxLength = columns * 2 + 64;
   if (display.raw) return { ...joinPieces(splitIntoPieces(line, display.ansi, maxLength)), omittedBytes };
 
-  const { message, format, fields: all } = parseForDisplay(maskSecrets?.(buffer.source(slot), line) ?? line);
+  const { message, format, fields: all } = parseForDisplay(mask(line));
   const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
   const shown = joinPieces(splitIntoPieces(message, display.ansi, maxLength));
   if (fields.length === 0) return { ...shown, omittedBytes };

@@ -328,7 +328,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
       interrupted: new AbortController().signal,
     });
   expect(await archive()).toBe(0);
-  expect(notices).toEqual([expect.stringMatching(`\\(2\\) .*${dir} .*\\b1 GiB.* not masked`)]);
+  expect(notices).toEqual([expect.stringMatching(`\\(2\\) .*${dir} .*\\b1 GiB\\)$`)]);
   // Add a line with the same timestamp as the last one, and one that arrived out of sequence.
   services.web.push([4_000, 'INFO: at the same moment'], [3_999, 'INFO: late', 'err'], [9_000, 'INFO: later']);
   expect(await archive()).toBe(0);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
+import { createLogMasker } from '../../../source/logs/mask.ts';
 import type { LogBuffer, LogSource } from '../../../source/logs/types.ts';
 import { createFilteredLogView } from '../../../source/ui/logs/filtered-log-view.ts';
 import {
@@ -39,9 +40,11 @@ function add(buffer: LogBuffer, lines: readonly string[], first: number): void {
   buffer.settle();
 }
 
+const { mask } = createLogMasker();
+
 /** Saves the given slots, by default all shown lines, to a file. */
 const save = (path: string, { buffer, shown }: ReturnType<typeof filled>, slots = shown.slots()): Promise<string> =>
-  saveLogLines(path, snapshotLogLines(slots, buffer, path), sources);
+  saveLogLines(path, snapshotLogLines(slots, buffer, path), sources, mask);
 
 test('plain lines are prefixed with time and service and are otherwise unchanged', async () => {
   const path = join(folder(), 'a.log');
@@ -92,7 +95,7 @@ test('saves all of 100 000 lines without blocking the event loop for long', asyn
     turning = setImmediate(turn);
   };
   let turning = setImmediate(turn);
-  await saveLogLines(path, copied, sources);
+  await saveLogLines(path, copied, sources, mask);
   clearImmediate(turning);
   const numbers = readFileSync(path, 'utf8')
     .trim()

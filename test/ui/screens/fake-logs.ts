@@ -1,4 +1,5 @@
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
+import { createLogMasker } from '../../../source/logs/mask.ts';
 import type {
   LineKind,
   LogBuffer,
@@ -72,6 +73,7 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
         state: options.states?.[service] ?? 'following',
       })),
       isListed: true,
+      mask: createLogMasker().mask,
       error: options.error ?? null,
       subscribe: () => () => {},
       stop: () => {},
