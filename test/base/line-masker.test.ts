@@ -66,7 +66,21 @@ test('JSON stays valid and loses the password, wherever that is', () => {
   );
 });
 
-const pieces = ['pass', 'password ', 'https://', 'a@', '://a:b@', ' -', '--', '\\', '\x1b[', ': ', "word '", 'execute ', '"'];
+const pieces = [
+  'pass',
+  'password ',
+  'https://',
+  'a@',
+  '://a:b@',
+  ' -',
+  '--',
+  '\\',
+  '\x1b[',
+  ': ',
+  "word '",
+  'execute ',
+  '"',
+];
 
 // Quadratic time would take minutes at this size.
 test.each(pieces)('a secret after 300,000 characters of %j is masked, also in JSON', (piece) => {

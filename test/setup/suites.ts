@@ -88,7 +88,7 @@ const suites: Readonly<Record<string, Suite>> = {
   },
   trust: {
     tests: ['trust/'],
-    sources: [...systemSources, 'application/', 'alerts/'],
+    sources: [...systemSources, 'application/', 'alerts/', 'logs/'],
   },
   versions: {
     tests: ['systems/versions/'],
@@ -204,6 +204,7 @@ export const filesOutsideGate = [
   'systems/tls/servers.integration.test.ts',
   'systems/versions/node.e2e.test.ts',
   'trust/certificates.integration.test.ts',
+  'trust/log-secrets.integration.test.ts',
   'trust/secrets.integration.test.ts',
   'ui/activity/activity.integration.test.ts',
   'ui/overview/project.integration.test.ts',

@@ -162,6 +162,9 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['status --line'],
   ['doctor --bundle ../bundle.tar.gz'],
   ['logs --no-follow'],
+  ['logs --json', /cannot open/],
+  ['logs --no-follow --archive ../archive'],
+  ['logs --from ../archive'],
   ['trace web --yes', /Ctrl\+C|paws-top: /],
   ['events'],
   ['record ../day.paws', /recorded/],
@@ -185,7 +188,7 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['help security'],
   ['down . --yes'],
 ];
-const printingCommands = ['env', 'relay', 'logs'];
+const printingCommands = ['env', 'relay'];
 
 test('before consent, no command contacts or runs anything, and none shows or stores a secret', {
   timeout: 600_000,
@@ -210,13 +213,17 @@ test('before consent, no command contacts or runs anything, and none shows or st
     const { output, leftovers } = await run(logged, endOfInput, until);
     expect.soft({ line, received, leftovers }).toEqual({ line, received: [], leftovers: [] });
     if (!printingCommands.includes(lines[index] ?? '')) expect.soft(output, line).not.toContain(mark);
-    if (line === 'status') expect.soft(output).toMatch(/cannot open shop:\*\*\*@tcp/);
+    if (/^(status|logs --no-follow|logs --from .*)$/.test(line))
+      expect.soft(output).toMatch(/cannot open shop:\*\*\*@tcp/);
   }
   expect(existsSync(join(project.folder, 'ran'))).toBe(false);
 
-  const stored = globSync(['debug-*.log', 'day.paws', 'bundle.tar.gz', 'state-*/**', 'state-*/*/.trust/*'], {
-    cwd: home,
-  });
+  const stored = globSync(
+    ['debug-*.log', 'day.paws', 'bundle.tar.gz', 'archive/*', 'state-*/**', 'state-*/*/.trust/*'],
+    {
+      cwd: home,
+    },
+  );
   expect(stored).toEqual(expect.arrayContaining(['day.paws', 'bundle.tar.gz', 'debug-0.log']));
   const files = stored.map((name) => join(home, name)).filter((path) => statSync(path).isFile());
   expect(files.filter((path) => readStoredText(path).includes(mark))).toEqual([]);

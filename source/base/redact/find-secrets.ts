@@ -60,7 +60,10 @@ const joinHints = (list: readonly Finder[]): string => list.map(({ hint }) => hi
 const afterStem = (source: string): RegExp => new RegExp(`(?:${secretStems.source})(?:${source})`, 'i');
 const punctuationHint = new RegExp(joinHints(punctuationFinders));
 const wordHint = afterStem(joinHints(wordFinders));
-const finders = [...punctuationFinders, ...wordFinders.map(({ hint, find }) => ({ hint: afterStem(hint.source), find }))];
+const finders = [
+  ...punctuationFinders,
+  ...wordFinders.map(({ hint, find }) => ({ hint: afterStem(hint.source), find })),
+];
 
 /** Tells quickly whether `findSecrets` may find anything. */
 export const hasSecretHint = (text: string): boolean => punctuationHint.test(text) || wordHint.test(text);

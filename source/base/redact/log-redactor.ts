@@ -57,7 +57,9 @@ export function createLineMasker(secretTexts: readonly string[]): (line: string)
     if (!looksLikeJson(line)) return isSuspect ? maskText(line) : line;
 
     // In a list of arguments, an option's value is the next string. A known secret may be a whole JSON document.
-    const values = line.includes('"-') ? [...findOptionValues(line)].map(({ start }) => ({ start, end: start + 1 })) : [];
+    const values = line.includes('"-')
+      ? [...findOptionValues(line)].map(({ start }) => ({ start, end: start + 1 }))
+      : [];
     return maskJson(line, maskLine, [...values, ...known]) ?? maskText(line);
   }
 
@@ -76,7 +78,8 @@ const parameterList = /[Pp]arameters: \$1 = /;
 const sqlHint = /: (?<=(?:ENT|ERY|ent|ers|ing|execute \S+|Process \d+): )|['$](?<=(?:word|WORD) +[Ee]?.)/;
 
 const hasParameterList = (line: string): boolean => line.includes('$') && parameterList.test(line);
-const mayHaveSecretSql = (line: string): boolean => sqlHint.test(line) && (secretStems.test(line) || hasParameterList(line));
+const mayHaveSecretSql = (line: string): boolean =>
+  sqlHint.test(line) && (secretStems.test(line) || hasParameterList(line));
 
 function redactSecretSql(line: string): string {
   const sqlIndex = mayHaveSecretSql(line) ? line.search(sqlStart) : -1;

@@ -1,8 +1,8 @@
 /** Reads the last log lines of failing containers, in which the doctor's checks look for the cause. */
 import { sanitizeLine } from '../../base/format.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
-import { createContainerRedactor } from '../../platform/container-secrets.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { createContainerRedactor } from '../../platform/container-secrets.ts';
 import { logTimeoutMs, readLogLines } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ReadFailureCollector } from '../clients/read-failures.ts';

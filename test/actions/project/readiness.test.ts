@@ -12,7 +12,8 @@ function waitForMember(
 ): Promise<void> {
   const captured = fullStack().find(({ container }) => container.service === 'patroni2') ?? expect.unreachable();
   const details = { ...captured, container: { ...captured.container, ...changes } };
-  const platform = { skew: async () => ({ ms: 0 }), inspect: async () => details } as unknown as Platform;
+  const reads = { skew: async () => ({ ms: 0 }), inspect: async () => details, list: async () => [details] };
+  const platform = reads as unknown as Platform;
   const { id, name } = details.container;
   return waitForContainers(platform, [{ id, name, mustComplete: false, isJudgedByCluster }], quiet);
 }

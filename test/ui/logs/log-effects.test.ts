@@ -59,6 +59,13 @@ function setUp(logs: LogPipeline) {
 const copied = (written: readonly string[]) =>
   written.map((sequence) => Buffer.from(sequence.slice('\x1b]52;c;'.length, -1), 'base64').toString());
 
+test('a copied line is masked, except in raw mode', () => {
+  const { press, written, output } = setUp(fakeLogs(lines(['open redis://:hush@cache'])));
+  press('log-copy', 'log-raw', 'log-copy');
+  expect(copied(written)).toEqual(['open redis://:***@cache', 'open redis://:hush@cache']);
+  expect(output()).toMatch(/not masked$/);
+});
+
 test('streams follow the selected services and stop when the log closes', () => {
   const logs = fakeLogs(lines(['x']), { services: ['etcd1', 'redis1'] });
   const { press } = setUp(logs);
