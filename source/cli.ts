@@ -406,7 +406,7 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return new Promise((resolve) => stream.write(text, () => resolve()));
 }
 
-function printError(error: unknown): Promise<void> {
+async function printError(error: unknown): Promise<void> {
   debug?.writeError('run', 'error', error);
   const problem = toProblem(error);
   const { kind, message, cause } = problem;
@@ -417,7 +417,8 @@ function printError(error: unknown): Promise<void> {
   const trace = isBug && error instanceof Error ? `${error.stack}\n` : '';
   const json = JSON.stringify({ schema: 1, error: { code: errorCodeOf(problem), message: text } });
   const jsonLine = isJsonRequested ? `${json}\n` : '';
-  return write(process.stderr, `paws-top: ${text}\n${trace}${jsonLine}`);
+  const { sanitizeLines } = await import('./base/format.ts');
+  return write(process.stderr, sanitizeLines(`paws-top: ${text}\n${trace}`) + jsonLine);
 }
 
 /** Prints the error and returns its exit code. */

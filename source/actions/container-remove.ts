@@ -1,3 +1,4 @@
+import { quoteForShell } from '../base/quoting.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { containerRowOfTarget } from '../systems/contract/actions/targets.ts';
@@ -23,7 +24,7 @@ const remove: ContainerOperation = {
   isGraceful: true,
   commands: (target, { stackState }) => [
     ...(isRunning(target, stackState) ? [`POST /containers/${targetContainerName(target)}/stop`] : []),
-    `${cliName(stackState)} rm ${targetContainerName(target)}`,
+    `${cliName(stackState)} rm ${quoteForShell(targetContainerName(target))}`,
   ],
   async apply(target, { dependencies, stackState, signal }) {
     if (isRunning(target, dependencies.stackState() ?? stackState))

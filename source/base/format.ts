@@ -115,6 +115,9 @@ export function sanitizeLine(text: string): string {
     .replace(controls, '');
 }
 
+/** Like `sanitizeLine`, but keeps the line breaks. */
+export const sanitizeLines = (text: string): string => text.split('\n').map(sanitizeLine).join('\n');
+
 /** Returns the display width in terminal columns; CJK characters and emoji count as two. */
 export const displayWidth = (text: string): number => (singleWidthPattern.test(text) ? text.length : stringWidth(text));
 

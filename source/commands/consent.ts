@@ -3,7 +3,7 @@
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import { StackError } from '../base/errors.ts';
-import { sanitizeLine } from '../base/format.ts';
+import { sanitizeLine, sanitizeLines } from '../base/format.ts';
 import { findTerminal } from '../trust/terminal.ts';
 
 /** A function that asks the user a question and returns the reply, or null if there is no terminal. */
@@ -70,7 +70,7 @@ export function createTerminalPrompt(signal: AbortSignal | undefined): TerminalP
     // While readline is active, Ctrl+C arrives as a key press, so raise the signal explicitly.
     lines.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await lines.question(question, signal === undefined ? {} : { signal });
+      return await lines.question(sanitizeLines(question), signal === undefined ? {} : { signal });
     } catch {
       return '';
     } finally {

@@ -1,5 +1,7 @@
 /** The doctor's checks of the stack's containers: their state, memory, networks, ports, passwords and configuration. */
+
 import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
+import { shell } from '../base/quoting.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
 import { findDisconnected } from '../evidence/lost-networks.ts';
 import type { Finding } from '../model/finding.ts';
@@ -146,7 +148,7 @@ export const containerChecks: readonly DoctorCheck[] = [
           'warning',
           image,
           why,
-          `docker image inspect ${image}`,
+          shell`docker image inspect ${image}`,
           compose?.upCommand,
         ),
       ),
@@ -165,7 +167,7 @@ function findConfigDrift({ engine, compose }: DoctorFacts): readonly Finding[] {
 function findPaused({ container: { name }, problem }: JudgedContainer): readonly Finding[] {
   if (problem !== 'paused') return [];
   const evidence = whereToInspect('paused', name);
-  const fix = `docker unpause ${name}`;
+  const fix = shell`docker unpause ${name}`;
   return [createFinding('containers.not-running', 'bad', name, 'the container is paused', evidence, fix)];
 }
 
@@ -209,7 +211,7 @@ function findStopped(judged: JudgedContainer, { lastLogLines, stackState }: Doct
   const { name, exitCode } = container;
   const evidence = whereToInspect('state', name);
   const hasFailed = startError !== undefined || isErrorExit(exitCode);
-  const fix = hasFailed ? adviseOnFailure(container.service ?? name, startError) : `docker start ${name}`;
+  const fix = hasFailed ? adviseOnFailure(container.service ?? name, startError) : shell`docker start ${name}`;
   if (problem === 'created') {
     const outcome = startError === undefined ? 'was created but never started' : `failed to start: ${startError}`;
     return [createFinding('containers.not-running', 'bad', name, `the container ${outcome}`, evidence, fix)];
@@ -272,7 +274,9 @@ function findExposedPorts(details: ContainerDetails): readonly Finding[] {
   const text = `${formatList(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
   const mappings = new Set(open.map(({ hostPort, port }) => `127.0.0.1:${hostPort}:${port}`));
   const fix = `Publish ${formatList([...mappings])} in the compose file instead.`;
-  return [createFinding('containers.open-ports', level, container.name, text, `docker port ${container.name}`, fix)];
+  return [
+    createFinding('containers.open-ports', level, container.name, text, shell`docker port ${container.name}`, fix),
+  ];
 }
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;

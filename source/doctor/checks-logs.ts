@@ -1,4 +1,5 @@
 import { formatDuration } from '../base/format.ts';
+import { shell } from '../base/quoting.ts';
 import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 
 export const recurringLogLineCheck: DoctorCheck = {
@@ -19,7 +20,7 @@ export const recurringLogLineCheck: DoctorCheck = {
         member,
         `logged ${count} times in the last ${formatDuration(at - since)}: ${line}`,
         'the last 1 000 lines of its log',
-        findFix(line) ?? `Read the lines around it: paws-top logs ${member}`,
+        findFix(line) ?? `Read the lines around it: ${shell`paws-top logs ${member}`}`,
       ),
     );
   },

@@ -131,8 +131,8 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'the TCP ports of stopped services are free',
     why: 'A service cannot start while another process listens on a port that it publishes.',
-    fix: 'Choose another port in ./.env; ss -ltnp shows which process holds this one.',
-    customStackFix: 'Publish another port in the compose file; ss -ltnp shows which process holds this one.',
+    fix: 'Choose another port in ./.env; `ss -ltnp` shows which process holds this one.',
+    customStackFix: 'Publish another port in the compose file; `ss -ltnp` shows which process holds this one.',
     source: 'docs.docker.com/engine/network/port-publishing',
     find: withEngineFacts(({ portsHeld }) =>
       portsHeld.map(({ port, service, heldBy }) =>

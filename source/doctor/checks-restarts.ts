@@ -1,4 +1,5 @@
 import { clip, plural } from '../base/format.ts';
+import { shell } from '../base/quoting.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { Finding } from '../model/finding.ts';
 import { findCopySource } from '../systems/advice/copy-source.ts';
@@ -41,7 +42,7 @@ function findRestartLoops(facts: DoctorFacts): readonly Finding[] {
     const causeSuffix = cause === null ? '' : `: ${cause}`;
     const text = `the container keeps restarting (${plural(restarts, 'restart')})${causeSuffix}`;
     const how = line === undefined ? noLogText : `log line: ${clip(line.trim(), 200)}`;
-    const fix = crash ?? `Read the container’s log: paws-top logs ${replica ?? service ?? name}`;
+    const fix = crash ?? `Read the container’s log: ${shell`paws-top logs ${replica ?? service ?? name}`}`;
     return [{ ...createFinding('containers.crash-loop', 'bad', name, text, how, fix), quotesLog: line !== undefined }];
   });
 }

@@ -7,8 +7,6 @@ export type FindingLine = {
   readonly label: 'check' | 'means' | 'effect' | 'found' | 'why' | 'fix' | 'see' | '' | null;
   readonly level: DoctorEntry['level'];
   readonly text: string;
-  /** True for a command, which is never wrapped so that it can be copied. */
-  readonly isCommand: boolean;
 };
 
 /** Formats findings as one block per check. A block shows the explanation once, and also the fix if all fixes are equal. */
@@ -22,12 +20,12 @@ export function formatFindings(findings: readonly DoctorEntry[]): readonly (read
     const isFixShared = group.every(({ mend }) => mend === first.mend);
 
     const labeledLine = (label: FindingLine['label'], text: string, { level }: DoctorEntry = first): FindingLine => {
-      return { label, level, text, isCommand: false };
+      return { label, level, text };
     };
 
     const fixLines = ({ mend, level }: DoctorEntry): FindingLine[] =>
       mend.split('\n').map((text, index) => {
-        return { label: index === 0 ? 'fix' : '', level, text: text.trim(), isCommand: isCommand(text) };
+        return { label: index === 0 ? 'fix' : '', level, text: text.trim() };
       });
 
     const lines: FindingLine[] = [];
@@ -64,9 +62,6 @@ function foldConsequences(findings: readonly DoctorEntry[]): ReadonlyMap<DoctorE
 
 const withSubject = ({ subject, text }: DoctorEntry): string =>
   subject === null || text.startsWith(`${subject} `) ? text : `${subject}: ${text}`;
-
-/** Tells a command from a sentence: a command begins in lower case or with a path, and has no final period. */
-const isCommand = (text: string): boolean => /^\s*[a-z./]/.test(text) && !/[.…]$/.test(text);
 
 /** Returns text such as `22 checks, 2 findings, in 1.4 s`. It says "no findings" only if everything could be read. */
 export function formatDiagnosisSummary({ checks, findings, unread, tookMs }: Diagnosis): string {

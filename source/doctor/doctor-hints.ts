@@ -1,3 +1,4 @@
+import { shell } from '../base/quoting.ts';
 import type { Finding } from '../model/finding.ts';
 import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
@@ -75,11 +76,11 @@ function suggestContainerFix(row: ContainerRow, allowsActions: boolean): string 
   if (row.waitsFor !== undefined || row.isJob) return null;
   switch (state) {
     case 'paused':
-      return withShortcut('x', `docker unpause ${name}`);
+      return withShortcut('x', shell`docker unpause ${name}`);
     case 'created':
     case 'exited':
     case 'dead':
-      return withShortcut('S', `docker start ${name}`);
+      return withShortcut('S', shell`docker start ${name}`);
     case 'restarting':
       return 'press l to see why it exits';
     default:

@@ -147,7 +147,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'finding.act', chords: ['enter'], scope: 'finding', intent: { ui: 'finding-act' }, changesStack: true,
     label: 'apply fix', help: 'Open the action that fixes the problem (asks for confirmation), or repeat its failed GET request' },
   { id: 'finding.copy', chords: ['c'], scope: 'finding', intent: { ui: 'finding-copy' },
-    label: 'copy fix', help: 'Copy the fix to the clipboard', hint: { priority: 91 } },
+    label: 'copy fix', help: 'Copy a command of the fix to the clipboard; press again for the next one', hint: { priority: 91 } },
   { id: 'finding.next', chords: ['right'], scope: 'finding', intent: { ui: 'finding-step', by: 1 },
     label: 'next problem', help: 'Show the next problem', hint: { priority: 89, keys: ['left', 'right'], label: 'problem' } },
   { id: 'finding.previous', chords: ['left'], scope: 'finding', intent: { ui: 'finding-step', by: -1 },

@@ -1,6 +1,8 @@
 /** Builds the findings that all systems share, such as a member that is down. A verdict calls its findings "reasons". */
+
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
+import { shell } from '../base/quoting.ts';
 import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
@@ -39,7 +41,7 @@ export const isErrorExit = (exitCode: number | null): boolean => ![0, 130, 137, 
 /** For a container that has failed for an unknown reason, and would probably fail again. */
 export function adviseOnFailure(name: string, startError?: string): string {
   if (startError !== undefined) return 'Correct what the engine reports; the program itself has not run.';
-  return `Correct the error, and start it again. To see what came before, run: paws-top logs ${sanitizeLine(name)}`;
+  return `Correct the error, and start it again. To see what came before, run: ${shell`paws-top logs ${name}`}`;
 }
 
 /** Formats a member's name with its role: `patroni2 (leader)`. */

@@ -1,8 +1,9 @@
 /** Classifies whether a member is available, and words its problem for findings and table rows. */
+
 import { type ErrorFields, errorCodeOf } from '../base/errors.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
+import { shell } from '../base/quoting.ts';
 import { type Reading, readingAgeMs } from '../base/reading.ts';
-import { quoteForShell } from '../base/shell.ts';
 import { type Container, isCutOff, type NetworkLoss } from '../base/topology.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { MemberRowBase } from './report.ts';
@@ -56,11 +57,9 @@ export function adviseIfMissing(container: Container | null, snapshot: Snapshot)
   const command = findUpCommand(snapshot);
   if (service === null || command === null) return 'Create its container again.';
   // The included stack is started by profile, and has no `--service`.
-  const selection = snapshot.project?.isShipped ? '' : ` --service ${toArgument(service)}`;
+  const selection = snapshot.project?.isShipped ? '' : shell` --service ${service}`;
   return `Create it again: ${command}${selection}`;
 }
-
-const toArgument = (name: string): string => quoteForShell(sanitizeLine(name));
 
 /** Returns the command that applies this stack's files and keeps its profile; null if the files are unknown. */
 export function findUpCommand({
@@ -69,8 +68,8 @@ export function findUpCommand({
   profile,
 }: Pick<Snapshot, 'project' | 'stack' | 'profile'>): string | null {
   if (!project?.isShipped) return project?.upCommand === undefined ? null : sanitizeLine(project.upCommand);
-  const command = profile === null ? 'paws-top up' : `paws-top up ${toArgument(profile)}`;
-  return `${command} --project ${toArgument(stack)}`;
+  const command = profile === null ? 'paws-top up' : shell`paws-top up ${profile}`;
+  return `${command} ${shell`--project ${stack}`}`;
 }
 
 /** Determines a member's availability from its reading and its container. `container` is null if it is unknown. */

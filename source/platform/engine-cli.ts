@@ -1,10 +1,12 @@
 /** The `docker` or `podman` command line, for any platform with the `clientEnvironment` capability. */
+
 import {
   createInteractiveRunner,
   createSubprocessRunner,
   type RunInteractive,
   type RunSubprocess,
 } from '../base/process/run.ts';
+import { shell } from '../base/quoting.ts';
 import { type Platform, requireCapability } from './platform.ts';
 import { appendSystemDirsToPath, isInstalled } from './programs.ts';
 
@@ -48,7 +50,7 @@ export function createEngineCliRunners(
 }
 
 export const healthLogCommand = (container: string): string =>
-  `docker inspect --format "{{json .State.Health.Log}}" ${container}`;
+  shell`docker inspect --format "{{json .State.Health.Log}}" ${container}`;
 
 const inspectFields = {
   arguments: 'Args',
@@ -63,6 +65,6 @@ const inspectFields = {
 
 /** Tells a user where to see a fact about a container, or about each one. */
 export function whereToInspect(fact: keyof typeof inspectFields, container?: string): string {
-  const command = container === undefined ? 'docker inspect' : `docker inspect ${container}`;
+  const command = container === undefined ? 'docker inspect' : shell`docker inspect ${container}`;
   return `${command}: ${inspectFields[fact]}`;
 }

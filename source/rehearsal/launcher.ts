@@ -1,6 +1,6 @@
 import { describeExit } from '../application/app-result.ts';
 import { startWorkloadProcess } from '../application/workload/process.ts';
-import { quoteForShell } from '../base/shell.ts';
+import { quoteForScript } from '../base/quoting.ts';
 
 const stopGraceMs = 2_000;
 const shownOutputLines = 20;
@@ -35,7 +35,7 @@ export function createProcessLauncher(
     async start() {
       await stop();
       signal.throwIfAborted();
-      running = await startWorkloadProcess(argv.map(quoteForShell).join(' '), env);
+      running = await startWorkloadProcess(argv.map(quoteForScript).join(' '), env);
     },
     stop,
     describeExit() {

@@ -2,7 +2,7 @@
 
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
-import { quoteForShell } from '../base/shell.ts';
+import { shell } from '../base/quoting.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
@@ -122,7 +122,7 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const orphans = listServices(containers.filter(({ isOrphan }) => isOrphan));
   const removal = [
     upCommandOf(snapshot).replace('paws-top up', 'paws-top down'),
-    ...orphans.map((name) => `--service ${quoteForShell(name)}`),
+    ...orphans.map((name) => shell`--service ${name}`),
   ];
   const notStarted = listServices(containers.filter(({ isNotStarted }) => isNotStarted));
   const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
@@ -145,7 +145,7 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
 
 export function listOutdatedJobNotes(rows: readonly ContainerRow[], snapshot: Snapshot): readonly Finding[] {
   const jobs = listServices(rows.filter(({ hasOldImage }) => hasOldImage));
-  const command = [upCommandOf(snapshot), ...jobs.map((name) => `--service ${name}`)].join(' ');
+  const command = [upCommandOf(snapshot), ...jobs.map((name) => shell`--service ${name}`)].join(' ');
   return createNote('containers.job-outdated', `not yet run with the current image, which \`${command}\` does`, jobs);
 }
 

@@ -1,7 +1,8 @@
 /** Combines all findings with the state of the engine's connection into the stack's verdict. */
+
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
-import { quoteForShell } from '../base/shell.ts';
+import { shell } from '../base/quoting.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { adviceOf, idOf, withFix } from '../model/finding.ts';
@@ -41,7 +42,7 @@ function explainNoTargets(snapshot: Snapshot): readonly Finding[] {
 function createUntrustedReason(path: string): Finding {
   const text = sanitizeLine(`the members in ${path} are not checked, because the file is not trusted`);
   const advice = 'To watch only those members, name the file with --config. Or see what it would contact, and decide';
-  const fix = sanitizeLine(`${advice}: paws-top trust allow ${quoteForShell(path)}`);
+  const fix = `${advice}: ${shell`paws-top trust allow ${path}`}`;
   return createReason('engine.untrusted-file', 'unknown', null, text, fix);
 }
 

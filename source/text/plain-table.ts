@@ -2,6 +2,7 @@
 import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
+import { wrapAroundCommands } from './commands.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
 export type TextOptions = { readonly color: boolean; readonly width: number; readonly ascii?: boolean };
@@ -103,8 +104,14 @@ export function wrapWords(text: string, columns: number): string[] {
   return lines;
 }
 
+/** Wraps text that may suggest commands. One that does not fit gets a longer line, which the terminal wraps by itself. */
+export const wrapAdvice = (text: string, columns: number): string[] =>
+  wrapAroundCommands(sanitizeLine(text), columns, wrapWords).map((line) =>
+    typeof line === 'string' ? line : line.text,
+  );
+
 export const wrapWithHangingIndent = (label: string, text: string, columns: number): string[] =>
-  wrapWords(text, columns - label.length).map(
+  wrapAdvice(text, columns - label.length).map(
     (line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`,
   );
 

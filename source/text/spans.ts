@@ -2,7 +2,13 @@ import { sanitizeText, truncateEnd, widthOf, wrapText } from './text.ts';
 import type { Style, Theme } from './theme.ts';
 
 /** A piece of text with a semantic style. Lines are built from spans so that widths can be measured without escape codes. */
-export type TextSpan = { readonly text: string; readonly style: Style; readonly link?: string };
+export type TextSpan = {
+  readonly text: string;
+  readonly style: Style;
+  readonly link?: string;
+  /** In a line's first span: the line begins in the terminal's first column, and has no border on either side. */
+  readonly isFlush?: true;
+};
 export type Spans = readonly TextSpan[];
 
 export const span = (text: string, style: Style = 'plain'): TextSpan => ({ text, style });
@@ -36,10 +42,19 @@ export function hangingIndentSpans(before: Spans, text: string, columns: number,
   ]);
 }
 
+/** The columns between the terminal's edge and the text of a page or a dialog. */
+export const flushMargin = 2;
+
 /** Wraps each text beside a faint label, which is shown once. */
-export const labelledLines = (label: string, texts: readonly string[], columns: number, style?: Style): Spans[] =>
+export const labelledLines = (
+  label: string,
+  texts: readonly string[],
+  columns: number,
+  style?: Style,
+  wrap = hangingIndentSpans,
+): Spans[] =>
   texts.flatMap((text, index) =>
-    hangingIndentSpans([span(index === 0 ? label : ' '.repeat(widthOf(label)), 'faint')], text, columns, style),
+    wrap([span(index === 0 ? label : ' '.repeat(widthOf(label)), 'faint')], text, columns, style),
   );
 
 /** Truncates or pads spans to exactly `columns` columns. */

@@ -3,7 +3,7 @@
 import process from 'node:process';
 import { debug } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
-import { quoteForShell } from '../base/shell.ts';
+import { shell } from '../base/quoting.ts';
 import { areWarningsRedirected, warnOnce } from '../base/warnings.ts';
 import { type Answer, answerPath, readAnswer, type Subject, saveAnswer } from './answers.ts';
 import { decideTrust, type TrustDecision, type TrustFacts } from './decide.ts';
@@ -97,4 +97,4 @@ export function seekConsent(request: ConsentRequest, env: NodeJS.ProcessEnv = pr
   return decision;
 }
 
-export const formatAllowCommand = ({ name }: Subject): string => `paws-top trust allow ${quoteForShell(name)}`;
+export const formatAllowCommand = ({ name }: Subject): string => shell`paws-top trust allow ${name}`;

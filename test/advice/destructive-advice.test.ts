@@ -30,7 +30,6 @@ const destructive = new RegExp([...commands, ...instructions].map(({ source }) =
 const notAdvice: Readonly<Record<string, readonly string[]>> = {
   'actions/project/calls.ts': ['--renew-anon-volumes'],
   'actions/project/remove-services.ts': ['docker rm'],
-  'commands/command-table.ts': ['down --volumes'],
   'commands/stack/arguments.ts': ['--renew-anon-volumes'],
   'platform/docker/swarm/remove.ts': ['remove the volumes'],
   'platform/kubernetes/kubernetes.ts': ['DELETE the pod'],
@@ -51,7 +50,6 @@ const notAdvice: Readonly<Record<string, readonly string[]>> = {
     'DELETE FROM p',
     'UPDATE pg_db_role_setting SET',
   ],
-  'systems/postgres/drills/marker-storage.ts': ['drop table', 'drop schema'],
   'systems/postgres/markers.ts': ['owner to'],
   'systems/redis/doctor/checks.ts': ['discard their data'],
   'systems/redis/operations.ts': ['SENTINEL FAILOVER $'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import { quoteForShell } from '../../source/base/shell.ts';
+import { quoteForShell } from '../../source/base/quoting.ts';
 import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import {
   diagnoses,

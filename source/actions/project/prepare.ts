@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { isOlderVersion } from '../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SubprocessResult } from '../../base/process/run.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { joinShellWords } from '../../base/quoting.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import {
@@ -173,10 +173,7 @@ export async function prepareChange(
 
 function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {
   if (step.step === 'settle') return [sanitizeLine(`# wait until ${step.task.what}`)];
-  if (step.step === 'reconnect')
-    return step.reconnections
-      .flatMap(formatReconnection)
-      .map((words) => words.map(sanitizeLine).map(quoteForShell).join(' '));
+  if (step.step === 'reconnect') return step.reconnections.flatMap(formatReconnection).map(joinShellWords);
   const { project } = inputs[step.input] as ComposeInput;
   return [formatComposeCommand(project, step.profiles, [...step.args, ...step.services])];
 }

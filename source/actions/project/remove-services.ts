@@ -1,4 +1,5 @@
 /** Stops and removes containers one by one, and keeps their named volumes. */
+import { shell } from '../../base/quoting.ts';
 import { type ComposeProject, type RunCompose, requireZeroExitCode } from '../../platform/compose/compose.ts';
 import { createInputRunner, formatComposeCommand, type ProjectEngine } from '../../platform/compose/project/config.ts';
 import { readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
@@ -14,7 +15,7 @@ export const removalArgs = ['rm', '--stop', '--force'];
 export const formatRemoveCommands = (project: ComposeProject, { name, service }: Container): string =>
   traitsOf(project).hasUserFiles
     ? formatComposeCommand(project, [], [...removalArgs, service])
-    : `docker stop ${name}; docker rm ${name}`;
+    : shell`docker stop ${name}; docker rm ${name}`;
 
 /** A user's files may have stop hooks, which only Compose runs. */
 async function openRemovalRunner(engine: ProjectEngine, project: ComposeProject): Promise<RunCompose | null> {

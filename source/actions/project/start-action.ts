@@ -2,6 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { StackChange } from '../../model/guard.ts';
 import type { ContainerRow } from '../../model/report.ts';
@@ -107,7 +108,7 @@ async function previewSelected(context: ActionContext): Promise<ActionPreview> {
       `Starts the included stack as the project "${start.project.name}": ${formatFullList(names)}.`,
       'The first start builds its images, which takes a few minutes.',
     ],
-    commands: [`paws-top up ${defaultIncludedProfile} --project ${start.project.name}`],
+    commands: [shell`paws-top up ${defaultIncludedProfile} --project ${start.project.name}`],
     choices: [{ id: 'go', label: 'start the included stack' }],
   });
 }

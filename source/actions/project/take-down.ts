@@ -6,6 +6,7 @@
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/process/run.ts';
+import { joinShellWords } from '../../base/quoting.ts';
 import { retryOnce } from '../../base/wait.ts';
 import { rememberLastRuns } from '../../guard/last-run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
@@ -346,7 +347,7 @@ async function findSuccessors(project: ComposeProject, containers: Containers): 
 
 export function formatCommands(plan: TakeDownPlan): readonly string[] {
   const { setup, args, volumes } = plan;
-  const format = (...words: readonly string[]): string => sanitizeLine(['docker', ...words].join(' '));
+  const format = (...words: readonly string[]): string => joinShellWords(['docker', ...words]);
   if (setup !== null) return [formatComposeCommand(setup.input.project, setup.profiles, args)];
 
   const names = listNames(listRemoved(plan));

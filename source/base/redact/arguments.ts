@@ -1,5 +1,7 @@
 /** Redacts possible secrets in Redis commands, shell commands and URLs. */
+
 import { sanitizeLine } from '../format.ts';
+import { joinShellWords, quoteForShell } from '../quoting.ts';
 import { findOptionValues, findSecrets, maskSpans } from './find-secrets.ts';
 import { mentionsSecret } from './secret-words.ts';
 
@@ -72,10 +74,6 @@ export function redactUrl(address: string): string {
   return url.href;
 }
 
-/** Quotes a word for a shell. A `{placeholder}` or an ellipsis needs no quotes, because the result is only displayed. */
-const quoteWord = (word: string): string =>
-  /^[\w.,:@%+=/{}…-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-
 /** Whether the last argument is itself a command line. */
 function endsInScript(argv: readonly string[]): boolean {
   if (argv[0] === 'ssh') return /\s/.test(argv.at(-1) ?? '');
@@ -93,13 +91,13 @@ export function formatCommand(argv: readonly string[]): string {
   const redact = (line: string) => sanitizeLine(redactShellCommand(line)) + (line.length > maxCommandLength ? '…' : '');
   // As one quoted word, a script that mentions a secret would be hidden whole, and the user could not confirm it.
   const script = endsInScript(words) ? words.pop() : undefined;
-  const command = redact(words.map(quoteWord).join(' '));
-  return script === undefined ? command : `${command} ${quoteWord(redact(script))}`;
+  const command = redact(joinShellWords(words));
+  return script === undefined ? command : `${command} ${quoteForShell(redact(script))}`;
 }
 
 /** Returns the secrets in a command's arguments, which its output may repeat. */
 export function listCommandSecrets(argv: readonly string[]): readonly string[] {
-  const texts = [argv.map(quoteWord).join(' '), ...argv];
+  const texts = [joinShellWords(argv), ...argv];
   const values = texts.flatMap((text) => findSecrets(text).map(({ start, end }) => text.slice(start, end)));
   return values.map((value) => value.replace(/^['"]|['"]$/g, ''));
 }

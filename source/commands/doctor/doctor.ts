@@ -81,9 +81,9 @@ const listLines = (title: string, items: readonly string[], width: number): read
   items.length === 0 ? [] : [title, ...items.flatMap((text) => wrapWithHangingIndent('  - ', text, width))];
 
 /** A line with a null label states the problem, and begins with its coloured level. The others are indented details. */
-function findingLines({ label, level, text, isCommand }: FindingLine, width: number, color: boolean): string[] {
+function findingLines({ label, level, text }: FindingLine, width: number, color: boolean): string[] {
   const prefix = label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`;
-  const [first = '', ...rest] = wrapWithHangingIndent(prefix, text, isCommand ? Infinity : width);
+  const [first = '', ...rest] = wrapWithHangingIndent(prefix, text, width);
   if (label !== null) return [first, ...rest];
   return [`${colourize(level, colours[level], color)}${first.slice(level.length)}`, ...rest];
 }

@@ -262,5 +262,7 @@ export function formatDrillPlan(plan: DrillPlan): string {
     ...warnings.map((text) => `warning: ${text}`),
     ...(missing.length === 0 ? [] : ['cannot run now:', ...missing.map((text) => `  ${text}`)]),
     '',
-  ].join('\n');
+  ]
+    .map(format.sanitizeLine)
+    .join('\n');
 }

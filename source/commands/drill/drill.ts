@@ -2,10 +2,12 @@
  * Turns what `drill` was asked to run (one drill, a drill file, `suite` or `random`) into a sequence of steps, and runs
  * them. The user confirms once for the whole sequence.
  */
+
 import { describeCheckedApp, redactedAppName } from '../../application/app.ts';
 import type { WorkloadSettings } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { pause } from '../../base/wait.ts';
 import type { DrillFileResolver, DrillSequenceStep } from '../../drills/file/drill-file.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
@@ -274,7 +276,7 @@ export function createProgressPrinter(stderr: { write(text: string): unknown }):
       printedCounts.set(entry, times);
       const sign = atMs >= 0 ? '+' : '';
       const offset = progress.injectedAt === null ? '' : `${sign}${formatDrillDuration(atMs)} `;
-      stderr.write(`  ${offset}${entry}\n`);
+      stderr.write(`  ${offset}${sanitizeLine(entry)}\n`);
     }
   };
 }

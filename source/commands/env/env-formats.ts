@@ -1,10 +1,10 @@
-import { quoteForShell } from '../../base/shell.ts';
+import { quoteForScript } from '../../base/quoting.ts';
 import type { ClientEnvironment } from '../../systems/clients/connection-strings.ts';
 
 export type EnvironmentText = Pick<ClientEnvironment, 'notes'> & { readonly text: string };
 
 export function formatForShell({ variables, notes }: ClientEnvironment): EnvironmentText {
-  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quoteForShell(value)}\n`);
+  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quoteForScript(value)}\n`);
   return { text: lines.join(''), notes };
 }
 

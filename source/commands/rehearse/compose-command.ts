@@ -1,6 +1,8 @@
 /** Rejects `rehearse -- docker compose up web`. That service would bypass the relay, and be stopped at the end. */
+
 import { basename } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { shell } from '../../base/quoting.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
@@ -37,10 +39,11 @@ export function rejectRunningServices(words: readonly string[], clients: readonl
   const services = clients
     .filter(({ container }) => container.state === 'running' && container.network !== 'host')
     .map(({ container }) => container.service)
-    .filter((service) => service !== null && (words.length === 0 || words.includes(service)));
+    .filter((service) => service !== null)
+    .filter((service) => words.length === 0 || words.includes(service));
   if (services.length === 0) return;
 
-  const flags = [...new Set(services)].sort().map((service) => `--attach ${service}`);
+  const flags = [...new Set(services)].sort().map((service) => shell`--attach ${service}`);
   const why = 'a service that Compose starts would bypass the relay';
   throw new StackError(
     'usage.attach-required',

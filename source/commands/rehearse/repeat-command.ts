@@ -1,5 +1,5 @@
+import { quoteForShell } from '../../base/quoting.ts';
 import { redactShellCommand } from '../../base/redact/arguments.ts';
-import { quoteForShell } from '../../base/shell.ts';
 
 /** `--only` is replaced. The others are dropped, so that repeating one trial does not overwrite the report files. */
 const omittedFlags = ['--only', '--junit', '--html'];

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { shell } from '../../base/quoting.ts';
 import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { HealOptions } from '../../journal/heal.ts';
@@ -47,7 +47,7 @@ async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform
 
 function createUntrustedError(path: string): StackError {
   const problem = `the members in ${path} were left out, because the file is not trusted`;
-  const hint = `to check it, run: paws-top trust allow ${quoteForShell(path)}`;
+  const hint = `to check it, run: ${shell`paws-top trust allow ${path}`}`;
   return new StackError('usage.untrusted-file', sanitizeLine(`${problem}; ${hint}`));
 }
 

@@ -4,6 +4,7 @@
  */
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { runAbandonedCleanups } from '../../journal/cleanups.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../../journal/heal.ts';
@@ -92,13 +93,13 @@ async function limitInterruptions(
   const mayInterrupt = (entry: JournalEntry): boolean => entry.project === selected;
   for (const entry of runningFaults.filter((candidate) => !mayInterrupt(candidate))) {
     const fact = `"${entry.what}" is left alone, because process ${entry.owner.pid} is still running it`;
-    stderr.write(`${sanitizeLine(`${fact}; to undo it, run: paws-top heal --project ${entry.project}`)}\n`);
+    stderr.write(`${sanitizeLine(`${fact}; to undo it, run: ${shell`paws-top heal --project ${entry.project}`}`)}\n`);
   }
   return mayInterrupt;
 }
 
 const formatForgetHint = ({ id, what }: JournalEntry): string =>
-  `if the server is gone, or you have undone "${what}" yourself, run: paws-top heal --forget ${id}`;
+  `if the server is gone, or you have undone "${what}" yourself, run: ${shell`paws-top heal --forget ${id}`}`;
 
 /** `paws-top heal --forget ID`: removes an entry without undoing it, and returns what to print. @throws StackError */
 export async function forgetEntry(id: string, options: JournalSelection): Promise<string> {

@@ -1,4 +1,5 @@
 import { formatStepDuration, type ProgressReporter, type ProgressRow } from '../../actions/project/progress.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { isUtf8Locale } from '../../base/locale.ts';
 import type { ProgressOptions } from './progress-plain.ts';
 
@@ -78,7 +79,7 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
     detail: (text) => {
       if (step !== null) step = { ...step, detail: text };
     },
-    note: (text) => draw(text.split('\n').map((line) => paint('dim', `  ${line}`))),
+    note: (text) => draw(text.split('\n').map((line) => paint('dim', `  ${sanitizeLine(line)}`))),
     rows: (rows) => {
       if (step !== null) step = { ...step, rows };
     },
@@ -90,7 +91,7 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
         detail: (text) => {
           task.detail = text;
         },
-        note: (text) => draw([paint('dim', `  ${text}`)]),
+        note: (text) => draw(text.split('\n').map((line) => paint('dim', `  ${sanitizeLine(line)}`))),
         done: (text) => {
           if (!backgroundTasks.delete(task)) return;
           draw(text === '' ? [] : [formatStepLine(paint('good', glyphs.good), name, text, now() - task.since)]);
@@ -113,5 +114,5 @@ const ascii = { good: '+', busy: '.', bad: 'x', spinner: [...'|/-\\'] };
 
 /** Truncates to `room` characters. Assumes that each character is one column wide. */
 function truncate(text: string, room: number): string {
-  return text.replaceAll(/\s+/g, ' ').slice(0, Math.max(0, room));
+  return sanitizeLine(text).replaceAll(/\s+/g, ' ').slice(0, Math.max(0, room));
 }

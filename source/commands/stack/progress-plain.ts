@@ -1,4 +1,5 @@
 import { formatStepDuration, type ProgressOutput, type ProgressReporter } from '../../actions/project/progress.ts';
+import { sanitizeLines } from '../../base/format.ts';
 import type { BackgroundProgress } from '../../platform/deployment.ts';
 
 export type ProgressOptions = {
@@ -14,7 +15,7 @@ const detailIntervalMs = 10_000;
 /** Progress for non-terminal output: prints one line per change. */
 export function createPlainProgress({ output, now = () => performance.now() }: ProgressOptions): ProgressReporter {
   let states = new Map<string, string>();
-  const printLine = (text: string) => output.write(`${text}\n`);
+  const printLine = (text: string) => output.write(`${sanitizeLines(text)}\n`);
 
   const startTask = (name: string): BackgroundProgress => {
     const since = now();

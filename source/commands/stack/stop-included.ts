@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { shell } from '../../base/quoting.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
 import type { ProjectEngine } from '../../platform/compose/project/config.ts';
 import { readServiceContainers } from '../../platform/compose/project/find.ts';
@@ -20,7 +21,7 @@ export async function stopIncludedStack(
     if ((await listRunning()).length === 0) return;
     throw new StackError(
       'rejected.containers-remain',
-      `could not stop the included stack; run \`paws-top down --project ${name}\``,
+      `could not stop the included stack; run \`${shell`paws-top down --project ${name}`}\``,
     );
   });
 }

@@ -7,7 +7,13 @@ import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.
 import { problemsOf } from '../../model/finding.ts';
 import { describeLinkState, isOwnClient, type Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
-import { colourize, formatHeading, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
+import {
+  colourize,
+  formatHeading,
+  type TextOptions,
+  wrapWithHangingIndent,
+  wrapWords,
+} from '../../text/plain-table.ts';
 import { evidenceBlocks, fullnessOf } from './status-evidence.ts';
 
 /** A heading and its table. */
@@ -32,11 +38,7 @@ export function summarizeStatus(report: Report, sections: readonly StatusSection
   ];
   if (affected.length === 0 && summary.length === 0) return [];
 
-  const hint = wrapWithHangingIndent(
-    '',
-    'paws-top status --verbose shows every member, entry point and limit.',
-    options.width,
-  );
+  const hint = wrapWords('paws-top status --verbose shows every member, entry point and limit.', options.width);
   return [
     ...affected.map(({ lines }) => [...lines]),
     ...evidenceBlocks(narrowEvidenceToProblems(report), options),

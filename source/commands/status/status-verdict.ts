@@ -20,6 +20,7 @@ import {
   colourize,
   levelColours,
   type TextOptions,
+  wrapAdvice,
   wrapWithHangingIndent,
   wrapWords,
 } from '../../text/plain-table.ts';
@@ -122,7 +123,7 @@ function toleranceLines(report: Report, { width }: TextOptions): string[] {
 /** Formats a finding under a single label. For a note (level `ok`), the fix is shown only if there is evidence. */
 function plainLines({ level, text, evidence = [], fix }: Finding, options: TextOptions): string[] {
   const fixes = level === 'ok' && evidence.length === 0 ? [] : (fix?.split('\n') ?? []);
-  const facts = evidence.map((part) => wrap(part, options));
+  const facts = evidence.map((part) => wrapWords(part, options.width - indent.length));
   const fixLines = fixes.flatMap((part) => wrap(part, options));
   const lines = placeFix(wrap(text, options), facts, fixLines);
   if (level === 'ok') return labelled('note', 'dim', lines, options);
@@ -196,11 +197,11 @@ function chooseFix(finding: Finding, report: Report): string {
   return hint === null || hint.startsWith('press ') ? fixOf(finding) : hint;
 }
 
-const wrap = (text: string, { width }: TextOptions): string[] => wrapWords(text, width - indent.length);
+const wrap = (text: string, { width }: TextOptions): string[] => wrapAdvice(text, width - indent.length);
 
 /** Wraps text to at most `maxLines` lines, and clips the last one. */
 function wrapEvidence(text: string, options: TextOptions, maxLines: number): string[] {
-  const lines = wrap(text, options);
+  const lines = wrapWords(text, options.width - indent.length);
   const rest = lines.splice(maxLines - 1).join(' ');
   return rest === '' ? lines : [...lines, clip(rest, options.width - indent.length)];
 }

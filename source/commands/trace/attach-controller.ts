@@ -1,5 +1,7 @@
 /** Lets the screen trace or rehearse a running container, by redirecting its database connections to a relay. */
+
 import { toProblem } from '../../base/errors.ts';
+import { shell } from '../../base/quoting.ts';
 import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
 import { planAttachment, planAttachments } from '../../rehearsal/attach/plan.ts';
 import type { AttachController } from '../../rehearsal/attach/types.ts';
@@ -48,7 +50,7 @@ export async function openAttachController(
         env: removeInternalVariables(options.env),
         signal,
         print: onStep,
-        formatRepeat: (id) => `paws-top rehearse --attach ${client} --only ${id}`,
+        formatRepeat: (id) => shell`paws-top rehearse --attach ${client} --only ${id}`,
         onTrials,
       });
     },

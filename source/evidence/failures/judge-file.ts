@@ -1,6 +1,7 @@
 /** Decides from the facts about a file why it could not be used, and what repairs that. Pure. */
+
 import { posix } from 'node:path';
-import { quoteForShell } from '../../base/shell.ts';
+import { joinShellWords, quoteForShell, shell } from '../../base/quoting.ts';
 import { isOpaquePath } from '../../platform/host-paths.ts';
 import { isAnonymousVolume, isWithinFolder } from '../../platform/storage.ts';
 import { containersRiskyFixes } from '../../systems/advice/risky-fixes/containers.ts';
@@ -70,7 +71,7 @@ function judgeExecutable({ file, kind, complaint, service }: FileCase): Diagnosi
   if (kind !== 'program' || complaint !== 'denied' || file?.kind !== 'file' || (file.mode & 0o111) !== 0) return null;
   return {
     text: `${file.path} is not executable (mode ${formatMode(file)})`,
-    fix: adviseEdit(file, service, (name) => `Run chmod +x on ${name}`),
+    fix: adviseEdit(file, service, (name) => `Run \`chmod +x\` on ${name}`),
   };
 }
 
@@ -120,8 +121,9 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
 
   const { container } = details;
   // To create a file, only its folder must be writable. What else is in there may belong to another program.
-  const owner = entry.path === wanted ? `-R ${uid}` : uid;
-  const chown = `docker run --rm -u 0 --volumes-from ${container.name} --entrypoint chown ${container.image} ${owner} ${quoteForShell(entry.path)}`;
+  const owner = entry.path === wanted ? ['-R', String(uid)] : [String(uid)];
+  const run = shell`docker run --rm -u 0 --volumes-from ${container.name} --entrypoint chown ${container.image}`;
+  const chown = `${run} ${joinShellWords([...owner, entry.path])}`;
   return `Make user ${uid} its owner:\n${chown}\n${formatRestart(service)}`;
 }
 

@@ -1,5 +1,5 @@
 /** The commands with which a fix ends. A container that Compose did not create has no `up`. */
-import { quoteForShell } from '../../base/shell.ts';
+import { shell } from '../../base/quoting.ts';
 import type { FailingService } from './types.ts';
 
 export const isFromCompose = ({ details }: FailingService): boolean => details.origin.folder !== undefined;
@@ -15,7 +15,7 @@ export const thenBuild = (step: string, service: FailingService): string =>
 export function formatRestart(service: FailingService): string {
   const { name, state } = service.details.container;
   const isStopped = state === 'exited' || state === 'created';
-  return isStopped && isFromCompose(service) ? service.upCommand : `docker restart ${name}`;
+  return isStopped && isFromCompose(service) ? service.upCommand : shell`docker restart ${name}`;
 }
 
 /** `up` alone only starts a container whose definition has not changed, even if it is asked for new volumes. */
@@ -23,6 +23,6 @@ export function formatRecreate({ details, name, upCommand, isShipped }: FailingS
   // The included stack has no `--service`, and `down` takes no profile.
   if (isShipped) return `${upCommand.replace(/ up .*(?=--project )/, ' down ')} && ${upCommand}`;
 
-  const service = quoteForShell(details.container.service ?? name);
-  return `${upCommand.replace(' up ', ' down ')} --service ${service} && ${upCommand}`;
+  const service = shell`--service ${details.container.service ?? name}`;
+  return `${upCommand.replace(' up ', ' down ')} ${service} && ${upCommand}`;
 }

@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import { findMemberByAddress, isLoopback, isSocketDirectory } from '../../base/members.ts';
 import { closestMatch } from '../../base/nearest.ts';
+import { shell } from '../../base/quoting.ts';
 import { displayName } from '../../base/replicas.ts';
 import { type ClientSettings, defaultPorts, nameSetting } from '../../config/clients/settings.ts';
 import type { LinkProblem } from '../../model/link.ts';
@@ -242,6 +243,6 @@ function checkNetworks(trip: Trip, server: Server, details: ContainerDetails): P
 function adviseNetwork({ container, networks }: ContainerDetails, network: string, project: string | null): string {
   const { name, service } = container;
   if (networks.length === 0)
-    return `Connect it again: docker network connect --alias ${service ?? name} ${network} ${name}`;
+    return `Connect it again: ${shell`docker network connect --alias ${service ?? name} ${network} ${name}`}`;
   return `Add ${network.replace(`${project}_`, '')} to the networks of ${displayName(container)}.`;
 }

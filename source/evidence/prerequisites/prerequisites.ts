@@ -1,5 +1,7 @@
 /** Reads and judges what members need when they start from nothing: certificates, passwords, programs, addresses and clocks. */
+
 import { sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
@@ -166,7 +168,7 @@ async function findMissingPrograms(
     if (defect == null || defect === 'unknown') continue;
 
     const text = `${consequence}: its ${setting} runs ${path}, which ${defect}`;
-    const remedy = defect === 'does not exist' ? `Install ${path}` : `Run chmod +x ${path}`;
+    const remedy = defect === 'does not exist' ? `Install ${path}` : `Run \`${shell`chmod +x ${path}`}\``;
     const fix = `${remedy} on ${name}, or correct ${setting} and reload.`;
     if (blocksFailover) {
       findings.push(createObstacle(system, name, text, fix));

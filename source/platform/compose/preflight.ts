@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { ignoreError } from '../../base/debug.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import type { ContainerDetails } from '../container.ts';
 import { findProcessListeningOn } from '../listeners/port-holder.ts';
 import { cidrsOverlap, type EngineNetwork, readLocalRoutes } from '../networks.ts';
@@ -103,7 +104,7 @@ export async function findPortConflicts(input: PortCheckInput): Promise<Prefligh
     const includedStack = !isPawsTopFile && details && isFromShippedFolder(details) ? details.container.project : null;
     if (includedStack === null) return [{ id: 'port', code: 'precondition.port-in-use', message: `${text}; ${fix}` }];
 
-    const message = `${text} of the included stack; stop that with \`paws-top down --project ${includedStack}\`, which keeps its data, or ${fix}`;
+    const message = `${text} of the included stack; stop that with \`${shell`paws-top down --project ${includedStack}`}\`, which keeps its data, or ${fix}`;
     return [{ id: 'port', code: 'precondition.port-in-use', message, includedStack }];
   });
   return (await Promise.all(findings)).flat();

@@ -1,4 +1,5 @@
 /** Finds the `docker compose watch` that has a project's lock. `up --watch` takes no lock, and so is not found. */
+
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +7,7 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { isProcessRunning } from '../../base/process/is-running.ts';
 import { runHelperProgram } from '../../base/process/run.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { shell } from '../../base/quoting.ts';
 
 /** `isStale`: another program has reused the PID, and Compose mistakes it for a running watch (docker/compose#11069). */
 export type LockHolder = { readonly pid: number; readonly path: string; readonly isStale: boolean };
@@ -52,6 +53,6 @@ export async function assertNoOtherWatch(project: string, env: NodeJS.ProcessEnv
     const message = `another \`docker compose watch\` (process ${pid}) already watches ${project}; end it first`;
     throw new StackError('precondition.already-watched', message);
   }
-  const message = `Compose cannot watch ${project}: its lock names process ${pid}, which is no longer a watch; remove the lock with: rm ${quoteForShell(path)}`;
+  const message = `Compose cannot watch ${project}: its lock names process ${pid}, which is no longer a watch; remove the lock with: ${shell`rm ${path}`}`;
   throw new StackError('precondition.stale-watch-lock', sanitizeLine(message));
 }

@@ -1,5 +1,7 @@
 /** Converts what `docker inspect` returns into `ContainerDetails`, and evens out the differences of Docker and Podman. */
+
 import { posix } from 'node:path';
+import { sanitizeLine } from '../../base/format.ts';
 import type { ContainerHealth, ContainerState } from '../../base/topology.ts';
 import { systemLabel } from '../../base/topology.ts';
 import { buildContextHashLabel } from '../compose/shipped.ts';
@@ -176,7 +178,8 @@ export const originFromLabels = (labels: Labels): ContainerOrigin => ({
 
 function serviceFromLabels(labels: Labels): string | null {
   const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.service'] : undefined;
-  return compose || labels['io.podman.compose.service'] || null;
+  // Compose allows no control characters in a name, but `docker run --label` and an image's LABEL do.
+  return sanitizeLine(compose || labels['io.podman.compose.service'] || '') || null;
 }
 
 /**

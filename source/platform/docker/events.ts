@@ -1,5 +1,7 @@
 /** Parses the event streams of Docker and Podman into `ContainerEvent`s. */
+
 import { logIgnoredError } from '../../base/debug.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import type { ContainerEvent, ContainerEventType } from '../container.ts';
 import { type Labels, originFromLabels, projectFromLabels } from './details.ts';
 
@@ -84,7 +86,8 @@ function parseEventDetails(attributes: Labels): Partial<ContainerEvent> {
   const signal = Number.parseInt(attributes.signal?.replace('SIGKILL', '9') ?? '', 10);
   const stackPrefix = `${attributes['com.docker.stack.namespace']}_`;
   const swarmService = attributes['com.docker.swarm.service.name']?.replace(stackPrefix, '');
-  const service = swarmService ?? attributes['com.docker.compose.service'];
+  const composeService = attributes['com.docker.compose.service'];
+  const service = swarmService ?? (composeService && sanitizeLine(composeService));
   const task = attributes['com.docker.swarm.task.name'];
 
   return {

@@ -1,9 +1,11 @@
 /** Runs programs in pods. The exec API cannot choose the user or pass environment variables, so a shell sets the variables. */
+
 import { randomUUID } from 'node:crypto';
 import { openSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { ReadStream } from 'node:tty';
 import { StackError } from '../../base/errors.ts';
+import { quoteForShell } from '../../base/quoting.ts';
 import type { ContainerProcess } from '../container.ts';
 import type { CommandOutput, ExecOptions, TerminalCommand } from '../platform.ts';
 import { startApiTimeout } from './client/api.ts';
@@ -66,14 +68,10 @@ export async function runCommand(
 
 /** One line of shell that exports variables. It travels on stdin, because arguments appear in `ps` and in the audit log. */
 function exportLine(env: Labels): string {
-  const statements = Object.entries(env).map(([name, value]) => `export ${name}=${quoteOnOneLine(value)};`);
+  // `withVariables` defines this variable.
+  const newline = '"$newline"';
+  const statements = Object.entries(env).map(([name, value]) => `export ${name}=${quoteForShell(value, { newline })};`);
   return `${statements.join(' ')}\n`;
-}
-
-/** Quotes a value for the shell. A line break becomes `$newline`, which `withVariables` defines. */
-function quoteOnOneLine(value: string): string {
-  const escaped = value.replaceAll("'", `'\\''`).replaceAll('\n', `'"$newline"'`);
-  return `'${escaped}'`;
 }
 
 /**

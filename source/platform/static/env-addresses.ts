@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { chooseServers, toAddress } from '../../config/clients/addresses.ts';
 import { readClientSettings } from '../../config/clients/variables.ts';
@@ -114,7 +115,7 @@ export async function suggestAddresses(env: Env): Promise<string> {
 
   const projectFile = projectFileNames.find(existsSync);
   if (projectFile !== undefined && (await listsMembers(projectFile, env)))
-    suggestions.push(`${projectFile} lists members: run paws-top --config ${projectFile}`);
+    suggestions.push(`${projectFile} lists members: run ${shell`paws-top --config ${projectFile}`}`);
 
   suggestions.push('without containers, give an address such as postgres://HOST, or try paws-top replay demo');
   return suggestions.join('; ');

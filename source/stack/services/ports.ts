@@ -8,7 +8,9 @@
  * development tool's. A "stall" is a port whose connections wait. `closedMs` is the time since the program stopped
  * serving, or null if it was not seen to stop. `quietMs` is the time since its last new log line.
  */
+
 import { formatList, plural } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { firstEphemeralPort, isOwnPort, isServed, listExpectedPorts, toolPorts } from '../../base/topology.ts';
 import type { LogSigns, ServiceObservation } from '../../model/service.ts';
 import type { Stall } from '../../platform/socket-queues.ts';
@@ -130,7 +132,9 @@ function judgeStall(input: Input, stall: Stall): ServiceJudgement {
   const mayBePaused = (observed.hasTerminal || observed.isIdle || stall.debugger === 'possible') && !isSpinning;
   if (stall.debugger === 'attached' || mayBePaused || stall.kind === 'unread')
     return { state: 'running', remarks: [toNote('containers.not-answering', describeStall(stall))] };
-  return toFailure(describeStall(stall), { fix: `If it does not go on, restart it: docker restart ${container.name}` });
+  return toFailure(describeStall(stall), {
+    fix: `If it does not go on, restart it: ${shell`docker restart ${container.name}`}`,
+  });
 }
 
 /** A server may open its port before it loads the application, and keep it open during a build or a reload. */

@@ -1,5 +1,4 @@
-import { sanitizeLine } from '../../base/format.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { shell } from '../../base/quoting.ts';
 import { type Advice, toAdvice } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { compareEtcdMembers, etcdRiskyFixes } from './risky-fixes/etcd.ts';
@@ -26,7 +25,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /data directory "([^"]+)" has invalid permissions/,
     cause: 'the data directory $1 has the wrong permissions; PostgreSQL requires 0700 or 0750',
-    fix: 'Run chmod 0700 on the data directory, as the user that runs PostgreSQL.',
+    fix: 'Run `chmod 0700` on the data directory, as the user that runs PostgreSQL.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
   {
@@ -45,7 +44,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /No space left on device|could not (?:write|extend) file .*: No space|ENOSPC/i,
     cause: 'the disk is full',
-    fix: 'Free some disk space; docker system df shows what uses it. Do not remove volumes, because they hold the data.',
+    fix: 'Free some disk space; `docker system df` shows what uses it. Do not remove volumes, because they hold the data.',
     source: 'PAWS360 troubleshooting',
   },
   {
@@ -83,7 +82,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /[Aa]ddress already in use|EADDRINUSE/,
     cause: 'its port is already in use',
-    fix: 'Change the port; ss -ltnp shows which process listens on it.',
+    fix: 'Change the port; `ss -ltnp` shows which process listens on it.',
     source: 'PAWS360 troubleshooting',
   },
   {
@@ -116,7 +115,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
-    fix: 'Check that it has the right volume and scope. Compare the system identifier that pg_controldata shows on each member with the one in the title of patronictl list.',
+    fix: 'Check that it has the right volume and scope. Compare the system identifier that pg_controldata shows on each member with the one in the title of `patronictl list`.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {
@@ -205,8 +204,8 @@ export function findStalePidFix(line: string, { env, container }: ContainerDetai
   if (!line.endsWith('pg_autoctl is already running with pid 1')) return {};
 
   const path = `${env.XDG_RUNTIME_DIR ?? '/tmp'}/pg_autoctl${env.PGDATA ?? '/PGDATA'}/pg_autoctl.pid`;
-  const target = quoteForShell(sanitizeLine(`${container.name}:${path}`));
-  return { fix: `Empty its stale PID file, then start it:\ntouch empty.pid\ndocker cp empty.pid ${target}` };
+  const copy = shell`docker cp empty.pid ${`${container.name}:${path}`}`;
+  return { fix: `Empty its stale PID file, then start it:\ntouch empty.pid\n${copy}` };
 }
 
 /** Replaces `$1` with what the pattern captures in the line. If it captures nothing, a trailing colon is dropped too. */

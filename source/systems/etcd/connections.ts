@@ -1,4 +1,4 @@
-import { quoteForShell } from '../../base/shell.ts';
+import { quoteForShell } from '../../base/quoting.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,

@@ -3,8 +3,7 @@
  * names the first network, on which it was created. Its `pid` is null unless it is running or paused.
  */
 
-import { sanitizeLine } from '../../base/format.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { joinShellWords } from '../../base/quoting.ts';
 import { type Container, type Member, type NetworkLoss, withoutHostSuffix } from '../../base/topology.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import { findUpCommand } from '../../model/presence.ts';
@@ -201,6 +200,6 @@ function adviseToConnect(
     commands.push(['connect', ...flags, network.name, container]);
   }
 
-  const lines = commands.map((words) => `docker network ${words.map(quoteForShell).join(' ')}`);
-  return `Connect it again:\n${sanitizeLine(lines.join(' && '))}`;
+  const lines = commands.map((words) => joinShellWords(['docker', 'network', ...words]));
+  return `Connect it again:\n${lines.join(' && ')}`;
 }

@@ -5,6 +5,7 @@
  */
 
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import type { Advice, Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../model/presence.ts';
@@ -179,7 +180,7 @@ export function noFailoverCandidateReason(
   const names = formatList(replicas.map(({ node }) => node.name));
   const scope = sanitizeLine(replicas[0]?.node.status?.scope || 'CLUSTER');
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
-    return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload ${scope}`;
+    return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run ${shell`patronictl reload ${scope}`}`;
 
   const stopped = nodes.filter(({ presence }) => presence === 'gone').map(({ name }) => name);
   const firstStep = stopped.length > 0 ? `start ${formatList(stopped)}` : 'wait for the last leader';

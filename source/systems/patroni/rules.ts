@@ -14,8 +14,8 @@
 import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
+import { joinShellWords, shell } from '../../base/quoting.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import { quoteForShell } from '../../base/shell.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import {
@@ -28,6 +28,7 @@ import {
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import type { PatronictlCommand } from '../advice/risky-fixes/patroni.ts';
+import { placeOperand } from '../advice/risky-fixes/patroni.ts';
 import { findWriteState } from '../contract/clusters.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { assessDcs, type DcsAssessment } from './dcs/assess.ts';
@@ -354,7 +355,7 @@ function standbyLeaderReasons(leader: PatroniNode, source: string | null | undef
   const lacksStream = status?.replicationState === 'in archive recovery' || database.status?.lacksWalReceiver === true;
   if (source == null || !lacksStream) return [];
   const text = `is not streaming from ${sanitizeLine(source)}`;
-  const fix = `Read the log of ${name} for the cause: paws-top logs ${name}`;
+  const fix = `Read the log of ${name} for the cause: ${shell`paws-top logs ${name}`}`;
   return [problemReason(name, 'standby_leader', 'degraded', { code: 'patroni.source-not-streaming', text, fix })];
 }
 
@@ -561,12 +562,12 @@ export function formatPatronictl(
   const source = node?.localSettings?.source;
   const scope = node?.reading.value?.scope;
   const config = source?.startsWith('/') ? ['-c', source] : [];
-  const call = ['patronictl', ...config, ...args, ...(scope ? [scope] : [])];
+  const call = ['patronictl', ...config, ...args, ...(scope ? placeOperand(scope) : [])];
 
   const cli = /^(Docker|Podman)/.exec(engine.version ?? '')?.[1]?.toLowerCase();
   const container = node?.containerInfo;
   // A container with a `host` runs on another machine or node, where the local engine's `exec` does not reach it.
   const canExec = cli !== undefined && container != null && container.host === undefined;
   const words = canExec ? [cli, 'exec', container.name, ...call] : call;
-  return { command: words.map((word) => quoteForShell(sanitizeLine(word))).join(' '), isForMember: !canExec };
+  return { command: joinShellWords(words), isForMember: !canExec };
 }

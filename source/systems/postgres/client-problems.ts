@@ -2,8 +2,9 @@
  * Words the problems of a PostgreSQL server that hold up its clients, such as lock waits, exhausted connections and
  * unused replication slots, and chooses their fixes. Clusters with and without Patroni share this code.
  */
+
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
-import { quoteForShell } from '../../base/shell.ts';
+import { quoteLiteral, shell } from '../../base/quoting.ts';
 import type { Fix } from '../../model/finding.ts';
 import { conditionOf } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
@@ -204,8 +205,6 @@ function describeBlockage({ by, head }: Blockage, containers: ContainerNames): s
   return parts.join(', ');
 }
 
-const quoteLiteral = (text: string): string => `'${sanitizeLine(text).replaceAll("'", "''")}'`;
-
 /**
  * Says how to end a blockage. `by` is the blocking session, and `pids` are all its client's sessions, if it has
  * several.
@@ -260,7 +259,7 @@ export function findSessionToEnd(code: string, server: PostgresProbeResult | nul
  * file requires that option, and a full backup would otherwise replace the intact databases too.
  */
 export function formatRepeatCommand(incomplete: readonly string[]): string {
-  const [database] = incomplete.map(sanitizeLine);
-  const option = database === undefined || incomplete.length > 1 ? '' : ` --database ${quoteForShell(database)}`;
-  return `paws-top restore FILE${option}`;
+  const [database] = incomplete;
+  if (database === undefined || incomplete.length > 1) return 'paws-top restore FILE';
+  return shell`paws-top restore FILE --database ${database}`;
 }

@@ -1,5 +1,7 @@
 /** The actions on PostgreSQL without Patroni, and what a member's outage means for its clients. */
+
 import { formatList } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import type { StackState } from '../../model/view.ts';
 import {
   describeToleratedLoss,
@@ -58,7 +60,7 @@ function describeAmbiguity({ snapshot }: StackState): string | null {
   if (neverAnswered.length === 0 || !cluster?.name) return null;
 
   const names = formatList(neverAnswered.map(({ name }) => name));
-  return `cannot tell whether ${names} and ${cluster.name} are one cluster: start every server, or use --cluster ${cluster.name}`;
+  return `cannot tell whether ${names} and ${cluster.name} are one cluster: start every server, or use ${shell`--cluster ${cluster.name}`}`;
 }
 
 function describePrimaryLoss({ leader, manager, hasAutomaticFailover }: PostgresReport): string {

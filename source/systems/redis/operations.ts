@@ -1,5 +1,7 @@
 /** What the actions need to know about Redis: the impact of losing a node, and how to switch the master over. */
+
 import { formatDuration } from '../../base/format.ts';
+import { quoteForRedis } from '../../base/quoting.ts';
 import {
   describeDowntimeEnd,
   describeToleratedLoss,
@@ -35,8 +37,8 @@ export const redisLeadership: LeadershipOperations = {
   switchoverCommands: ({ leader, candidate }, { report }) => [
     `CONFIG SET replica-priority 1   # on ${candidate}; 100 on the others; restored afterwards`,
     `CLIENT PAUSE 8000 WRITE   # on ${leader}`,
-    `SENTINEL FAILOVER ${report.redis?.masterName ?? 'mymaster'}`,
-    `REPLICAOF ${candidate}   # on ${leader}`,
+    `SENTINEL FAILOVER ${quoteForRedis(report.redis?.masterName ?? 'mymaster')}`,
+    `REPLICAOF ${quoteForRedis(candidate)}   # on ${leader}`,
   ],
   async switchover({ dependencies, log }, { candidate }) {
     const { prepareRedisSwitchover } = await import('./scale-down.ts');

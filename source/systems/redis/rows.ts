@@ -173,7 +173,7 @@ function writeRefusalReasons(master: RedisNode): readonly Finding[] {
     memory: [
       'redis.out-of-memory',
       `memory is full (${formatBytes(status.maxMemoryBytes)})`,
-      'Raise maxmemory; redis-cli --memkeys shows what uses the memory',
+      'Raise maxmemory; `redis-cli --memkeys` shows what uses the memory',
     ],
     disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],
     snapshot: [

@@ -14,6 +14,7 @@ import { formatBytes, formatList, plural, sanitizeLine } from '../../base/format
 import { unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
+import { quoteForRedis } from '../../base/quoting.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
 import { type Advice, fixOf, prefixFix, withFix } from '../../model/finding.ts';
 import { createReason, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
@@ -497,5 +498,5 @@ function findAddress(node: RedisNode, nodes: readonly RedisNode[], { sentinel }:
   const port = addresses[0]?.replace(/.*:/, '') ?? '6379';
   const address = known ?? (/:\d+$/.test(node.name) ? node.name : `${node.name}:${port}`);
   // REPLICAOF takes the host and the port as two words, and an IPv6 address without brackets.
-  return sanitizeLine(address.replace(/^\[?(.*?)\]?:(\d+)$/, '$1 $2'));
+  return address.replace(/^\[?(.*?)\]?:(\d+)$/s, (_, host: string, port: string) => `${quoteForRedis(host)} ${port}`);
 }

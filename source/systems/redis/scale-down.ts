@@ -1,3 +1,4 @@
+import { quoteForRedis } from '../../base/quoting.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import {
@@ -47,7 +48,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
         kind: 'redis-switchover',
         names: [to.name, master],
         text: `${to.name} replaces ${master} as the Redis master`,
-        literal: `CONFIG SET replica-priority 1 on ${to.name}; CLIENT PAUSE on ${master} until ${to.name} has caught up; SENTINEL FAILOVER ${redis.masterName ?? 'NAME'}; REPLICAOF ${to.name} on ${master}; CLIENT UNPAUSE`,
+        literal: `CONFIG SET replica-priority 1 on ${to.name}; CLIENT PAUSE on ${master} until ${to.name} has caught up; SENTINEL FAILOVER ${quoteForRedis(redis.masterName ?? 'NAME')}; REPLICAOF ${to.name} on ${master}; CLIENT UNPAUSE`,
       },
     ],
     begin: (access) => prepareRedisSwitchover(access, to.name),

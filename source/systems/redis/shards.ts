@@ -258,7 +258,7 @@ function findChangedAddresses(nodes: readonly Node[]): Finding | null {
   const fix = [
     `On ${node.name}, run:`,
     ...meetings,
-    'Then run paws-top status again, for the replicas. To prevent this, give the nodes fixed addresses.',
+    'Then run `paws-top status` again, for the replicas. To prevent this, give the nodes fixed addresses.',
   ].join('\n');
   const evidence = [
     `${node.name} has ${hostOfAddress(address) || 'no address'} for ${peer.name}, which is at ${findIp(peer)}`,

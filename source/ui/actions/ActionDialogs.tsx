@@ -8,11 +8,13 @@ import type {
   PlanTable,
 } from '../../systems/contract/actions/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
+import { adviceSpans } from '../../text/commands.ts';
 import { labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
 import { AreaContext, useArea } from '../components/Area.tsx';
 import { Dialog, Panel, useDialogInside } from '../components/Dialog.tsx';
-import { bullets, Choices, Line, Lines, Paragraphs, TextInput, TypedConfirmation } from '../components/Line.tsx';
+import { bullets, Choices, Line, Lines, TextInput, TypedConfirmation } from '../components/Line.tsx';
+import { Paragraphs } from '../components/Paragraphs.tsx';
 import type { LayerOfKind } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { needsTypedConfirmation, requiredConfirmationText } from './state-actions.ts';
@@ -63,7 +65,7 @@ const Plan = ({ effects, losses = [], isQuestion, table, diff, commands, danger,
         {text}
       </Paragraphs>
     ))}
-    <Lines lines={labelledLines('request ', commands, useArea().columns, 'faint')} />
+    <Lines lines={labelledLines('request ', commands, useArea().columns, 'faint', adviceSpans)} />
   </>
 );
 

@@ -27,15 +27,19 @@ export function useFrameInside(): AreaSize {
 /** A titled border around dense rows, which fills its area. */
 export function Frame({ rows, isSelected, targetAt, ...options }: FrameProps) {
   const area = useArea();
-  const { columns } = useFrameInside();
+  const inside = useFrameInside();
+  const { columns } = inside;
   const theme = use(ThemeContext);
   const leftBorderColumns = (area.columns - columns) / 2;
   const painted = rows.map((row, index) =>
     typeof row === 'string' ? row : (isSelected?.(index) ? paintSelectedLine : paintLine)(row, columns, theme),
   );
+  const lines = drawFrame({ ...options, ...area, frame: use(FrameStyleContext) }, painted, theme);
+  for (const [index, row] of rows.slice(0, inside.lines).entries())
+    if (typeof row !== 'string' && row[0]?.isFlush) lines[index + 1] = paintLine(row, area.columns, theme);
   return (
     <MouseArea targetAt={(row, column) => targetAt?.(row - 1, column - leftBorderColumns) ?? null}>
-      <Rows lines={drawFrame({ ...options, ...area, frame: use(FrameStyleContext) }, painted, theme)} />
+      <Rows lines={lines} />
     </MouseArea>
   );
 }

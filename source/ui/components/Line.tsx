@@ -1,8 +1,8 @@
 /** Text components for dialogs. Their styles come from the theme, which applies NO_COLOR and the user's colours. */
 import { Box, Text } from 'ink';
 import { use } from 'react';
-import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
+import { flushMargin, paintLine, paintSelectedLine, type Spans, span } from '../../text/spans.ts';
+import { sanitizeText, truncateStart } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 import { ThemeContext, useArea } from './Area.tsx';
 import { MouseArea, toLayerTarget } from './MouseArea.tsx';
@@ -13,8 +13,10 @@ type LineProps = { readonly children: Spans | string; readonly style?: Style; re
 export function Line({ children, style, isSelected }: LineProps) {
   const theme = use(ThemeContext);
   const spans = typeof children === 'string' ? [span(sanitizeText(children), style)] : children;
-  const painted = (isSelected ? paintSelectedLine : paintLine)(spans, useArea().columns, theme);
-  return <Text>{theme.encode(painted).trimEnd() || ' '}</Text>;
+  const margin = spans[0]?.isFlush ? flushMargin : 0;
+  const painted = (isSelected ? paintSelectedLine : paintLine)(spans, useArea().columns + margin, theme);
+  const text = <Text>{theme.encode(painted).trimEnd() || ' '}</Text>;
+  return margin === 0 ? text : <Box marginLeft={-margin}>{text}</Box>;
 }
 
 export const Lines = ({ lines }: { readonly lines: readonly Spans[] }) =>
@@ -27,25 +29,6 @@ export const bullets = {
   error: span('✖ ', 'bad'),
   done: span('✔ ', 'good'),
 } as const;
-
-export type ParagraphProps = {
-  readonly children: string | readonly string[] | null;
-  readonly bullet?: TextSpan;
-  readonly style?: Style;
-};
-
-/** Sanitizes and wraps each of its texts, beside a bullet or a label. */
-export function Paragraphs({ children, bullet = span(''), style = 'plain' }: ParagraphProps) {
-  const { paint, encode } = use(ThemeContext);
-  const columns = useArea().columns - widthOf(bullet.text);
-  return [children ?? []].flat().map((text, index) => (
-    // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
-    <Box key={index}>
-      {bullet.text !== '' && <Text>{encode(paint[bullet.style](bullet.text))}</Text>}
-      <Text>{encode(wrapText(sanitizeText(text, 2_000), columns).map(paint[style]).join('\n'))}</Text>
-    </Box>
-  ));
-}
 
 /** A text field with an optional error beside it. Long input is cut at its start, so that the cursor stays visible. */
 export function TextInput({ value, error = null }: { readonly value: string; readonly error?: string | null }) {

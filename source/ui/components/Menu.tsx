@@ -7,8 +7,8 @@ import { clampIndex } from '../layers.ts';
 import { type AreaSize, ThemeContext } from './Area.tsx';
 import { Panel, useDialogInside, useHeight } from './Dialog.tsx';
 import { useKeyLayout } from './key-layout.ts';
-import { Paragraphs } from './Line.tsx';
 import { MouseArea, toLayerTarget } from './MouseArea.tsx';
+import { Paragraphs } from './Paragraphs.tsx';
 import { Rows } from './Rows.tsx';
 
 /** The label is cut if the note on its right needs the room. */

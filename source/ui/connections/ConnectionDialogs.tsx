@@ -2,8 +2,9 @@ import type { ConnectionString } from '../../systems/contract/actions/console-ty
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Panel, Rule } from '../components/Dialog.tsx';
-import { Line, Lines, Paragraphs, TextInput } from '../components/Line.tsx';
+import { Line, Lines, TextInput } from '../components/Line.tsx';
 import { Menu, type MenuItem, useMenuInside } from '../components/Menu.tsx';
+import { Paragraphs } from '../components/Paragraphs.tsx';
 import type { LayerOfKind } from '../layers.ts';
 
 type MenuProps = { readonly layer: LayerOfKind<'connections'>; readonly connections: readonly ConnectionString[] };

@@ -8,7 +8,8 @@ import { span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText, wrapText } from '../../text/text.ts';
 import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
 import { Dialog, useDialogInside } from '../components/Dialog.tsx';
-import { bullets, Choices, Lines, Paragraphs } from '../components/Line.tsx';
+import { bullets, Choices, Lines } from '../components/Line.tsx';
+import { Paragraphs } from '../components/Paragraphs.tsx';
 import type { MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 

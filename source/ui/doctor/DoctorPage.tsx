@@ -2,8 +2,9 @@ import { formatDuration, plural } from '../../base/format.ts';
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
 import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
+import { adviceSpans } from '../../text/commands.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
-import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { maxFrameColumns } from '../components/Frame.tsx';
@@ -25,7 +26,7 @@ export function DoctorPage({ layer, doctor, now }: LayerProps<'doctor'> & Pick<S
   const lines: Spans[] = [];
   if (error !== null && !isRunning) lines.push(...markedLines('bad', error, width), []);
   if (diagnosis !== null) lines.push(...diagnosisLines(diagnosis, layer.filter, width));
-  else if (isRunning) lines.push(...hangingIndentSpans([], waitText, width));
+  else if (isRunning) lines.push(...adviceSpans([], waitText, width));
   return <ScrollView title={title} lines={lines} position={layer} />;
 }
 
@@ -55,10 +56,10 @@ function diagnosisLines({ findings, notes, unread, checks, stack }: Diagnosis, t
   }
 
   for (const block of blocks) lines.push(...block.flatMap((line) => findingLines(line, width)), []);
-  for (const { text } of shownNotes) lines.push(...hangingIndentSpans([span('Note ', 'faint')], text, width));
+  for (const { text } of shownNotes) lines.push(...adviceSpans([span('Note ', 'faint')], text, width));
 
   if (shownUnread.length > 0) lines.push([span('Not checked', 'faint')]);
-  for (const text of shownUnread) lines.push(...hangingIndentSpans([span('? ', 'warning')], text, width));
+  for (const text of shownUnread) lines.push(...adviceSpans([span('? ', 'warning')], text, width));
   return lines;
 }
 
@@ -66,8 +67,8 @@ function diagnosisLines({ findings, notes, unread, checks, stack }: Diagnosis, t
 function findingLines({ label, level, text }: FindingLine, width: number): Spans[] {
   if (label === null) return markedLines(level, text, width);
   const isFix = label === 'fix' || label === '';
-  return hangingIndentSpans([span(`  ${padToWidth(label, 6)}`, 'faint')], text, width, isFix ? 'strong' : 'plain');
+  return adviceSpans([span(`  ${padToWidth(label, 6)}`, 'faint')], text, width, isFix ? 'strong' : 'plain');
 }
 
 const markedLines = (level: FindingLine['level'], text: string, width: number): Spans[] =>
-  hangingIndentSpans([levelMark(level === 'bad' ? 'down' : 'degraded'), span(' ')], text, width, 'strong');
+  adviceSpans([levelMark(level === 'bad' ? 'down' : 'degraded'), span(' ')], text, width, 'strong');

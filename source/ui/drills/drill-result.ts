@@ -14,7 +14,8 @@ import {
 } from '../../drills/report/summary-view.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
 import type { DrillProgress } from '../../systems/contract/drills/types.ts';
-import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { adviceSpans } from '../../text/commands.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { drillVerdictSymbols } from '../frame/activity-header.ts';
@@ -36,8 +37,8 @@ export function drawDrillVerdict(report: DrillReport, columns: number): readonly
     [drillVerdictSymbols[verdict], span(` ${formatVerdictLabel(verdict)}`, 'strong'), span(` · ${subject}`)],
     ...(hasFaultsLeft ? [healWarning] : []),
     ...drawEntryPoints(summarizeEntryPoints(report), columns),
-    ...(why === '' ? [] : hangingIndentSpans([span('  ')], why, columns)),
-    ...overloadNotes(report).flatMap((text) => hangingIndentSpans([marks.warning, span(' ')], text, columns)),
+    ...(why === '' ? [] : adviceSpans([span('  ')], why, columns)),
+    ...overloadNotes(report).flatMap((text) => adviceSpans([marks.warning, span(' ')], text, columns)),
   ];
 }
 
@@ -88,7 +89,7 @@ export function drawDrillResults(
   const labelWidth = Math.max(...facts.map(({ label }) => label.length)) + 1;
   return facts.flatMap(({ label, text, mark }) => {
     const prefix = [span(padToWidth(label, labelWidth), 'strong'), mark ? marks[mark] : span('·', 'faint'), span(' ')];
-    return hangingIndentSpans(prefix, text, columns, mark === null || mark === 'passed' ? 'plain' : 'strong');
+    return adviceSpans(prefix, text, columns, mark === null || mark === 'passed' ? 'plain' : 'strong');
   });
 }
 

@@ -3,8 +3,9 @@ import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import type { Finding } from '../../model/finding.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
 import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
+import { adviceSpans } from '../../text/commands.ts';
 import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';
-import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { hangingIndentSpans, labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
@@ -100,8 +101,7 @@ function hintLines(reason: Finding, { view, state, doctor }: ModelPart<'doctor'>
 
   const findings = doctor?.latest.get()?.findings ?? [];
   const hint =
-    reason.fix?.replaceAll('\n', ' ') ??
-    suggestFixForReason(reason, { report: view.report, findings, allowsActions: state.actions });
+    reason.fix ?? suggestFixForReason(reason, { report: view.report, findings, allowsActions: state.actions });
   if (hint === null) return [];
-  return hangingIndentSpans([span('  → ', 'faint')], hint, columns, 'faint');
+  return labelledLines('  → ', hint.split('\n'), columns, 'faint', adviceSpans);
 }

@@ -2,7 +2,8 @@ import { describeCode, type Finding, fixOf, isExplainedNote, problemsOf, shownLe
 import { listContext } from '../../stack/causes/explanations.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
-import { labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { adviceSpans, findCommands } from '../../text/commands.ts';
+import { hangingIndentSpans, labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 import { useArea } from '../components/Area.tsx';
@@ -41,9 +42,14 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   if (shown === undefined) return <ScrollView title={titleSpans('Cause and fix')} lines={empty} position={layer} />;
 
   const width = body.columns - maxFrameColumns;
-  function drawField(label: string, texts: readonly string[], style: Style = 'plain'): readonly Spans[] {
+  function drawField(
+    label: string,
+    texts: readonly string[],
+    style: Style = 'plain',
+    wrap = hangingIndentSpans,
+  ): readonly Spans[] {
     const paragraphs = texts.flatMap((text) => text.split('\n'));
-    const lines = labelledLines(label.padEnd(labelColumns), paragraphs, width, style);
+    const lines = labelledLines(label.padEnd(labelColumns), paragraphs, width, style, wrap);
     return lines.length === 0 || body.lines < 18 ? lines : [...lines, []];
   }
 
@@ -51,9 +57,9 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   const offer = findFixOffer(finding, model);
   const others = causes.filter((cause) => cause !== shown).map((cause) => cause.finding.text);
   const lines = [
-    ...drawField('cause', [finding.text], 'strong'),
+    ...drawField('cause', [finding.text], 'strong', adviceSpans),
     ...drawField('evidence', finding.evidence ?? []),
-    ...drawField('fix', [fixOf(finding)], 'strong'),
+    ...drawField('fix', [fixOf(finding)], 'strong', adviceSpans),
     ...drawField(
       'action',
       offer === null ? [] : [`Enter: ${offer.label}${offer.intent.ui === 'repeat-request' ? '' : ' …'}`],
@@ -72,11 +78,11 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   return <ScrollView title={title} lines={lines} position={layer} />;
 }
 
-/** Returns the shown cause's fix as text to copy, and what Enter offers to do about it. Null if no cause is shown. */
+/** Returns the shown cause's fix as text and commands to copy, and what Enter offers to do. Null if no cause is shown. */
 export function findShownFix(
   layer: LayerOfKind<'finding'>,
   model: ScreenModel,
-): { readonly text: string; readonly offer: FixOffer | null } | null {
+): { readonly text: string; readonly commands: readonly string[]; readonly offer: FixOffer | null } | null {
   const finding = selectRootCause(layer, model).shown?.finding;
   if (finding === undefined) return null;
 
@@ -84,5 +90,6 @@ export function findShownFix(
   const lines = fixOf(finding)
     .split('\n')
     .map((line) => sanitizeText(line, Infinity));
-  return { text: lines.join('\n'), offer: findFixOffer(finding, model) };
+  const commands = lines.flatMap(findCommands).map(({ text }) => text);
+  return { text: lines.join('\n'), commands, offer: findFixOffer(finding, model) };
 }

@@ -1,4 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
+import { clip } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
@@ -6,6 +7,8 @@ import { type Layer, replaceTopLayer, toggleLayer } from '../layers.ts';
 
 /** The layers (pages) on which the key for the finding page works. `undefined` is the overview, with no layer open. */
 const openableFrom: readonly (Layer['kind'] | undefined)[] = [undefined, 'detail', 'events', 'sessions', 'finding'];
+
+const maxMessageColumns = 56;
 
 /** The keys of the finding page, which shows a problem behind the verdict, its cause and its fix. */
 export const findingsFeature: Feature = {
@@ -33,10 +36,20 @@ export const findingsFeature: Feature = {
       pageModule = await import('./FindingPage.tsx');
     }
 
-    async function copy(text: string): Promise<void> {
+    let lastCopied: { readonly fix: string; readonly index: number } | null = null;
+
+    /** Copies one command at a time, because a shell would run the sentences too, and they may name a step in between. */
+    async function copy({ text, commands }: { text: string; commands: readonly string[] }): Promise<void> {
+      const index = lastCopied?.fix === text && lastCopied.index + 1 < commands.length ? lastCopied.index + 1 : 0;
+      lastCopied = { fix: text, index };
+      const command = commands[index];
       const { setClipboard } = await import('../logs/log-clipboard.ts');
-      await setClipboard(text, env, write);
-      setState(withStatusMessage(state(), 'copied the fix to the clipboard', false));
+      await setClipboard(command ?? text, env, write);
+
+      const position = commands.length > 1 ? ` ${index + 1} of ${commands.length} (c for the next)` : '';
+      const message =
+        command === undefined ? 'copied the fix to the clipboard' : `copied command${position}: ${command}`;
+      setState(withStatusMessage(state(), clip(message, maxMessageColumns), false));
     }
 
     async function repeat(finding: Finding): Promise<void> {
@@ -59,7 +72,7 @@ export const findingsFeature: Feature = {
         const fix = pageModule.findShownFix(layer, model());
         if (fix === null) return true;
         const intent = fix.offer?.intent;
-        if (ui === 'finding-copy') copy(fix.text).catch(showError);
+        if (ui === 'finding-copy') copy(fix).catch(showError);
         else if (intent?.ui === 'repeat-request') repeat(intent.finding).catch(showError);
         else return intent ?? true;
         return true;

@@ -136,7 +136,9 @@ export function listNotices(model: ScreenModel): readonly Spans[] {
   const lines: Spans[] = [];
   if (state.statusMessage !== null) {
     const mark = state.statusMessage.isError ? levelMark('degraded') : span('›');
-    const wrapped = wrapText(sanitizeText(state.statusMessage.text), columns - 4).slice(0, 3);
+    const wrapped = [...wrapText(sanitizeText(state.statusMessage.text), columns - 4)];
+    // The third line takes the rest, so that an ellipsis shows where it is cut.
+    if (wrapped.length > 3) wrapped.push(wrapped.splice(2).join(' '));
     lines.push(...wrapped.map((text, index) => drawNotice(text, index === 0 ? mark : span(' '))));
   }
   if (isExitPending) lines.push(drawNotice(pendingQuitMessage(model)));

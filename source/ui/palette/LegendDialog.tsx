@@ -1,6 +1,6 @@
 import { span, titleSpans } from '../../text/spans.ts';
 import { Dialog } from '../components/Dialog.tsx';
-import { Paragraphs } from '../components/Line.tsx';
+import { Paragraphs } from '../components/Paragraphs.tsx';
 
 export const LegendDialog = ({ top }: { readonly top: number }) => (
   <Dialog title={titleSpans('Symbols')} top={top}>

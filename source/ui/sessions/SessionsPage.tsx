@@ -1,7 +1,8 @@
 import { use, useMemo } from 'react';
 import type { SessionsState } from '../../systems/contract/sessions.ts';
+import { adviceSpans } from '../../text/commands.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
-import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
+import { labelledLines, paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import { describeClient } from '../activity/clients.ts';
 import { listErrors, readLiveActivity } from '../activity/error-list.ts';
@@ -92,11 +93,12 @@ export function ActivityDetails({ layer, ...model }: LayerProps<'detail'> & Mode
   return <FactsView details={{ title, facts: shown }} position={layer} />;
 }
 
-const nameColumns = 11;
+export const nameColumns = 11;
 
 export const drawFacts = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
   facts.flatMap(([name, text]) => {
     const nonEmptyLines = text.match(/.+/g) ?? [];
+    if (name === 'fix') return labelledLines(name.padEnd(nameColumns), nonEmptyLines, columns, 'plain', adviceSpans);
     return nonEmptyLines
       .flatMap((line) => wrapLong(sanitizeText(line, Infinity), columns - nameColumns))
       .map((line, index) => [span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), span(line)]);

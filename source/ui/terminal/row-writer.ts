@@ -159,8 +159,16 @@ function readRuns(row: SplitRow): readonly Run[] | null {
 /** Text between a style and the code that ends it (see theme.ts), or unstyled text up to the next gap. */
 const runPattern = /\x1b\[[\d;]+m([^\x1b]*)\x1b\[(?:0|22|27|39|22;39)m|[^\x1b ]+ *| +/gy;
 
-/** Returns null for a row with links, nested styles, or characters whose width terminals may disagree about. */
+/** A terminal may copy the spaces that were written after a backslash, which then no longer continues a command. */
+const finalBackslash = /\\(?:\x1b\[[\d;]+m)? +$/;
+
+/**
+ * Returns null for a row with links, nested styles, a final backslash, or characters whose width terminals may disagree
+ * about.
+ */
 function splitIntoRuns(row: string): readonly Run[] | null {
+  if (finalBackslash.test(row)) return null;
+
   const runs: Run[] = [];
   let length = 0;
   for (const [text, visible = text] of row.matchAll(runPattern)) {

@@ -1,6 +1,7 @@
 import { titleSpans } from '../../text/spans.ts';
 import { Dialog } from '../components/Dialog.tsx';
-import { bullets, Choices, Line, Paragraphs } from '../components/Line.tsx';
+import { bullets, Choices, Line } from '../components/Line.tsx';
+import { Paragraphs } from '../components/Paragraphs.tsx';
 import { clientFaults } from './commands.ts';
 import type { AttachDialog } from './types.ts';
 

@@ -8,12 +8,13 @@ import {
   type TrialTable,
 } from '../../drills/report/rehearsal-view.ts';
 import type { RehearsalResult } from '../../model/drills/rehearsal.ts';
-import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { adviceSpans } from '../../text/commands.ts';
+import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { useFrameInside } from '../components/Frame.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import { drillVerdictSymbols } from '../frame/activity-header.ts';
-import { drawFacts } from '../sessions/SessionsPage.tsx';
+import { drawFacts, nameColumns } from '../sessions/SessionsPage.tsx';
 import type { RehearsalRun } from './rehearsal-run.ts';
 
 const verdictStyles = { passed: 'plain', failed: 'bad', inconclusive: 'strong' } as const;
@@ -42,18 +43,20 @@ function drawTable({ titles: [nameTitle = '', ...titles], rows }: TrialTable, co
 }
 
 function drawHeadline({ report, error, step }: RehearsalRun, columns: number): readonly Spans[] {
-  if (error !== null) return hangingIndentSpans([span('✖ ', 'bad')], error, columns);
+  if (error !== null) return adviceSpans([span('✖ ', 'bad')], error, columns);
   if (report === null) return [[span(sanitizeText(step).trim())]];
 
   const verdict = span(` ${report.verdict.replace('-', ' ').toUpperCase()}  `, 'strong');
   const firstProblem = report.rehearsal && listTrialProblems(report.rehearsal)[0];
-  return hangingIndentSpans([drillVerdictSymbols[report.verdict], verdict], firstProblem?.title ?? report.why, columns);
+  return adviceSpans([drillVerdictSymbols[report.verdict], verdict], firstProblem?.title ?? report.why, columns);
 }
 
 function drawProblems(result: RehearsalResult, columns: number): readonly (readonly Spans[])[] {
   return listTrialProblems(result).map(({ title, facts, output, repeat }) => [
-    ...hangingIndentSpans([], title, columns, 'strong'),
-    ...drawFacts({ title: [], facts: [...facts, ['repeat', repeat], ['output', output.join('\n')]] }, columns),
+    ...adviceSpans([], title, columns, 'strong'),
+    ...drawFacts({ title: [], facts }, columns),
+    ...adviceSpans([span('repeat'.padEnd(nameColumns), 'faint')], repeat, columns),
+    ...drawFacts({ title: [], facts: [['output', output.join('\n')]] }, columns),
   ]);
 }
 
@@ -63,7 +66,7 @@ export function RehearsalPage({ run, top }: { readonly run: RehearsalRun; readon
   const blocks = [
     ...listTrialTables(result).map((table) => drawTable(table, columns)),
     ...(run.stage === 'ended' ? drawProblems(result, columns) : []),
-    ...listRemarks(result).map((remark) => hangingIndentSpans([], remark, columns, 'faint')),
+    ...listRemarks(result).map((remark) => adviceSpans([], remark, columns, 'faint')),
   ];
   const summary = run.report === null ? [] : drawFacts({ title: [], facts: listHeadlines(result) }, columns);
   const lines = [...drawHeadline(run, columns), ...summary, ...blocks.flatMap((block) => [[], ...block])];

@@ -77,7 +77,7 @@ const others: readonly Fault[] = [
     prepare: script(`#!/bin/sh\\n${idle}`, 644),
     services: mountedScript,
     cause: /not executable/,
-    fix: 'chmod +x on ./start.sh',
+    fix: '`chmod +x` on ./start.sh',
     edit: 'chmod +x ./start.sh',
   },
   {

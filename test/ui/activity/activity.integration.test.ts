@@ -92,7 +92,7 @@ describe('one PostgreSQL container with its default settings', () => {
     await terminal.waitFor((screen) => /totl/.test(screen.split('\n')[terminal.inverseRow()] ?? ''));
 
     await pressUntil(terminal, 'qf', /Enter: End session \d+ on db/);
-    await pressUntil(terminal, 'c', /copied the fix/);
+    await pressUntil(terminal, 'c', /copied command: select pg_terminate_backend/);
     await pressUntil(terminal, 'Enter', /[›▸>].*end the session|end the session(?!,)/);
     terminal.press('Enter');
     expect((await blocked).rowCount).toBe(1);

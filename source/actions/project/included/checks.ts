@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { RunSubprocess } from '../../../base/process/run.ts';
+import { joinShellWords } from '../../../base/quoting.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { secretsFilePath } from '../../../platform/compose/secrets.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';
@@ -19,7 +20,7 @@ export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedCha
   const { isShipped, name, file, variables } = launch.project;
   if (!isShipped) return [];
 
-  const command = ['paws-top up', ...facts.profiles, '--project', name].join(' ');
+  const command = joinShellWords(['paws-top', 'up', ...facts.profiles, '--project', name]);
   const built = plan.calls.filter(isImageCall).flatMap(({ services }) => services);
   const images = new Set(
     facts.services.filter((service) => built.includes(service.name)).map(({ image }) => image.name),

@@ -1,6 +1,8 @@
 /** Plans a change of profiles: its steps, its effects, and the reasons why it cannot run. */
+
 import type { ErrorCode } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberRowBase } from '../../../model/report.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
@@ -188,7 +190,11 @@ const awaitStep = (wanted: string): ProfileChangeStep => ({
 function collectBlockers(input: ProfilePlanInput, wanted: string, others: readonly Blocker[]): readonly Blocker[] {
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
-  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${traitsOf(input.project).hasOneProfile ? `${wanted} --project ${input.project.name}` : '.'} to start it safely`;
+  const { name } = input.project;
+  const start = traitsOf(input.project).hasOneProfile
+    ? shell`paws-top up ${wanted} --project ${name}`
+    : 'paws-top up .';
+  const message = `a database cluster of "${name}" is completely down; run ${start} to start it safely`;
   return [{ code: 'precondition.stack-not-running', message }];
 }
 

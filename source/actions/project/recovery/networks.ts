@@ -1,6 +1,8 @@
 /** Reconnects the containers that lack a declared network, and finds the addresses and subnets that others have taken. */
+
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { ResolvedLaunchService } from '../../../platform/compose/project/compare.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { NetworkAttachment } from '../../../platform/faults/undo-steps.ts';
@@ -125,7 +127,7 @@ export function findTakenAddresses({ services, changes, reconnections, container
       if (holder === undefined || holder.container.name === change.container) continue;
       const { name } = holder.container;
       const problem = `the address ${ipv4} (${change.service}) is already in use by the container ${name}`;
-      const fix = `free it with docker network disconnect ${network} ${name}`;
+      const fix = `free it with ${shell`docker network disconnect ${network} ${name}`}`;
       blockers.push({ code: 'precondition.address-in-use', message: sanitizeLine(`${problem}; ${fix}`) });
     }
   }
@@ -142,7 +144,7 @@ export function findTakenSubnets({ services, reconnections, networks }: Start): 
       const holder = networks?.find(({ subnets }) => subnets.some((other) => cidrsOverlap(other, subnet)));
       if (holder === undefined) continue;
       const problem = `the network ${name} was removed, and the network ${holder.name} now overlaps its subnet ${subnet}`;
-      const fix = `take down what uses that network, and run docker network rm ${holder.name}`;
+      const fix = `take down what uses that network, and run ${shell`docker network rm ${holder.name}`}`;
       blockers.push({ code: 'precondition.subnet-conflict', message: sanitizeLine(`${problem}; ${fix}`) });
     }
   }

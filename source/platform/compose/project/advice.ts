@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { quoteForShell, shell } from '../../../base/quoting.ts';
 import { normalizeName } from '../../../base/topology.ts';
 import { readComposeFlags } from '../../../config/startup.ts';
 import { readText } from '../../../config/text-file.ts';
@@ -24,7 +24,8 @@ import { type Selection, type SelectionQuery, selectProject } from './select.ts'
 export function formatPath(path: string): string {
   const relativePath = relative(process.cwd(), path) || '.';
   const isFarAway = relativePath.startsWith('../..');
-  return quoteForShell(sanitizeLine(isFarAway ? path : relativePath));
+  // Without its folder, a name that begins with a dash would be an option.
+  return quoteForShell(isFarAway ? path : relativePath.replace(/^-/, './-'));
 }
 
 function describeFiles(files: ComposeFilePaths, name: string | null): string {
@@ -57,7 +58,7 @@ export async function listNotices(selection: Selection, { env, folder }: Selecti
   const used = describeFiles(files, isRenamed ? name : null);
   const source = start.state === 'remembered' ? 'as at the last start that paws-top saw' : 'as its containers do';
   const alternative = describeFiles(composeFiles, isRenamed ? composeName : null);
-  const target = !folder || isSamePath(folder, process.cwd()) ? '.' : quoteForShell(sanitizeLine(folder));
+  const target = !folder || isSamePath(folder, process.cwd()) ? '.' : quoteForShell(folder.replace(/^-/, './-'));
   const flags = [...(project === undefined ? [] : [formatProjectFlag(project)]), ...formatEnvFileFlags(env)];
   const command = ['paws-top up', target, ...flags, '--reset-files'].join(' ');
   return [
@@ -66,7 +67,7 @@ export async function listNotices(selection: Selection, { env, folder }: Selecti
   ];
 }
 
-const formatProjectFlag = (name: string): string => `--project ${quoteForShell(sanitizeLine(name))}`;
+const formatProjectFlag = (name: string): string => shell`--project ${name}`;
 
 /** Returns the `up` command that selects this project. `containers` are those of the whole engine. */
 export async function formatUpCommand(

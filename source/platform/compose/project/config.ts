@@ -5,8 +5,8 @@ import { dirname } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
+import { joinShellWords } from '../../../base/quoting.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
-import { quoteForShell } from '../../../base/shell.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
@@ -78,7 +78,7 @@ export function formatComposeCommand(
   for (const path of listComposePaths(project)) words.push('-f', path);
   for (const path of listNamedEnvFiles(project)) words.push('--env-file', path);
   for (const profile of listProfileFlags(project, profiles)) words.push('--profile', profile);
-  return [...words, ...args].map(sanitizeLine).map(quoteForShell).join(' ');
+  return joinShellWords([...words, ...args]);
 }
 
 /** Returns a function that runs Compose with the files and the shell's values of this input. */

@@ -8,6 +8,7 @@ import { ignoreError } from '../../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../../base/errors.ts';
 import { isProcessRunning } from '../../../base/process/is-running.ts';
 import { lastOutputLines, type RunSubprocess, type SubprocessOptions } from '../../../base/process/run.ts';
+import { shell } from '../../../base/quoting.ts';
 import { runSetupAction } from '../setup/setup-action.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
 import type { MachineInfo } from '../setup/setup-machine.ts';
@@ -202,7 +203,7 @@ function baseImageUnavailableError(pullFailure: string): StackError {
     `cannot pull the base image ${debianImage} (${pullFailure}). Either try again when a registry is reachable, set`,
     'PAWS_BASE_IMAGE=… to a Debian trixie image that you already have, or build one on a Debian machine:',
     '  sudo apt-get install -y mmdebstrap',
-    `  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,
+    shell`  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,
   ];
   return new StackError('precondition.no-base-image', lines.join('\n'));
 }

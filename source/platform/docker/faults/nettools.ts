@@ -1,4 +1,5 @@
 /** Builds the images of the helper containers that work in another container's network namespace. */
+
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
@@ -8,6 +9,7 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../../base/process/run.ts';
+import { shell } from '../../../base/quoting.ts';
 import { findCompose, loadComposeProject } from '../../compose/compose.ts';
 import { buildContextHashLabel } from '../../compose/shipped.ts';
 import { createEngineCliRunners, type EngineWithTools } from '../../engine-cli.ts';
@@ -83,7 +85,7 @@ export async function ensureHelperImage(image: HelperImage, options: NettoolsIma
   const lines = [
     `building ${name} failed. Network faults need this image, and its build ${download}.`,
     'If the engine has no network, run this fault once on a machine that has, with the same version of paws-top.',
-    `Then copy the image: "docker save -o ${target}.tar ${name}" there, and "docker load -i ${target}.tar" here.`,
+    `Then copy the image: \`${shell`docker save -o ${target}.tar ${name}`}\` there, and \`${shell`docker load -i ${target}.tar`}\` here.`,
     lastOutputLines(built, 20),
   ];
   throw new StackError('rejected.build-failed', lines.join('\n'));

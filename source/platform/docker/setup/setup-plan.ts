@@ -1,3 +1,4 @@
+import { joinShellWords, shell } from '../../../base/quoting.ts';
 import { deriveTrixieAptSource } from './setup-apt.ts';
 import type { MachineInfo } from './setup-machine.ts';
 
@@ -123,9 +124,8 @@ export function formatSetupCommands(steps: readonly SetupStep[]): string[] {
   return steps
     .flatMap(({ actions }) => actions)
     .map((action) => {
-      if ('run' in action) return `sudo ${action.run.join(' ')}`;
+      if ('run' in action) return joinShellWords(['sudo', ...action.run]);
       const lines = action.text.trimEnd().split('\n');
-      const quotedLines = lines.map((line) => `'${line}'`).join(' ');
-      return `printf '%s\\n' ${quotedLines} | sudo tee ${action.write}`;
+      return shell`printf '%s\\n' ${lines} | sudo tee ${action.write}`;
     });
 }

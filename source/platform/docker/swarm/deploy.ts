@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { formatList, plural } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import { createComposeRunner, requireZeroExitCode } from '../../compose/compose.ts';
 import { servicesInProfile } from '../../compose/compose-file.ts';
 import { readEnvFile } from '../../compose/env-file.ts';
@@ -49,7 +50,7 @@ async function loadSecrets({ env, project, platform: engine, manager }: SwarmCon
   const { name, file, variables: userVariables } = project;
   const containers = (await engine.list(name)).filter(({ container }) => container.project === name);
   if (!containers.every(isSwarmTask)) {
-    const message = `"${name}" is running under Compose: run paws-top down --project ${name} first, or choose another name`;
+    const message = `"${name}" is running under Compose: run ${shell`paws-top down --project ${name}`} first, or choose another name`;
     throw new StackError('precondition.compose-stack', message);
   }
 

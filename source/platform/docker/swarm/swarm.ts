@@ -1,4 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
+import { shell } from '../../../base/quoting.ts';
 import { publishedEndpoint, resolveContainerEndpoint } from '../../endpoints.ts';
 import { listInspected } from '../../listing.ts';
 import type { ContainerControl, ContainerPlatform, UsageSampler } from '../../platform.ts';
@@ -149,8 +150,8 @@ function createSwarmControl(control: ContainerControl, view: SwarmView): Contain
       // Without a slot, this is either a task that has already been replaced or an ordinary container.
       if (slot === undefined) return view.hadTask(id) ? undefined : control.start(id);
       if (slot.isScheduled) return;
-      const service = slot.details.labels[serviceNameLabel];
-      const message = `Swarm has stopped restarting ${service}; run docker service update --force ${service}`;
+      const service = slot.details.labels[serviceNameLabel] ?? 'SERVICE';
+      const message = `Swarm has stopped restarting ${service}; run ${shell`docker service update --force ${service}`}`;
       throw new StackError('precondition.swarm-not-restarting', message);
     },
     // A task is only stopped, because Swarm then starts its replacement.

@@ -5,6 +5,7 @@
 
 import { isIP } from 'node:net';
 import { StackError } from '../../../base/errors.ts';
+import { shell } from '../../../base/quoting.ts';
 import { pollUntilTrue } from '../../../base/wait.ts';
 import type { FaultRequest } from '../../faults/injector.ts';
 import type { PlatformFault } from '../../faults/kinds.ts';
@@ -177,7 +178,7 @@ export async function undoPartition(namespace: Namespace, undo: PartitionUndo): 
     if (timer.hasFailed && timer.isSuccessor)
       throw new StackError(
         'rejected.network-undo',
-        `cannot remove the network rules of ${name}; they last as long as the pod ${podName}; to see why, run kubectl describe pod ${podName}`,
+        `cannot remove the network rules of ${name}; they last as long as the pod ${podName}; to see why, run ${shell`kubectl describe pod ${podName}`}`,
       );
 
     wasRunning = true;

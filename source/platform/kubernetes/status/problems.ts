@@ -1,5 +1,7 @@
 /** The problems that Kubernetes objects show by themselves, without asking a member. */
+
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { OrchestratorProblem } from '../../orchestrator.ts';
 import {
   conditionOf,
@@ -102,7 +104,7 @@ export function containerProblems(instance: Instance, now: number): readonly Orc
 
   const startError = exit.reason === 'StartError' ? `${shorten(exit.message)}, ` : '';
   const detail = `${startError}exit ${exit.exitCode}, ${plural(restarts, 'restart')}`;
-  return [degraded('crash-loop', `${name} is in a crash loop (${detail}); see paws-top logs ${name}`)];
+  return [degraded('crash-loop', `${name} is in a crash loop (${detail}); see ${shell`paws-top logs ${name}`}`)];
 }
 
 /**

@@ -1,3 +1,4 @@
+import { quoteForRedis, shell } from '../../../base/quoting.ts';
 import { explainRole, type FixContext, type KnownClientError } from './known-error.ts';
 
 /** Advises a library's Sentinel client, as only that asks Sentinels for the master (redis.io, "Sentinel client spec"). */
@@ -17,7 +18,8 @@ function adviseCommand({ name, member, client, sentinel }: FixContext): string {
   return `Check whether rename-command disables ${command} on ${member}, and whether its version has that command.`;
 }
 
-const allow = (context: FixContext, rule: string): string => `ACL SETUSER ${context.role ?? 'ROLE'} ${rule}`;
+const allow = (context: FixContext, rule: string): string =>
+  `ACL SETUSER ${quoteForRedis(context.role ?? 'ROLE')} ${rule}`;
 
 /**
  * The error replies of Redis 7, such as `NOAUTH Authentication required.` Some libraries drop the leading code, and
@@ -76,13 +78,13 @@ export const redisErrors: readonly KnownClientError[] = [
   {
     kind: 'memory',
     pattern: /command not allowed when used memory|^OOM$/,
-    fix: ({ member }) => `Raise maxmemory on ${member}; redis-cli --memkeys shows what uses the memory.`,
+    fix: ({ member }) => `Raise maxmemory on ${member}; \`redis-cli --memkeys\` shows what uses the memory.`,
   },
   {
     kind: 'disk',
     pattern: /\bMISCONF\b/,
     fix: ({ member, service }) =>
-      `The log of ${member} says why it cannot save its data: paws-top logs ${service ?? ''}`.trimEnd(),
+      `The log of ${member} says why it cannot save its data: ${shell`paws-top logs ${service == null ? [] : [service]}`}`.trimEnd(),
   },
   {
     kind: 'connections',

@@ -1,4 +1,4 @@
-import { quoteForShell } from '../../../base/shell.ts';
+import { shell } from '../../../base/quoting.ts';
 import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
 export const compareEtcdMembers = 'Compare the members, by running on each: etcdctl endpoint status --write-out fields';
@@ -33,8 +33,8 @@ function listForcedStartSteps({ member, data, hasConfigFile }: LoneVoter): strin
 
   const { container, service, directory } = data;
   return [
-    `docker stop ${container} && docker cp ${quoteForShell(`${container}:${directory}`)} ${container}-backup`,
-    `Add ${setting}, and run: docker compose up --detach --no-deps ${quoteForShell(service)}`,
+    shell`docker stop ${container} && docker cp ${`${container}:${directory}`} ${container}-backup`,
+    `Add ${setting}, and run: ${shell`docker compose up --detach --no-deps ${service}`}`,
     undo,
   ].join('\n');
 }
@@ -54,7 +54,7 @@ export const etcdRiskyFixes = {
     precondition: ({ answering, needed }) => answering >= needed,
     advice: () => 'Start it. If it is gone for good, remove it.',
     cost: 'if it still runs elsewhere, it stops, and cannot return with its data',
-    command: ({ memberId }) => `etcdctl member remove ${memberId}`,
+    command: ({ memberId }) => shell`etcdctl member remove ${memberId}`,
     otherwise: ({ address, hasStarted }) =>
       `Start it at ${address}, with ${hasStarted ? 'its data' : '--initial-cluster-state existing'}. It cannot be removed without a quorum.`,
   }),

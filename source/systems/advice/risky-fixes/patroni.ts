@@ -1,4 +1,5 @@
 import { formatList } from '../../../base/format.ts';
+import { joinShellWords, shell } from '../../../base/quoting.ts';
 import { describeSlotUse, isAbandoned, type SlotUse } from './postgres.ts';
 import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
@@ -8,6 +9,18 @@ type Election = {
   /** Whether every member that is not a replica is known to be down. An unresponsive one may still accept writes. */
   readonly areOthersDown: boolean;
 };
+
+type EmptyCluster = {
+  readonly scope: string;
+  /** `--group` and its value, with Citus. */
+  readonly groupOption: readonly string[];
+  readonly hasInitializeKey: boolean;
+  readonly stopped: readonly string[];
+};
+
+/** Puts a cluster's name before patronictl's options, or after them if it would be taken for one. */
+export const placeOperand = (name: string, options: readonly string[] = []): readonly string[] =>
+  name.startsWith('-') ? [...options, '--', name] : [name, ...options];
 
 /** `isForMember`: the command does not enter a container by itself, so the user must run it on a member. */
 export type PatronictlCommand = { readonly command: string; readonly isForMember: boolean };
@@ -25,7 +38,8 @@ export const patroniRiskyFixes = {
   /** For a cluster in which Patroni will promote no replica. */
   failOver: defineRiskyFix<Election>({
     precondition: ({ candidate, areOthersDown }) => candidate !== undefined && areOthersDown,
-    advice: ({ candidate }) => `If the last leader is gone for good, run patronictl failover --candidate ${candidate}.`,
+    advice: ({ candidate = 'NAME' }) =>
+      `If the last leader is gone for good, run ${shell`patronictl failover --candidate ${candidate}`}.`,
     cost: 'the commits that this replica lacks are lost',
     otherwise: () => 'To see which member led last, run patronictl history.',
   }),
@@ -45,16 +59,16 @@ export const patroniRiskyFixes = {
     precondition: isAbandoned,
     advice: () => "Start the slot's consumer. If it is gone for good, remove the slot from Patroni's configuration.",
     cost: 'no member keeps the changes that the consumer has not read',
-    command: ({ name }) => `patronictl edit-config --set slots.${name}=null`,
+    command: ({ name }) => shell`patronictl edit-config --set slots.${name}=null`,
     otherwise: describeSlotUse,
   }),
 
   /** For a cluster whose running members are all empty. `stopped` names the members that are not running. */
-  forgetCluster: defineRiskyFix<{ quotedCluster: string; hasInitializeKey: boolean; stopped: readonly string[] }>({
+  forgetCluster: defineRiskyFix<EmptyCluster>({
     precondition: ({ hasInitializeKey, stopped }) => hasInitializeKey && stopped.length === 0,
     advice: () => 'Bring the volumes back, or start afresh with this command on a member.',
     cost: 'the new cluster is empty, and the old data cannot join it',
-    command: ({ quotedCluster }) => `patronictl remove ${quotedCluster}`,
+    command: ({ scope, groupOption }) => joinShellWords(['patronictl', 'remove', ...placeOperand(scope, groupOption)]),
     otherwise: ({ stopped }) =>
       stopped.length > 0
         ? `Start ${formatList(stopped)}, where the data may still be.`

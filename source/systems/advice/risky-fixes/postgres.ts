@@ -1,3 +1,4 @@
+import { quoteLiteral, shell } from '../../../base/quoting.ts';
 import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
 /** Sessions that were seen to hold up others. `kind` tells clients from backups and PostgreSQL's own workers. */
@@ -20,7 +21,7 @@ export type SlotUse = {
 
 export const isAbandoned = ({ isActive, mayBeOfMember }: SlotUse): boolean => !isActive && !mayBeOfMember;
 export const describeSlotUse = ({ name }: SlotUse): string =>
-  `Keep the slot, because it may be in use. To see its state, run: select * from pg_replication_slots where slot_name = '${name}'`;
+  `Keep the slot, because it may be in use. To see its state, run: select * from pg_replication_slots where slot_name = ${quoteLiteral(name)}`;
 
 /** `gid` is an SQL literal. */
 type PreparedTransaction = { readonly gid: string; readonly database: string; readonly ms: number };
@@ -71,7 +72,7 @@ export const postgresRiskyFixes = {
   rollBackPrepared: defineRiskyFix<PreparedTransaction>({
     precondition: ({ ms }) => ms >= stalePreparedMs,
     advice: ({ gid, database }) =>
-      `Ask its transaction manager for the outcome. Then, in the database ${database}, run COMMIT PREPARED ${gid}, or roll it back.`,
+      `Ask its transaction manager for the outcome. Then, in the database ${database}, run \`COMMIT PREPARED ${gid}\`, or roll it back.`,
     cost: 'a rollback discards changes that other databases may have committed',
     command: ({ gid }) => `ROLLBACK PREPARED ${gid}`,
     otherwise: () => 'Wait for its transaction manager. To see its age, run: select * from pg_prepared_xacts',
@@ -81,7 +82,7 @@ export const postgresRiskyFixes = {
     precondition: isAbandoned,
     advice: () => "Start the slot's consumer. If it is gone for good, drop the slot.",
     cost: 'the consumer could return only with a new copy of the data',
-    command: ({ name }) => `select pg_drop_replication_slot('${name}')`,
+    command: ({ name }) => `select pg_drop_replication_slot(${quoteLiteral(name)})`,
     otherwise: describeSlotUse,
   }),
 
@@ -92,8 +93,8 @@ export const postgresRiskyFixes = {
     cost: 'rows that only the standby has are not in the copy, so keep its old directory',
     command({ source }) {
       // The name of a replica, or of a server that is watched by address, is no host name.
-      const host = /^[\w.-]+$/.test(source ?? '') ? source : 'HOST';
-      return `pg_basebackup --host ${host} --username ROLE --pgdata DIRECTORY --write-recovery-conf --checkpoint fast`;
+      const host = source !== null && /^[\w.-]+$/.test(source) ? source : 'HOST';
+      return shell`pg_basebackup --host ${host} --username ROLE --pgdata DIRECTORY --write-recovery-conf --checkpoint fast`;
     },
     otherwise: () => 'Keep its data, because no primary answers. Compare the servers with pg_controldata.',
   }),

@@ -1,4 +1,5 @@
 import { formatList } from '../../../base/format.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import { defineRiskyFix } from './risky-fix.ts';
 
 /** `upCommand` is null where paws-top cannot plan a start. */
@@ -49,7 +50,7 @@ function explainJoin({ target, source, isNewestKnown }: Join): string {
     ? ''
     : ` Compare them, and copy the newer keys to ${kept?.name} with MIGRATE … COPY REPLACE.`;
   const save = "Stop the clients' writes, and save each master's data with redis-cli --rdb FILE.";
-  return `${save}${merge} Then give all nodes the data of ${kept?.name} as follows, with CONFIG REWRITE where a node has a configuration file.`;
+  return `${save}${merge} Then give all nodes the data of ${kept?.name} as follows, with \`CONFIG REWRITE\` where a node has a configuration file.`;
 }
 
 type Reset = { readonly masterName: string; readonly isMasterUp: boolean };
@@ -90,10 +91,10 @@ export const redisRiskyFixes = {
     advice: (facts) =>
       `${adviseRedisStart(facts)} If the master's data is gone, first run this on ${facts.survivor} until it answers OK.`,
     cost: 'the writes that no replica has received are lost',
-    command: ({ masterName }) => `SENTINEL FAILOVER ${masterName}`,
+    command: ({ masterName }) => `SENTINEL FAILOVER ${quoteForRedis(masterName)}`,
     otherwise: (facts) =>
       facts.areAllExcluded
-        ? `${adviseRedisStart(facts)} Every replica has priority 0. To let one take over instead, run CONFIG SET replica-priority 100 on it.`
+        ? `${adviseRedisStart(facts)} Every replica has priority 0. To let one take over instead, run \`CONFIG SET replica-priority 100\` on it.`
         : compareReplicas(facts),
   }),
 
@@ -111,9 +112,9 @@ export const redisRiskyFixes = {
     precondition: ({ isMasterUp }) => isMasterUp,
     advice: () => 'Use the action "Reset Sentinels", or run this on each Sentinel, 30 s apart.',
     cost: 'a Sentinel cannot fail over until it has found the replicas again',
-    command: ({ masterName }) => `SENTINEL RESET ${masterName}`,
+    command: ({ masterName }) => `SENTINEL RESET ${quoteForRedis(masterName)}`,
     otherwise: ({ masterName }) =>
-      `Wait until Redis has a master again. To list the peers, run: SENTINEL SENTINELS ${masterName}`,
+      `Wait until Redis has a master again. To list the peers, run: SENTINEL SENTINELS ${quoteForRedis(masterName)}`,
   }),
 
   /** For Sentinels that monitor an address at which no member is any more. */
@@ -123,8 +124,8 @@ export const redisRiskyFixes = {
       `Unless ${masterName} is another cluster, run this on every Sentinel, with the address of ${master}.`,
     cost: 'they forget the password and the timeouts, so restore those with SENTINEL SET',
     command: ({ masterName, address, quorum }) =>
-      `SENTINEL REMOVE ${masterName}\nSENTINEL MONITOR ${masterName} ${address?.replace(':', ' ') ?? 'ADDRESS PORT'} ${quorum}`,
+      `SENTINEL REMOVE ${quoteForRedis(masterName)}\nSENTINEL MONITOR ${quoteForRedis(masterName)} ${address?.replace(':', ' ') ?? 'ADDRESS PORT'} ${quorum}`,
     otherwise: ({ masterName }) =>
-      `Wait for the failover to end. If it lasts, compare INFO replication on each node with SENTINEL MASTER ${masterName}.`,
+      `Wait for the failover to end. If it lasts, compare INFO replication on each node with SENTINEL MASTER ${quoteForRedis(masterName)}.`,
   }),
 };

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
+import { joinShellWords, shell } from '../../../base/quoting.ts';
 import { pollUntil, pollUntilTrue } from '../../../base/wait.ts';
 import { problemsOf } from '../../../model/finding.ts';
 import { requireCapability } from '../../../platform/platform.ts';
@@ -227,13 +228,13 @@ export const etcdRejoinAction: Action = {
         'The action waits until the member is healthy. Until then, the fault tolerance of etcd remains reduced.',
       ],
       commands: [
-        `docker stop ${container}`,
+        shell`docker stop ${container}`,
         ...config.directories.map((path) => `PUT /containers/${container}/archive   # empties ${path}`),
         `POST /v3/cluster/member/remove {"ID":"…"}   # on ${viaMember}, with the ID of ${service}`,
         `POST /v3/cluster/member/add ${JSON.stringify({ peerURLs: peerUrls })}`,
-        `docker compose ${joinArgs(config, existingClusterSettings('…')).join(' ')}`,
-        `docker rm --force ${joinContainerName(config)}   # once it has joined`,
-        `docker start ${container}`,
+        joinShellWords(['docker', 'compose', ...joinArgs(config, existingClusterSettings('…'))]),
+        shell`docker rm --force ${joinContainerName(config)}   # once it has joined`,
+        shell`docker start ${container}`,
       ],
       choices: [{ id: 'go', label: 'rejoin' }],
     });

@@ -1,4 +1,5 @@
 import { formatDuration, formatList, plural } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { describeCode, withoutFix } from '../../../model/finding.ts';
@@ -76,7 +77,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     area: 'etcd',
     what: 'every member votes',
     why: 'A learner replicates all data but does not count toward the quorum until it is promoted.',
-    fix: 'Run etcdctl member promote ID when the learner has caught up.',
+    fix: 'Run `etcdctl member promote ID` when the learner has caught up.',
     source: `${docs}/learning/design-learner/`,
     find: (facts) => findLearners(facts.etcd, lacksQuorum(facts)),
   },
@@ -196,7 +197,7 @@ function findLearners(etcd: readonly EtcdFacts[], isQuorumLost: boolean): readon
   const ids = new Map(learners.map(({ name, memberId }) => [name || memberId, memberId]));
   return [...ids].map(([member, id]) => {
     const condition = isQuorumLost ? 'etcd has a quorum again, and the learner' : 'the learner';
-    const fix = `Run etcdctl member promote ${id} when ${condition} has caught up.`;
+    const fix = `Run \`${shell`etcdctl member promote ${id}`}\` when ${condition} has caught up.`;
     const text = 'this member is a learner and cannot vote';
     return createFinding('etcd.learner', 'warning', member, text, 'POST /v3/cluster/member/list: isLearner', fix);
   });

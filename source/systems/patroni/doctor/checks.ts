@@ -1,6 +1,6 @@
 import { isUnknownRecord, recordOrEmpty } from '../../../base/fields.ts';
-import { formatBytes, formatDuration, formatList, sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { countSystemMembers, listProbeResults } from '../../advice/facts-state.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
@@ -235,13 +235,13 @@ export function adviseOnLogicalSlots(names: readonly string[], patroni: readonly
   const flags = names.flatMap((name) => {
     const slot = slots.find((candidate) => candidate.name === name);
     const settings = ['type=logical', `database=${slot?.database ?? 'DATABASE'}`, `plugin=${slot?.plugin ?? 'PLUGIN'}`];
-    return settings.map((setting) => `--set ${quoteForShell(sanitizeLine(`slots.${name}.${setting}`))}`);
+    return settings.map((setting) => shell`--set ${`slots.${name}.${setting}`}`);
   });
   return `Let Patroni copy each slot to the replicas:\npatronictl edit-config ${flags.join(' ')}`;
 }
 
 function adviseOnTimeline(member: string): string {
-  return `A replica follows by itself once it can stream and replay. Its log says why it cannot: paws-top logs ${member}`;
+  return `A replica follows by itself once it can stream and replay. Its log says why it cannot: ${shell`paws-top logs ${member}`}`;
 }
 
 /** Reports the replicas that are stuck on another timeline than the leader's. This needs exactly one primary to compare with. */

@@ -3,7 +3,6 @@
  * An empty member runs initdb only without that key, so all of them wait for a leader (patroni/ha.py, bootstrap).
  */
 
-import { quoteForShell } from '../../../base/shell.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
 import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
 import { findStatus, isWaitingWithoutData, readClusterKey, readGroupOption, waitingMessage } from './empty-members.ts';
@@ -31,7 +30,8 @@ export const emptyClusterSearch: CauseSearch = {
       : `the DCS still knows the cluster ${scope}`;
     const groupOption = await readGroupOption(first);
     const advice = patroniRiskyFixes.forgetCluster.advise({
-      quotedCluster: [scope, ...groupOption].map((word) => quoteForShell(word)).join(' '),
+      scope,
+      groupOption,
       hasInitializeKey,
       stopped,
     });

@@ -2,11 +2,13 @@
  * Patroni writes `bootstrap.dcs` to the DCS when it creates the cluster, and ignores later edits (manual, "YAML
  * Configuration Settings"). This finds the settings in that section which the running cluster does not have.
  */
+
 import { recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { joinShellWords, quoteForShell, shell } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
+import { placeOperand } from '../../advice/risky-fixes/patroni.ts';
 import type { MemberConfig } from '../../find/discovery-types.ts';
 import { readCitusGroup } from '../discovery.ts';
 import { listLocalSettings } from '../setting-places.ts';
@@ -122,17 +124,17 @@ function toExplanation(setting: IgnoredSetting, facts: BootstrapFacts): Finding 
 
 function adviseOnSettings(settings: readonly Setting[], { member, scope, config }: BootstrapFacts): readonly string[] {
   const { source } = listLocalSettings(config);
-  const patronictl = source?.startsWith('/') ? `patronictl -c ${quoteForShell(source)}` : 'patronictl';
+  const patronictl = source?.startsWith('/') ? shell`patronictl -c ${source}` : 'patronictl';
   // Without options, edit-config opens an editor.
   const options = settings.every(isPublic)
     ? settings.map(({ option, key, value }) => ` ${option} ${quoteForShell(`${key}=${value}`)}`)
     : [];
   // With Citus, edit-config defaults to the member's group, but restart defaults to all groups.
   const group = readCitusGroup(config);
-  const groupOption = group === null ? '' : ` --group ${quoteForShell(group)}`;
+  const groupOption = group === null ? [] : ['--group', group];
   return [
-    `An edit of bootstrap.dcs has no effect, so change the running cluster, and restart the members once patronictl list shows that as pending. On ${member}, run:`,
+    `An edit of bootstrap.dcs has no effect, so change the running cluster, and restart the members once \`patronictl list\` shows that as pending. On ${member}, run:`,
     `${patronictl} edit-config${options.join('')}`,
-    `${patronictl} restart ${quoteForShell(scope)}${groupOption} --pending`,
+    `${patronictl} restart ${joinShellWords(placeOperand(scope, [...groupOption, '--pending']))}`,
   ];
 }

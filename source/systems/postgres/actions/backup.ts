@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { checkOutputPath, resolveUserPath } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { joinShellWords } from '../../../base/quoting.ts';
 import type { StackState } from '../../../model/view.ts';
 import { withLocalClient } from '../../clients/local-client.ts';
 import { backupScopeNote, type DumpOperations } from '../../contract/actions/operations.ts';
@@ -140,9 +140,7 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
         ...(localPlan === null ? [] : describeOmissions(localPlan)),
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
-      commands: [
-        `${argv.map(quoteForShell).join(' ')}   # on ${localPlan === null ? leader : 'this machine'}, into ${path}`,
-      ],
+      commands: [`${joinShellWords(argv)}   # on ${localPlan === null ? leader : 'this machine'}, into ${path}`],
       choices: exists ? [cancelChoice, replaceChoice] : [{ id: 'go', label: 'back up' }],
     });
   },

@@ -1,6 +1,6 @@
 /** Tells the user how to restore by hand, on a server that paws-top cannot restore because it has no container. */
 
-import { quoteForShell } from '../../../base/shell.ts';
+import { shell } from '../../../base/quoting.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { RestoreSettings } from '../../contract/actions/operations.ts';
 import type { ScannedDump } from '../backup/restore-file.ts';
@@ -22,8 +22,8 @@ export function describeRestoreByHand(
   const rename = `ALTER DATABASE ${quoteIdentifier(name)} RENAME TO ${quoteIdentifier(oldName)}`;
   return [
     `To restore it yourself, stop the clients of ${name}. Set ADMIN_URL to the address of another database on that server, with a role that owns ${name} and may create databases. Then run:`,
-    `  psql -X -d "$ADMIN_URL" -c ${quoteForShell(rename)} &&`,
-    `  gzip -dcf ${quoteForShell(path)} | psql -X -q -v ON_ERROR_STOP=1 -d "$ADMIN_URL"`,
+    shell`  psql -X -d "$ADMIN_URL" -c ${rename} &&`,
+    shell`  gzip -dcf ${path} | psql -X -q -v ON_ERROR_STOP=1 -d "$ADMIN_URL"`,
     `The old data stays in ${oldName}. If the load fails, drop the new ${name}, and rename ${oldName} back.`,
   ].join('\n');
 }

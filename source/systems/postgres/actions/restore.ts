@@ -7,6 +7,7 @@ import { basename } from 'node:path';
 import { resolveUserPath } from '../../../base/atomic-file.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
+import { joinShellWords, quoteForShell } from '../../../base/quoting.ts';
 import type { StackState } from '../../../model/view.ts';
 import { waitUntilSystemStable } from '../../contract/actions/health.ts';
 import {
@@ -136,7 +137,9 @@ async function previewRestore(
 
   return createActionPreview({
     effects: settings.isVerifyOnly ? [verifyEffect] : effects,
-    commands: [`${restorePsqlArgv.join(' ')} < ${file.path}   # on ${member}, rewritten to load into new databases`],
+    commands: [
+      `${joinShellWords(restorePsqlArgv)} < ${quoteForShell(file.path)}   # on ${member}, rewritten to load into new databases`,
+    ],
     choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
   });
 }

@@ -100,7 +100,7 @@ function describeLowSettings(member: string, settings: readonly LowSetting[]): C
   const differences = settings.map(
     ({ name, value, needed }) => `${name} is ${value} there, and ${needed} on the primary`,
   );
-  const commands = settings.map(({ name, needed }) => `ALTER SYSTEM SET ${name} = ${needed}`);
+  const commands = settings.map(({ name, needed }) => `\`ALTER SYSTEM SET ${name} = ${needed}\``);
   return {
     code: 'postgres.setting-too-low',
     member,

@@ -1,4 +1,5 @@
 import { formatBytes, formatDuration } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { type Fix, prefixFix } from '../../../model/finding.ts';
 import { postgresRiskyFixes, type SlotUse } from '../../advice/risky-fixes/postgres.ts';
@@ -80,7 +81,9 @@ function findSlotProblems(
   const slotUse = { name, isActive: slot.active, mayBeOfMember };
   const dropFix = howToDrop?.(slotUse) ?? postgresRiskyFixes.dropSlot.advise(slotUse);
   const fix =
-    owner === null ? dropFix : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
+    owner === null
+      ? dropFix
+      : `Start ${owner}. If it does not stream, its log says why: ${shell`paws-top logs ${owner}`}`;
   if (problems.includes('lost')) {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;

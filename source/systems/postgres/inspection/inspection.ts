@@ -115,7 +115,7 @@ export const postgresLogRules = {
     {
       pattern: /nextval: reached \w+ value of sequence/,
       cause: 'a sequence is used up',
-      fix: 'Widen the column and its sequence: ALTER TABLE … ALTER COLUMN … TYPE bigint, which rewrites and locks the table, then ALTER SEQUENCE … AS bigint.',
+      fix: 'Widen the column and its sequence: `ALTER TABLE … ALTER COLUMN … TYPE bigint`, which rewrites and locks the table, then `ALTER SEQUENCE … AS bigint`.',
       source: 'postgresql.org: src/backend/commands/sequence.c, nextval_internal',
     },
   ],

@@ -2,7 +2,7 @@
 
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import { closestMatch } from '../../../base/nearest.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { shell } from '../../../base/quoting.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
 import type { LinkProblem } from '../../../model/link.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
@@ -63,8 +63,8 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
 /** Tells the user how to run `sql`. docker exec needs no password, because the official image trusts its socket. */
 function adviseSql({ server: { access, details }, member }: ExaminedLink, sql: string): string {
   if (details?.origin.folder === undefined) return `Run ${sql} on ${member}.`;
-  const user = quoteForShell(access.postgres?.credentials.username ?? 'postgres');
-  return `Run ${sql} in:\ndocker exec -it ${details.container.name} psql -U ${user} postgres`;
+  const user = access.postgres?.credentials.username ?? 'postgres';
+  return `Run ${sql} in:\n${shell`docker exec -it ${details.container.name} psql -U ${user} postgres`}`;
 }
 
 /** Returns a note if `variable` has this value already: the official image applies it only to an empty data directory. */

@@ -6,6 +6,7 @@
  */
 
 import { formatList } from '../../../base/format.ts';
+import { quoteLiteral } from '../../../base/quoting.ts';
 import { isLeftToDefault, listTokens } from '../../advice/client-errors/statement-target.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { CatalogCause, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
@@ -32,7 +33,7 @@ const findLaggingSequence: Rule = (failure, table) => {
   if (column?.sequence == null) return undefined;
 
   // A sequence must never go back, because ids beyond the table's may be in use elsewhere.
-  const sequence = `'${column.sequence.replaceAll("'", "''")}'`;
+  const sequence = quoteLiteral(column.sequence);
   const sql = `SELECT setval(${sequence}, greatest(max(${column.sql}), nextval(${sequence}))) FROM ${table.sql}`;
   const isProof = usesDefault(failure, table, column.name);
   const text = `the sequence ${column.sequence} ${isProof ? 'is' : 'may be'} behind the values of ${table.name}.${column.name}`;
@@ -193,7 +194,7 @@ function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReadin
     text: `${name} is ${value} for ${isSystem ? 'the whole server' : scope}`,
     fix: isSystem
       ? `Raise ${name} in the server's configuration, and reload it; pg_settings shows where it is set.`
-      : `Raise it with ALTER ${scope} SET ${name} = '…'; then restart the client.`,
+      : `Raise it with \`ALTER ${scope} SET ${name} = '…'\`; then restart the client.`,
   };
 }
 

@@ -19,7 +19,7 @@ export const savedConflictSearch: CauseSearch = {
         member,
         text: `${member} was stopped for its writes`,
         evidence: [`an earlier start stopped ${member}, which had returned as a master and accepted writes`],
-        fix: `Do not start ${member} with Docker, which would erase those writes. Back up the volumes, and say whose data to keep: run paws-top up with --leader NAME.`,
+        fix: `Do not start ${member} with Docker, which would erase those writes. Back up the volumes, and say whose data to keep: run \`paws-top up\` with --leader NAME.`,
       });
     }
     return causes;

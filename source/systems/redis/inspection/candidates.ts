@@ -2,6 +2,7 @@
 
 import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
@@ -99,7 +100,7 @@ async function findCommandObstacle(
   if (unmapped.length > 0) {
     const verb = unmapped.length > 1 ? 'are' : 'is';
     const text = `cannot be promoted: ${formatList(unmapped)} ${verb} renamed or disabled, and a Sentinel has no rename-command for that`;
-    const fix = `Run SENTINEL SET NAME rename-command ${unmapped[0]} NEW_NAME on every Sentinel, or use ACLs instead of renaming commands.`;
+    const fix = `Run \`SENTINEL SET NAME rename-command ${quoteForRedis(unmapped[0] ?? '')} NEW_NAME\` on every Sentinel, or use ACLs instead of renaming commands.`;
     return createObstacle('redis', member, text, fix);
   }
 
@@ -109,7 +110,7 @@ async function findCommandObstacle(
 
   const commandName = denied.command.slice(0, 2).join(' ').toUpperCase();
   const text = `cannot be promoted: the Sentinels' user ${denied.user} may not run ${commandName}`;
-  const fix = `ACL SETUSER ${denied.user} +multi +slaveof +config|rewrite +client|kill +exec`;
+  const fix = `ACL SETUSER ${quoteForRedis(denied.user)} +multi +slaveof +config|rewrite +client|kill +exec`;
   return createObstacle('redis', member, text, fix);
 }
 

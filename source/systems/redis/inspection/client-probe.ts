@@ -53,7 +53,7 @@ export const knownRedisErrors: readonly KnownError[] = [
   {
     pattern: /^OOM/,
     cause: 'its memory is full',
-    fix: 'Raise maxmemory; redis-cli --memkeys shows what uses the memory.',
+    fix: 'Raise maxmemory; `redis-cli --memkeys` shows what uses the memory.',
   },
   {
     pattern: /^(WRONGPASS|NOAUTH)/,

@@ -188,7 +188,7 @@ function buildGauges(member: string, info: ReadonlyMap<string, string>): readonl
   // Only a gauge with a `judge` can lead to a finding. A cache that evicts is meant to be full, a replica ignores the
   // limit, and polling reports a master above it.
   const willReject = info.get('maxmemory_policy') === 'noeviction' && info.get('role') === 'master' && used < maxMemory;
-  const judge = judgeLimit('rejects writes', 'Raise maxmemory; redis-cli --memkeys shows what uses the memory.');
+  const judge = judgeLimit('rejects writes', 'Raise maxmemory; `redis-cli --memkeys` shows what uses the memory.');
   const memory: Gauge = { member, name: 'memory (maxmemory)', unit: 'bytes', used, limit: maxMemory || null };
   return [clients, willReject ? { ...memory, judge } : memory];
 }

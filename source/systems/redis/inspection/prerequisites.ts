@@ -113,7 +113,12 @@ async function findLoginObstacle(reader: RedisReader, member: string): Promise<F
   if (arrayOrEmpty(passwords).includes(passwordHash)) return null;
 
   const text = `could not log in to replicate after a failover or restart: its masterauth is not a password of the user ${name}`;
-  return createObstacle('redis', member, text, `On ${member}, run CONFIG SET masterauth PASSWORD and CONFIG REWRITE.`);
+  return createObstacle(
+    'redis',
+    member,
+    text,
+    `On ${member}, run \`CONFIG SET masterauth PASSWORD\` and \`CONFIG REWRITE\`.`,
+  );
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Checks that a Sentinel can write to its configuration's folder. It saves its state by renaming a new file there. */
+
 import { readFile, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import { type ContainerLog, readLogLines } from '../../../platform/log-lines.ts';
@@ -33,8 +34,7 @@ export async function findUnwritableFolder(target: ExaminedMember, configFile: s
 
   const { name } = access.member;
   const text = `${name} cannot save its configuration: ${folder} is not writable, so a restart would undo a failover`;
-  const path = quoteForShell(sanitizeLine(folder));
-  const command = `chown ${options.user ?? 'USER'} ${path} && chmod u+w ${path}`;
+  const command = shell`chown ${options.user ?? 'USER'} ${folder} && chmod u+w ${folder}`;
   const fix = `As root in each such container, run: ${command}\nThen run SENTINEL FLUSHCONFIG. The mount must not be read-only.`;
   return [createReason('sentinel.config-not-saved', 'degraded', name, sanitizeLine(text), fix)];
 }

@@ -3,6 +3,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
@@ -124,6 +125,6 @@ const findVoteObstacle = ({ access }: ExaminedMember): Promise<Finding | null> =
     if (denied === null) return null;
 
     const text = `cannot vote in a failover: the other Sentinels' user ${denied.user} may not run SENTINEL is-master-down-by-addr`;
-    const fix = `On every Sentinel, run: ACL SETUSER ${denied.user} +sentinel|is-master-down-by-addr`;
+    const fix = `On every Sentinel, run: ACL SETUSER ${quoteForRedis(denied.user)} +sentinel|is-master-down-by-addr`;
     return createObstacle('sentinel', access.member.name, text, fix);
   });

@@ -1,6 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { stringOrEmpty } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import type { StackState } from '../../../model/view.ts';
 import { createActionPreview } from '../../contract/actions/preview.ts';
 import { findMemberAccess, respondingMemberNames } from '../../contract/actions/targets.ts';
@@ -44,7 +45,7 @@ const reset: Action = {
         'Sentinels are reset one at a time, so a majority can always fail over. Each needs about 10 s to rediscover the replicas and the other Sentinels.',
         'Reads and writes continue.',
       ],
-      commands: names.map((sentinel) => `SENTINEL RESET ${name}   # on ${sentinel}`),
+      commands: names.map((sentinel) => `SENTINEL RESET ${quoteForRedis(name ?? 'NAME')}   # on ${sentinel}`),
       choices: [{ id: 'go', label: 'reset' }],
     });
   },
@@ -66,7 +67,7 @@ const ckquorum: Action = {
     createActionPreview({
       effects: ['Nothing is changed.'],
       commands: respondingMemberNames('sentinel', stackState).map(
-        (name) => `SENTINEL CKQUORUM ${masterNameOf(stackState)}   # on ${name}`,
+        (name) => `SENTINEL CKQUORUM ${quoteForRedis(masterNameOf(stackState) ?? 'NAME')}   # on ${name}`,
       ),
       choices: [{ id: 'go', label: 'check' }],
     }),

@@ -2,7 +2,9 @@
  * The doctor's checks of how many Sentinels vote, and of their quorum. A *voter* is a Sentinel that counts towards the
  * majority for one master.
  */
-import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
+
+import { formatList, plural } from '../../../base/format.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
@@ -13,7 +15,8 @@ import { countStalePeers } from './peers.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-const quorumFix = 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.';
+const quorumFix =
+  'Run `SENTINEL SET NAME quorum NUMBER` on every Sentinel, where NUMBER is a majority of the Sentinels.';
 
 export const sentinelQuorumChecks: readonly DoctorCheck[] = [
   {
@@ -48,7 +51,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'all Sentinels count the same number of voters',
     why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
-    fix: 'Compare SENTINEL SENTINELS NAME on each Sentinel. They find each other through the master, so check that each can log in to it.',
+    fix: 'Compare `SENTINEL SENTINELS NAME` on each Sentinel. They find each other through the master, so check that each can log in to it.',
     source: `${docs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
     find: (facts) => findDifferingSetting(withExistingVoters(facts), 'voters', 'the number of voters'),
   },
@@ -157,7 +160,7 @@ function findBadQuorums(sentinel: readonly SentinelFacts[]): readonly Finding[] 
     return groups.map(([quorum, group]): Finding => {
       const where = group.length === views.length ? 'every Sentinel' : formatList(group.map(({ member }) => member));
       const text = `the quorum for ${name} is ${quorum} of ${voters} on ${where}: ${describeQuorumRisk(quorum, voters, majority)}`;
-      const fix = `Run SENTINEL SET ${sanitizeLine(name)} quorum ${majority} on every Sentinel.`;
+      const fix = `Run \`SENTINEL SET ${quoteForRedis(name)} quorum ${majority}\` on every Sentinel.`;
       const severity = quorum > voters ? 'bad' : 'warning';
       return createFinding('sentinel.quorum', severity, null, text, 'SENTINEL MASTERS: quorum', fix);
     });

@@ -2,9 +2,11 @@
  * The doctor's checks of the Sentinels' configuration. A `CauseSearch` runs such a check during an inspection, to
  * confirm the cause of the findings that it `explains`.
  */
+
 import { isIP } from 'node:net';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { prefixFix } from '../../../model/finding.ts';
 import { redisRiskyFixes } from '../../advice/risky-fixes/redis.ts';
@@ -29,7 +31,7 @@ const longDownAfterMs = 60_000;
 /** The election, the promotion and each replica's reconfiguration all use part of failover-timeout (redis src/sentinel.c). */
 const minFailoverTimeoutFactor = 3;
 
-const authPassFix = 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.';
+const authPassFix = 'Run `SENTINEL SET NAME auth-pass …` on every Sentinel, passing the password from a file or stdin.';
 
 export const sentinelChecks: readonly DoctorCheck[] = [
   {
@@ -92,7 +94,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'all Sentinels report the same master',
     why: 'Applications that query different Sentinels write to different nodes (split brain), and the writes to one node are lost.',
-    fix: 'Compare SENTINEL MASTER NAME on each Sentinel with ROLE on each node, and check the network of the Sentinel that is wrong.',
+    fix: 'Compare `SENTINEL MASTER NAME` on each Sentinel with ROLE on each node, and check the network of the Sentinel that is wrong.',
     source: docs,
     find: (facts) => restateVerdict(facts, 'sentinel.leader-disagreement', 'bad', 'SENTINEL MASTERS on each Sentinel'),
   },
@@ -118,7 +120,7 @@ function findHostnameUse(sentinel: SentinelFacts): readonly Finding[] {
         'bad',
         member,
         `the Sentinel monitors ${name} by the host name ${host}`,
-        `SENTINEL MASTER ${name} on ${member} returns ip ${host}`,
+        `SENTINEL MASTER ${quoteForRedis(name)} on ${member} returns ip ${host}`,
       ),
     );
   }

@@ -1,4 +1,5 @@
 import { formatList, plural } from '../../../base/format.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import { describeToleratedLoss, type SystemOperations } from '../../contract/actions/operations.ts';
 import type { ScaleDownRules } from '../../contract/actions/scale-down.ts';
@@ -16,7 +17,7 @@ export const sentinelScaleDownRules: ScaleDownRules = {
     kind: 'sentinel-reset',
     step(names, removedSystems, state) {
       if (names.length === 0 || !(removedSystems.has('redis') || removedSystems.has('sentinel'))) return null;
-      const literal = `SENTINEL RESET ${state?.report.redis?.masterName ?? 'NAME'}`;
+      const literal = `SENTINEL RESET ${quoteForRedis(state?.report.redis?.masterName ?? 'NAME')}`;
       const text = `reset ${formatList(names)} to forget the removed members`;
       return { kind: 'sentinel-reset', names, text, literal };
     },

@@ -6,9 +6,10 @@
  * The result is a list of stages, a refusal, or `anyOrder` if the order does not matter. This file only plans:
  * newest.ts finds the source, and the tasks of roles.ts change the roles between the stages.
  */
+
 import { formatList } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import { quoteForShell } from '../../../base/shell.ts';
+import { shell } from '../../../base/quoting.ts';
 import {
   anyOrder,
   describeEmptyMembers,
@@ -259,8 +260,8 @@ function listSuccessors(chosen: NodeFacts, { nodes, sentinels }: GroupFacts): re
 
 function refuseChoice(chosen: NodeFacts, rivals: readonly NodeFacts[]): StartOrder {
   const problem = `cannot make ${chosen.name} the master while ${formatNames(rivals)} can accept writes or be promoted`;
-  const containers = rivals.map(({ container }) => quoteForShell(container)).join(' ');
-  return refuseStart(`${problem}; run docker stop ${containers}, and then try again`);
+  const containers = rivals.map(({ container }) => container);
+  return refuseStart(`${problem}; run ${shell`docker stop ${containers}`}, and then try again`);
 }
 
 /** The included stack's start script bars a promotion, with replica-priority 0, until the node has copied a master. */
@@ -319,7 +320,7 @@ function orderAfter(source: NodeFacts, reason: string, group: GroupFacts, basis:
     // If the source and the rival both run already, no order can protect the source's data.
     if (!source.isStarted) return anyOrder;
     const problem = `${rival.name} is running as the master without the data of ${source.name}, and would overwrite it`;
-    return refuseStart(`${problem}; run docker stop ${quoteForShell(rival.container)}, and then try again`);
+    return refuseStart(`${problem}; run ${shell`docker stop ${rival.container}`}, and then try again`);
   }
   if (source.state === 'stopped' && source.needsDeclaredMaster) return judgeDeclaredOrder(source, others);
 
@@ -403,7 +404,7 @@ function judgeDeclaredOrder(source: NodeFacts, others: readonly NodeFacts[]): St
   // Only snapshots have a replication offset. Without one the copy may still be complete, and the user may know that.
   const copy = doubtful.find(({ history }) => history?.kind === 'copied' || history === null);
   if (copy === undefined || !holdsKeys(copy)) return refuseStart(`${problem}; ${fix}`);
-  const choice = `if you know that ${copy.name} had copied all writes, add --leader ${copy.name} to paws-top up instead`;
+  const choice = `if you know that ${copy.name} had copied all writes, add ${shell`--leader ${copy.name}`} to paws-top up instead`;
   return { ...refuseStart(`${problem}; ${fix}; ${choice}`), candidates: [copy.name] };
 }
 

@@ -1,6 +1,8 @@
 /** Keeps the writes of a node that has returned as a master, which its first sync as a replica would erase. */
+
 import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { StartContext } from '../../contract/actions/start-order.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
@@ -39,7 +41,7 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
 
   const warning = await recordConflict(request);
   const outcome = await stopWithData(context, node);
-  const fix = `back up both volumes, and run paws-top up with --leader ${leader} to discard those writes, or with --leader ${name} to keep only its data`;
+  const fix = `back up both volumes, and run paws-top up with ${shell`--leader ${leader}`} to discard those writes, or with ${shell`--leader ${name}`} to keep only its data`;
   throw new StackError('precondition.conflicting-writes', `${problem}; ${outcome}; ${fix}; ${warning}`);
 }
 

@@ -6,11 +6,13 @@
  * A full start runs three tasks: `lead` makes the source the master, `join` makes the other nodes copy it, and `align`
  * hands the role on to the node that clients are sent to. If the master runs already, only `demote` is needed.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
+import { shell } from '../../../base/quoting.ts';
 import { isAnswer, type Reading } from '../../../base/reading.ts';
 import { createObstacleReporter } from '../../../base/wait.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
@@ -448,7 +450,7 @@ function describeDispute({ opinions }: GroupView, node: Node): string {
 }
 
 const describeHalt = (name: string): string =>
-  `the rest was not started, so that the data is safe; look for the cause with paws-top logs ${name}, and try again`;
+  `the rest was not started, so that the data is safe; look for the cause with ${shell`paws-top logs ${name}`}, and try again`;
 
 const createStartError = (problem: string, name: string): StackError =>
   new StackError('rejected.service-failed', `${problem}; ${describeHalt(name)}`);
