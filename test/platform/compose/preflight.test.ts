@@ -178,7 +178,9 @@ docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0
 
 test('a memory shortage reports the amount needed and a profile that fits', () => {
   const [finding] = checkFreeMemory(facts({ availableBytes: 200 * 1024 ** 2 }));
-  expect(finding).toEqual(errorWith('precondition.low-memory', /"full".*300 MB.*200 MB.*100 MB.*start that profile instead$/));
+  expect(finding).toEqual(
+    errorWith('precondition.low-memory', /"full".*300 MB.*200 MB.*100 MB.*start that profile instead$/),
+  );
   expect(checkFreeMemory(facts({ availableBytes: 50 * 1024 ** 2 }))).toEqual([
     errorWith('precondition.low-memory', /50 MB.*minimal.*100 MB\)$/),
   ]);
