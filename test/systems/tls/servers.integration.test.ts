@@ -144,7 +144,7 @@ test.each(['gRPC', 'its gateway'])('the etcd certificate is verified before logg
     } as const;
     const credentials = { username: 'root', password: 'wrong' };
     const gateway = openEtcdGateway(accessTo(port, 'etcd', { endpoint, credentials, tls: true }));
-    return gateway.call('/v3/maintenance/status', {}, 10_000).then(JSON.stringify, String).finally(gateway.close);
+    return gateway.call('/v3/kv/range', { key: 'YQ==' }, 10_000).then(JSON.stringify, String).finally(gateway.close);
   }
   const query = protocol === 'gRPC' ? byStatus : byGateway;
   expect(await query(otherCa)).toMatch(/TLS verification/);
