@@ -38,7 +38,7 @@ export function maskBytes<Bytes extends Uint8Array>(bytes: Bytes, mask: LogMaske
 
 export function withMaskedLines(sink: LogSink, { mask }: LogMasker): LogSink {
   return (line) => {
-    const text = maskBytes(line.text, mask);
-    sink(text === line.text ? line : { ...line, text });
+    const { source, kind, at, entry, text, cut } = line;
+    sink({ source, kind, at, entry, text: maskBytes(text, mask), cut });
   };
 }

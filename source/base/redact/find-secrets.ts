@@ -60,9 +60,9 @@ const joinHints = (list: readonly Finder[]): string => list.map(({ hint }) => hi
 const afterStem = (source: string): RegExp => new RegExp(`(?:${secretStems.source})(?:${source})`, 'i');
 const punctuationHint = new RegExp(joinHints(punctuationFinders));
 const wordHint = afterStem(joinHints(wordFinders));
-const finders = [
-  ...punctuationFinders,
-  ...wordFinders.map(({ hint, find }) => ({ hint: afterStem(hint.source), find })),
+const finderGroups = [
+  { hint: punctuationHint, finders: punctuationFinders },
+  { hint: wordHint, finders: wordFinders.map(({ hint, find }) => ({ hint: afterStem(hint.source), find })) },
 ];
 
 /** Tells quickly whether `findSecrets` may find anything. */
@@ -70,7 +70,10 @@ export const hasSecretHint = (text: string): boolean => punctuationHint.test(tex
 
 export function findSecrets(text: string): readonly Span[] {
   const spans: Span[] = [];
-  for (const { hint, find } of finders) if (hint.test(text)) for (const span of find(text)) spans.push(span);
+  for (const group of finderGroups) {
+    if (!group.hint.test(text)) continue;
+    for (const { hint, find } of group.finders) if (hint.test(text)) for (const span of find(text)) spans.push(span);
+  }
   return spans;
 }
 

@@ -45,22 +45,22 @@ const disguisingEscape = /\\[^"]/;
 export function createLineMasker(secretTexts: readonly string[]): (line: string) => string {
   const findKnownSecrets = createSecretFinder(secretTexts);
 
-  function maskText(line: string): string {
+  function maskText(line: string, known: readonly Span[]): string {
     const text = redactSecretSql(line);
-    return maskSpans(text, [...findKnownSecrets(text), ...findSecrets(text)], mask);
+    return maskSpans(text, findSecrets(text).concat(text === line ? known : findKnownSecrets(text)), mask);
   }
 
   function maskPlainLine(line: string): string {
     const known = findKnownSecrets(line);
     const isSuspect = known.length > 0 || hasSecretHint(line) || mayHaveSecretSql(line);
     if (!isSuspect && !(line.includes('\\') && disguisingEscape.test(line))) return line;
-    if (!looksLikeJson(line)) return isSuspect ? maskText(line) : line;
+    if (!looksLikeJson(line)) return isSuspect ? maskText(line, known) : line;
 
     // In a list of arguments, an option's value is the next string. A known secret may be a whole JSON document.
     const values = line.includes('"-')
       ? [...findOptionValues(line)].map(({ start }) => ({ start, end: start + 1 }))
       : [];
-    return maskJson(line, maskLine, [...values, ...known]) ?? maskText(line);
+    return maskJson(line, maskLine, [...values, ...known]) ?? maskText(line, known);
   }
 
   function maskLine(line: string): string {

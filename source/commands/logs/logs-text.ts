@@ -62,16 +62,14 @@ export function createTextLogFormatter(options: TextLogFormatterOptions): LogFor
     for (const { source, start, end } of lines) length += end - start + 3 * formatName(source).length + fixedBytes;
     const bytes = Buffer.allocUnsafe(length);
     let offset = 0;
-    let namedSource = -2; // no source has this number
-    let name = '';
+    const prefixes: Buffer[] = [];
 
     for (const line of lines) {
-      if (line.source !== namedSource) {
-        namedSource = line.source;
-        name = `${formatName(namedSource)} | `;
-      }
-
-      offset += bytes.write(timestamps ? `${name}${formatLogTimestamp(line.at)} ` : name, offset);
+      const prefix = prefixes[line.source] ?? Buffer.from(`${formatName(line.source)} | `);
+      prefixes[line.source] = prefix;
+      // For a few bytes, a loop is faster than a call of `copy` or `write`.
+      for (let index = 0; index < prefix.length; index++) bytes[offset++] = prefix[index] as number;
+      if (timestamps) offset += bytes.write(`${formatLogTimestamp(line.at)} `, offset);
       if (line.kind === 'note') offset += bytes.write('-- ', offset);
       offset += line.chunk.copy(bytes, offset, line.start, line.end);
       if (line.cut > 0) offset += bytes.write(cutNote(line.cut), offset);
