@@ -24,7 +24,7 @@ const redisCli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
 async function extractRelease(): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-release-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  await execa('git', ['archive', release, 'compose'], { cwd: root }).pipe('tar', ['-x', '-C', folder]);
+  await execa('git', ['archive', release, 'compose', 'package.json'], { cwd: root }).pipe('tar', ['-x', '-C', folder]);
   cpSync(join(root, 'compose/backend/dist'), join(folder, 'compose/backend/dist'), { recursive: true });
   return folder;
 }

@@ -9,6 +9,7 @@ import { fixture } from '../../fixture.ts';
 
 type EtcdFixture = { readonly status: IStatusResponse; readonly members: IMemberListResponse };
 const read = (situation: string) => fixture<EtcdFixture>('etcd', situation);
+const credentials = { username: 'root', password: 'x' };
 const hex = (decimal: string) => BigInt(decimal).toString(16);
 
 test('a leader reports itself as leader, with ids in hex as etcdctl prints them', () => {
@@ -91,18 +92,20 @@ test('a status without a member id is rejected as unreadable', () => {
   );
 });
 
-test('without a JSON gateway, the probe immediately falls back to gRPC on the same port', async () => {
+test.each([
+  ['without a JSON gateway', '404 Not Found', '404 page not found'],
+  ['if the status needs a login', '400 Bad Request', '{"message":"etcdserver: user name is empty"}'],
+])('%s, the probe immediately falls back to gRPC on the same port', async (_, status, body) => {
   const requestLines: string[] = [];
   const server = await startServer((socket) => {
     socket.once('data', (data) => {
       const first = data.toString('latin1').split('\r\n')[0] ?? '';
       requestLines.push(first);
-      if (first.startsWith('POST'))
-        socket.end('HTTP/1.1 404 Not Found\r\nContent-Length: 18\r\n\r\n404 page not found');
+      if (first.startsWith('POST')) socket.end(`HTTP/1.1 ${status}\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
       else socket.destroy();
     });
   });
-  const probe = openEtcdProbe(accessTo(server.port, 'etcd'), 1000);
+  const probe = openEtcdProbe(accessTo(server.port, 'etcd', { credentials }), 1000);
   await expect(probe.query()).rejects.toMatchObject({ kind: 'closed' });
   await expect(probe.query()).rejects.toMatchObject({ kind: 'closed' });
   expect(requestLines[0]).toBe('POST /v3/maintenance/status HTTP/1.1');
@@ -118,7 +121,7 @@ async function pollWithLogin(situation: string, error: string) {
     if (path === '/v3/auth/authenticate') return { status: 400, body: { error } };
     return { body: path === '/v3/maintenance/status' ? status : members };
   });
-  const probe = openEtcdProbe(accessTo(port, 'etcd', { credentials: { username: 'root', password: 'x' } }), 10_000);
+  const probe = openEtcdProbe(accessTo(port, 'etcd', { credentials }), 10_000);
   onTestFinished(() => probe.close());
   return probe.query();
 }

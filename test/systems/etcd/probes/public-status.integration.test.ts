@@ -1,6 +1,6 @@
 import { EtcdPermissionDeniedError, MaintenanceClient } from 'etcd3';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openEtcdProbe } from '../../../../source/systems/etcd/probes/probe.ts';
+import { openEtcdGrpcProbe } from '../../../../source/systems/etcd/probes/client.ts';
 import { etcdService, foreignStackForFile } from '../../../helpers/foreign-stack.ts';
 import { accessTo } from '../../fake-server.ts';
 
@@ -16,7 +16,7 @@ test('a user who may not ask for the status gets the same facts from what etcd p
     stack.compose('exec', '-T', 'etcd', 'etcdctl', '--command-timeout=30s', ...line.split(' '));
   for (const line of ['user add root:hidden1', 'user add watch:hidden2', 'auth enable']) await etcdctl(line);
 
-  const probe = openEtcdProbe(
+  const probe = openEtcdGrpcProbe(
     accessTo(port, 'etcd', { credentials: { username: 'watch', password: 'hidden2' } }),
     5_000,
   );
