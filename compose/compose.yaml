@@ -42,8 +42,11 @@ x-health: &health
   retries: 5
   start_period: 60s
 
-x-build-args: &build-args
-  BASE_IMAGE: ${PAWS_BASE_IMAGE:-debian:trixie-slim}
+x-build: &build
+  context: .
+  args: { BASE_IMAGE: "${PAWS_BASE_IMAGE:-debian:trixie-slim}" }
+  # paws-top recognises this stack by the label. Its own builds set the value to a hash of the image's source files.
+  labels: { paws-top.context: unknown }
 
 x-etcd: &etcd
   <<: *service
@@ -146,7 +149,7 @@ services:
   etcd1:
     <<: *etcd
     pull_policy: missing
-    build: { context: ., target: etcd, args: *build-args, tags: ["paws-top/etcd:${PAWS_IMAGE_TAG:-latest}"] }
+    build: { <<: *build, target: etcd, tags: ["paws-top/etcd:${PAWS_IMAGE_TAG:-latest}"] }
     hostname: etcd1
     environment:
       <<: *etcd-env
@@ -184,7 +187,7 @@ services:
   patroni1:
     <<: *patroni
     pull_policy: missing
-    build: { context: ., target: patroni, args: *build-args, tags: ["paws-top/patroni:${PAWS_IMAGE_TAG:-latest}"] }
+    build: { <<: *build, target: patroni, tags: ["paws-top/patroni:${PAWS_IMAGE_TAG:-latest}"] }
     profiles: [minimal, backend, full, proxy]
     hostname: patroni1
     environment:
@@ -229,7 +232,7 @@ services:
   redis1:
     <<: *redis
     pull_policy: missing
-    build: { context: ., target: redis, args: *build-args }
+    build: { <<: *build, target: redis }
     profiles: [minimal, backend, full, proxy]
     hostname: redis1
     environment:
@@ -293,7 +296,7 @@ services:
     <<: *service
     image: paws-top/backend:${PAWS_IMAGE_TAG:-latest}
     pull_policy: missing
-    build: { context: ., target: backend, args: *build-args }
+    build: { <<: *build, target: backend }
     profiles: [backend, full, proxy]
     labels: { paws-top.system: backend }
     hostname: backend
@@ -322,7 +325,7 @@ services:
     <<: *service
     image: paws-top/proxy:${PAWS_IMAGE_TAG:-latest}
     pull_policy: missing
-    build: { context: ., target: proxy, args: *build-args }
+    build: { <<: *build, target: proxy }
     profiles: [proxy]
     labels: { paws-top.system: haproxy }
     hostname: haproxy

@@ -1,13 +1,14 @@
 // @module-tag serial
 /** Upgrades an included stack whose etcd has no login. Its files come from this repository's history. */
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { secretsFilePath } from '../../source/platform/compose/secrets.ts';
+import { buildContextHashLabel } from '../../source/platform/compose/shipped.ts';
 import { writePrivateFile } from '../../source/platform/state-dir.ts';
 import { reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -26,6 +27,10 @@ async function extractRelease(): Promise<string> {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   await execa('git', ['archive', release, 'compose', 'package.json'], { cwd: root }).pipe('tar', ['-x', '-C', folder]);
   cpSync(join(root, 'compose/backend/dist'), join(folder, 'compose/backend/dist'), { recursive: true });
+  // The release's `up` labels the images that it builds.
+  const file = join(folder, 'compose/compose.yaml');
+  const label = `labels: { ${buildContextHashLabel}: ${release} }`;
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll('args: *build-args', `$&, ${label}`));
   return folder;
 }
 
