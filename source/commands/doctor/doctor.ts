@@ -43,7 +43,8 @@ async function printDiagnosis({ flags, env, stdout, openMonitor }: CommandDepend
 
   const options = { flags, env, project: flags.project ?? null, stackState, firstPoll: firstPoll.promise };
   const diagnosis = await runDoctorChecks(options).finally(() => monitor.stop());
-  const text = flags.json ? JSON.stringify(diagnosis, null, 2) : formatDoctorOutput(diagnosis, stdout);
+  const selected = monitor.store.get()?.snapshot.stack;
+  const text = flags.json ? JSON.stringify(diagnosis, null, 2) : formatDoctorOutput(diagnosis, stdout, selected);
   await stdout.write(`${text}\n`);
   return diagnosis;
 }
@@ -56,12 +57,12 @@ function chooseExitCode(diagnosis: Diagnosis): number {
 const colours: Readonly<Record<FindingLine['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
 /** Formats the output of `paws-top doctor`, without a trailing newline. Suggested commands are never wrapped. */
-export function formatDoctorOutput(diagnosis: Diagnosis, options: TextOptions): string {
+export function formatDoctorOutput(diagnosis: Diagnosis, options: TextOptions, selected = ''): string {
   const { color } = options;
   const width = Math.max(40, options.width);
   const { findings, notes, unread, stack } = diagnosis;
-  const scope =
-    stack === null ? 'checked this machine only (no stack found)' : `checked this machine and the stack "${stack}"`;
+  const why = selected === '' ? 'no stack found' : `"${selected}" has no containers`;
+  const scope = stack === null ? `checked this machine only (${why})` : `checked this machine and the stack "${stack}"`;
   const noteTexts = notes.map(({ text }) => text);
 
   const lines: string[] = [];

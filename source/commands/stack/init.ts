@@ -26,8 +26,10 @@ export async function initCommand(dependencies: CommandDependencies): Promise<nu
     const all = await platform.list(flags.project ?? []);
     const project = flags.project ?? null;
     const { topology } = await runStackDiscovery(platform, all, { project });
-    if (topology.containers.length === 0)
-      throw new StackError('precondition.no-stack', 'no stack found: start the stack, then run init again');
+    if (topology.containers.length === 0) {
+      const problem = project === null ? 'no stack found' : `"${project}" has no containers`;
+      throw new StackError('precondition.no-stack', `${problem}: start the stack, then run init again`);
+    }
 
     const { path, text } = generateProjectFile(topology, all);
     // Also save the settings that select this platform, such as the Kubernetes namespace. JSON is valid YAML.

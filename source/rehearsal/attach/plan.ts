@@ -135,8 +135,8 @@ function findClients(name: string, { topology, access }: DiscoveredStack, all: r
 
   if (found.length === 0 || found.some(isMember)) {
     const clients = inStack.filter((details) => !isMember(details)).map(({ container }) => displayName(container));
-    const why =
-      found.length === 0 ? 'the stack has no such container' : 'it is a member of the stack, and not a client';
+    const stack = topology.stack === '' ? 'the stack' : `the stack "${topology.stack}"`;
+    const why = found.length === 0 ? `${stack} has no such container` : 'it is a member of the stack, and not a client';
     const hint = clients.length === 0 ? withoutAttachingHint : `name one of these: ${clients.sort().join(', ')}`;
     throw refusal('usage.unknown-client', name, `${why}; ${hint}`);
   }

@@ -13,7 +13,7 @@ export const watchingLines: Readonly<Record<string, string>> = {
   status: 'paws-top status --line; paws-top status --json | grep \'^  "stack"\'',
   logs: 'paws-top logs --no-follow --tail 1 --json',
   events: 'paws-top events; paws-top events --since 1s',
-  doctor: "paws-top doctor | grep 'checked this machine'",
+  doctor: "paws-top doctor | grep -A1 'checked this machine'",
   metrics: until('Z [a-z: ]*(ok|degraded|down|unknown)', 'paws-top metrics --listen 127.0.0.1:0'),
   record: `paws-top record $tmp/file & until paws-top replay $tmp/file --json 2>/dev/null | grep -q '"connected"' || ! kill -0 $!; do sleep 0.1; done 2>/dev/null
     kill $! 2>/dev/null; wait; paws-top replay $tmp/file --json 2>/dev/null | grep '^  "stack"'`,

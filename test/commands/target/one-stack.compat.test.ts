@@ -54,11 +54,11 @@ beforeAll(async () => {
   machine = await createMachine('one-stack');
   await machine.dockerd([image, ...['etcd', 'patroni', 'redis', 'backend'].map((name) => `paws-top/${name}:latest`)]);
   await machine.sh('mkdir -p /srv/empty');
-  for (const name of ['shop', 'alpha', 'beta'])
+  for (const name of ['shop', 'alpha', 'beta', 'origin'])
     await machine.sh(`mkdir /srv/${name}; echo '${composeFile(name)}' >/srv/${name}/compose.yaml`);
-  await start('alpha');
-  expect(await run('alpha', 'paws-top backup /srv/dump.sql && echo saved')).toContain('saved');
-  await remove('alpha');
+  await start('origin');
+  expect(await run('origin', 'paws-top backup /srv/dump.sql && echo saved')).toContain('saved');
+  await remove('origin');
 });
 afterAll(() => machine?.end());
 
@@ -84,7 +84,7 @@ const healLine = (running: readonly string[]): string => `
   for name in ${running.join(' ')}; do
     target=$name-db; [ $name != paws ] || target=etcd1
     paws-top break pause $target --project $name --yes >$tmp/$name 2>&1 </dev/null &
-    until grep -q holding $tmp/$name; do kill -0 $! || { cat $tmp/$name; exit; }; sleep 0.1; done
+    until grep -qs holding $tmp/$name; do kill -0 $! || { cat $tmp/$name; exit; }; sleep 0.1; done
   done
   paws-top heal 2>/dev/null; kill $(jobs -p) 2>/dev/null; wait`;
 
