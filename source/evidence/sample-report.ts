@@ -80,8 +80,11 @@ const secondPollTimeoutMs = 900;
 export async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => isSettledOk(monitor.store.get()?.report.verdict);
-  // Stop waiting if the user's configuration file is invalid, because waiting will not fix it.
-  const isMisconfigured = (): boolean => monitor.store.get()?.snapshot.engine.problem?.kind === 'usage';
+  // Stop waiting if the user's configuration file is invalid or not trusted, because waiting will not fix it.
+  function isMisconfigured(): boolean {
+    const snapshot = monitor.store.get()?.snapshot;
+    return snapshot?.engine.problem?.kind === 'usage' || Boolean(snapshot?.untrustedFiles?.length);
+  }
 
   /** Resolves with whether the verdict was ok, which it may no longer be when the caller continues. */
   const waitForOk = (timeoutMs: number): Promise<boolean> =>

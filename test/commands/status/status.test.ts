@@ -82,6 +82,16 @@ test('status --wait keeps waiting after a verdict that was ok only for an instan
   expect(await printLiveStatus({ ...options, monitor, waitMs: 10_000, write: async () => {} })).toBe(0);
 });
 
+test('--wait does not wait for a project file that is refused', async () => {
+  const view = viewOf({ ...healthySnapshot(), untrustedFiles: ['/shop/.paws-top.yaml'] });
+  const subscribe = (listener: () => void) => {
+    setImmediate(listener);
+    return () => {};
+  };
+  const monitor = { ...monitorWith(fakeEngine([]).connect), store: { get: () => view, subscribe }, start() {} };
+  expect(await printLiveStatus({ ...options, monitor, waitMs: 3_600_000, write: async () => {} })).toBe(3);
+});
+
 test('status does not report ok before it has inspected a member that missed the first poll', async () => {
   const [healthy, degraded] = [viewOf(healthySnapshot()), viewOf(withChanges(healthySnapshot(), stopped('redis3')))];
   let polls = 0;
