@@ -67,7 +67,7 @@ function diagnosisLines({ findings, notes, unread, checks, stack }: Diagnosis, t
 function findingLines({ label, level, text }: FindingLine, width: number): Spans[] {
   if (label === null) return markedLines(level, text, width);
   const isFix = label === 'fix' || label === '';
-  return adviceSpans([span(`  ${padToWidth(label, 6)}`, 'faint')], text, width, isFix ? 'strong' : 'plain');
+  return adviceSpans([span(`  ${padToWidth(label, 7)}`, 'faint')], text, width, isFix ? 'strong' : 'plain');
 }
 
 const markedLines = (level: FindingLine['level'], text: string, width: number): Spans[] =>

@@ -39,7 +39,7 @@ export const paletteFeature: Feature = {
       // If it is unclear which stack the user means, the picker opens by itself, once.
       start() {
         const unsubscribe = monitor.store.subscribe(() => {
-          if (monitor.store.get()?.report.engine.code !== 'usage.ambiguous-stack') return;
+          if (monitor.store.get()?.snapshot.engine.problem?.code !== 'usage.ambiguous-stack') return;
           unsubscribe();
           if (stacks === null || state().layers.length > 0) return;
           setState(toggleStackPicker(state()));
