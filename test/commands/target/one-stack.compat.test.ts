@@ -20,9 +20,17 @@ const listMentioned = (text: string): string[] =>
     .sort();
 
 function composeFile(name: string): string {
-  const db = { image, environment: { POSTGRES_PASSWORD: `password-of-${name}` }, ports: ['127.0.0.1::5432'] };
+  const db = {
+    image,
+    environment: { POSTGRES_PASSWORD: `password-of-${name}` },
+    ports: ['127.0.0.1::5432'],
+    volumes: ['data:/var/lib/postgresql/data'],
+  };
   const tool = { image, profiles: ['minimal'], command: ['sleep', 'inf'], init: true };
-  return JSON.stringify({ services: { [`${name}-db`]: { ...db, stop_signal: 'SIGINT' }, [`${name}-tool`]: tool } });
+  return JSON.stringify({
+    services: { [`${name}-db`]: { ...db, stop_signal: 'SIGINT' }, [`${name}-tool`]: tool },
+    volumes: { data: null },
+  });
 }
 
 /** Runs a line of a user's shell without a terminal, and returns all its output. */
