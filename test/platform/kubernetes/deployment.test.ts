@@ -57,7 +57,7 @@ async function setUp(name: string, { programs = allPrograms, entry, env: more, h
     composeFile: null,
     color: false,
   };
-  const run = () => up({ ...options, profile: null, install: false });
+  const run = () => up({ ...options, profile: null, install: false, yesRemote: true });
   return { ...cluster, home, run, calls, loads, output: () => output };
 }
 
