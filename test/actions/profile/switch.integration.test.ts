@@ -1,7 +1,6 @@
 /** Profiles that are alternatives, because their services have the same port or the same container name. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { freePort } from '../../helpers/programs.ts';
-import { openTerminal } from '../../helpers/pty.ts';
 import { expectChange, projectOf } from '../project/expect-change.ts';
 import { created, removed, server, variable } from '../project/own-project.ts';
 
@@ -55,16 +54,12 @@ test('up with a profile makes way too, and brings the old service back after a f
   expect(await project.running()).toEqual(['two-1']);
 });
 
-test('profile --add asks nothing at a terminal, and a script still needs --yes', async () => {
+test('a profile that only starts services needs no consent, but its removal does', async () => {
   const project = projectOf({
     'compose.yaml': { services: { web: server, tool: { ...server, profiles: ['tools'] } } },
   });
   await project.compose('up -d');
-  await expectChange(project, 'profile --add tools', {}, 64);
-
-  const args = ['profile', '--add', 'tools'];
-  const terminal = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
-  onTestFinished(terminal.close);
-  expect(await terminal.exit).toMatchObject({ code: 0 });
+  expect(await project.paws('profile --add tools')).toMatchObject({ code: 0 });
+  await expectChange(project, 'profile --remove tools', {}, 64);
   expect(await project.running()).toEqual(['tool-1', 'web-1']);
 });
