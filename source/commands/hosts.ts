@@ -55,10 +55,10 @@ export async function resolveEngineHosts(
   if (flags.config !== undefined || isWatchdog) return flags;
 
   const allowsSeveralHosts = flags.swarm || !singleHostCommands.includes(command);
-  const host = flags.host ?? (isLive && allowsSeveralHosts ? await loadProjectHosts(command, env) : undefined);
+  const host = flags.host ?? (isLive ? await loadProjectHosts(command, env) : undefined);
   const addresses = host === undefined ? [] : splitEngineAddresses(host);
   if (addresses.length > 1 && !allowsSeveralHosts) {
-    throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
+    throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: select one with --host`);
   }
 
   const remote = await storeSelectedEngines(host, env);

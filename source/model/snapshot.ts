@@ -137,8 +137,10 @@ export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void
 
 /** Explains why a snapshot has no member to work with. */
 export function describeMissingStack(snapshot: Snapshot | undefined): string {
-  const where = snapshot?.stack ? ` in "${snapshot.stack}"` : '';
-  return snapshot?.engine.problem?.message || `no container of a supported system was found${where}`;
+  if (snapshot?.engine.problem) return snapshot.engine.problem.message;
+  if (snapshot?.stack)
+    return `the stack "${snapshot.stack}" has no containers; start it, or name another with --project`;
+  return 'no container of a supported system was found';
 }
 
 /** Lists the stack's containers, and then those of `docker compose run`. */

@@ -172,7 +172,7 @@ export const reportedFaults: readonly ReportedFault[] = [
     ],
   },
   {
-    title: 'etcd requires a login that Patroni does not have',
+    title: 'authentication is enabled in etcd, and Patroni has no login',
     source: 'patroni/patroni#3581',
     breaks: 'patroni',
     cause: /user name is empty|authentication|password/,

@@ -162,21 +162,19 @@ test("down --volumes spares an unused profile and a namesake's services, and ref
   expect(await docker(`volume ls --quiet --filter name=${project.name}`)).toBe(`${project.name}_tools`);
 });
 
-test("a drill's lock stops a reviewed removal, but not a script that cleans up", async () => {
+test("a drill's lock stops a removal, however the project is named", async () => {
   const project = projectWith({ web: server });
   await project.compose('up -d');
   const env = { XDG_STATE_HOME: `${project.folder}/state` };
   const lock = await lockStack(env, project.name);
   onTestFinished(() => lock.release());
 
-  for (const line of ['down . --yes', 'down . --service web --yes'])
+  for (const line of ['down . --yes', 'down . --service web --yes', `down --project ${project.name} --yes`])
     expect(await project.paws(line, env)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(`process ${process.pid}`),
     });
   expect(await project.running()).toEqual(['web-1']);
-  expect(await project.paws(`down --project ${project.name}`, env)).toMatchObject({ code: 0 });
-  expect(await project.running()).toEqual([]);
 });
 
 test("a job that only runs psql has no data in its image's volumes, unlike one that leaves a file", async () => {

@@ -28,7 +28,7 @@ export const isPublicVariable = (name: string): boolean => name === 'ETCD_INITIA
 
 /** Names that hold no secret, such as `PASSWORD_FILE` and `auth_user`, unlike `PGPASSWORD_SUPERUSER`. */
 const descriptions =
-  /(?:file|path|dir|sock|type|method|auth[_-]?user|encryption|stdin|timeout|enabled|error|exception)$/i;
+  /(?:file|path|dir|sock|type|method|auth[_-]?(?:user|local|host)|encryption|stdin|timeout|enabled|error|exception)$/i;
 
 /** Whether the value of a variable, an option or a field with this name is a secret. */
 export function namesSecretValue(name: string): boolean {

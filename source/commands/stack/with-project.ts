@@ -1,7 +1,7 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { errorCodeOf, StackError, shellExitCodes } from '../../base/errors.ts';
 import { includedStackName } from '../../base/topology.ts';
-import { assertValidProjectFiles } from '../../model/snapshot.ts';
+import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
@@ -28,8 +28,10 @@ export async function runBackupOrRestore(
     if (state !== null) {
       assertValidProjectFiles(state.snapshot);
       const { problem } = state.snapshot.engine;
-      if (!hasMonitoredTargets(state.snapshot) && problem !== null)
-        throw new StackError(errorCodeOf(problem), problem.message);
+      if (!hasMonitoredTargets(state.snapshot)) {
+        const code = problem === null ? 'precondition.no-patroni' : errorCodeOf(problem);
+        throw new StackError(code, describeMissingStack(state.snapshot));
+      }
     }
 
     const { cluster } = context.flags;

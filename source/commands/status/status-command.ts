@@ -14,6 +14,8 @@ export async function statusCommand(dependencies: CommandDependencies): Promise<
     json: flags.json,
     isOneLine: flags.line,
     isTerminal,
+    // On Kubernetes, `project` holds the namespace, which the flag cannot select.
+    project: flags.host === undefined ? flags.project : undefined,
     isBrief: isTerminal && !flags.verbose,
   };
   if (flags.from !== undefined) {

@@ -1,6 +1,7 @@
 /** The short form of `status`, for a terminal: one line for what is healthy, and details only for what is not. */
 
 import { clip, formatDuration, plural, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.ts';
@@ -23,7 +24,11 @@ type StatusSection = { readonly lines: readonly string[]; readonly isAffected: b
 const maxUncheckedLines = 3;
 const recentErrorMs = 60_000;
 
-export function summarizeStatus(report: Report, sections: readonly StatusSection[], options: TextOptions): string[][] {
+export function summarizeStatus(
+  report: Report,
+  sections: readonly StatusSection[],
+  options: TextOptions & { readonly project?: string | undefined },
+): string[][] {
   const { entryPoints = [], failovers = [], unchecked = [], at = 0 } = report.evidence ?? {};
   const affected = sections.filter(({ isAffected }) => isAffected);
   const healthy = sections.filter(({ isAffected }) => !isAffected);
@@ -38,7 +43,10 @@ export function summarizeStatus(report: Report, sections: readonly StatusSection
   ];
   if (affected.length === 0 && summary.length === 0) return [];
 
-  const hint = wrapWords('paws-top status --verbose shows every member, entry point and limit.', options.width);
+  const { project, width } = options;
+  const command =
+    project === undefined ? 'paws-top status --verbose' : shell`paws-top status --verbose --project ${project}`;
+  const hint = wrapWords(`${command} shows every member, entry point and limit.`, width);
   return [
     ...affected.map(({ lines }) => [...lines]),
     ...evidenceBlocks(narrowEvidenceToProblems(report), options),

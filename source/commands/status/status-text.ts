@@ -14,7 +14,11 @@ import { summarizeStatus } from './status-summary.ts';
 import { type VerdictOptions, verdictLines } from './status-verdict.ts';
 
 /** With `isBrief`, only the systems that have a problem are shown in full. */
-export type StatusTextOptions = VerdictOptions & { readonly isBrief?: boolean };
+export type StatusTextOptions = VerdictOptions & {
+  readonly isBrief?: boolean;
+  /** The value of `--project`, which a suggested `status` must repeat. */
+  readonly project?: string | undefined;
+};
 
 /**
  * Formats the report for `paws-top status`: the verdict, the problems, the services and the clusters. Lines are at most

@@ -4,6 +4,7 @@ import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { includedStackName } from '../../base/topology.ts';
+import { warnOnce } from '../../base/warnings.ts';
 import { readComposeFlags } from '../../config/startup.ts';
 import { listAncestors } from '../../platform/compose/project/folders.ts';
 import type { Selection } from '../../platform/compose/project/select.ts';
@@ -68,7 +69,11 @@ async function selectInFolder(all: readonly ListedContainer[], query: StackQuery
 
   const { name, rivals } = selection;
   if (rivals.length > 0) throw createAmbiguityError('several projects belong to this folder', [name, ...rivals].sort());
-  if (purpose !== 'watch') {
+  if (purpose === 'watch') {
+    // Compose too shows the containers of a folder with the same name.
+    if (selection.otherFolder !== null)
+      warnOnce(sanitizeLine(`the project "${name}" was started from ${selection.otherFolder}, not from this folder`));
+  } else {
     const { assertStartedFromFolder } = await import('../../platform/compose/project/advice.ts');
     await assertStartedFromFolder(selection, { folder, env, deletesData: purpose === 'delete' });
   }

@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { redirectWarnings } from '../../../source/base/warnings.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { type StackQuery, selectStack } from '../../../source/systems/find/select-stack.ts';
 import { details } from '../../helpers/fake-engine.ts';
@@ -181,4 +182,13 @@ test.each<[string, Situation, string]>([
   ],
 ])('%s', async (_, situation, expected) => {
   expect(await select(situation)).toBe(expected);
+});
+
+test("a folder with the name of another folder's project is told whose containers it sees", async () => {
+  const warn = vi.fn();
+  redirectWarnings(warn);
+  expect(await select({ projects: ['shop other'], files: { ...shopFile, 'other/compose.yaml': services } })).toBe(
+    'shop',
+  );
+  expect(warn).toHaveBeenLastCalledWith(expect.stringMatching(/started from \S+\/other,/));
 });

@@ -1,5 +1,6 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
@@ -33,7 +34,7 @@ export async function waitForPrimary(
   if (cluster.leader === null)
     throw new StackError(
       'precondition.no-leader',
-      `${title} has no ${leaderRole} that answers; \`paws-top status\` shows why`,
+      `${title} has no ${leaderRole} that answers; \`${shell`paws-top status --project ${dependencies.project}`}\` shows why`,
     );
   return cluster.leader;
 }
