@@ -5,7 +5,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { includedStackName } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { readComposeFlags } from '../../config/startup.ts';
+import { readComposeFlags, startupEnvVarNames } from '../../config/startup.ts';
 import { listAncestors } from '../../platform/compose/project/folders.ts';
 import type { Selection } from '../../platform/compose/project/select.ts';
 import { isFromShippedFolder } from '../../platform/compose/shipped.ts';
@@ -103,7 +103,8 @@ function selectOutsideProject(all: readonly ListedContainer[], { purpose, env }:
   const isOfOtherFolder = all.some(
     (listed) => listed.container.project === name && listed.origin.folder !== undefined && !isFromShippedFolder(listed),
   );
-  if (isOfOtherFolder && purpose !== 'watch')
+  // If this folder's project file lists the hosts, their only stack is the one that it describes.
+  if (isOfOtherFolder && purpose !== 'watch' && env[startupEnvVarNames.hostsFile] === undefined)
     throw createAmbiguityError("this folder has no project, and this one is another folder's", [name]);
   return names.length === 0 ? { name, folder: null, isDefault: true } : { name, folder: null };
 }

@@ -55,7 +55,7 @@ test('logs come from all hosts or from one, and Compose commands accept only one
   expect(await sources('db@b')).toEqual(['db@b']);
   expect(await run('down', '--host', 'ssh://a', '--host', 'ssh://b')).toMatchObject({
     code: 64,
-    stderr: expect.stringContaining('one --host'),
+    stderr: expect.stringContaining('one host at a time'),
   });
 });
 

@@ -151,6 +151,11 @@ test.each<[string, Situation, string]>([
   ['no project and no stack', { projects: [] }, 'paws'],
   ["another folder's project is watched", { projects: ['big big'] }, 'big'],
   ['but not changed', { projects: ['big big'], purpose: 'change' }, ambiguous],
+  [
+    'unless the project file lists its hosts',
+    { projects: ['big big'], env: { PAWS_TOP_HOSTS_FILE: 'x' }, purpose: 'change' },
+    'big',
+  ],
   ['a stopped project counts as a stack', { projects: ['big big stopped', included] }, ambiguous],
   ['so does one without a database', { projects: ['big big app', included] }, ambiguous],
   ['plain databases belong to no folder', { projects: ['- x', '- y'], purpose: 'change' }, 'containers'],
