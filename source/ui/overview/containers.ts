@@ -83,6 +83,7 @@ function listFacts(report: Report, all: readonly Row[], hiddenCount: number): Sp
 function noContainersText({ report }: StackView, { isStarting }: PaneOptions): string {
   if (isStarting) return 'no container has been created yet';
   if (report.engine.state !== 'connected') return 'no container data received yet';
+  if (report.engine.code === 'usage.ambiguous-stack') return 'press C to choose a stack';
   return 'no stack found; run `paws-top up`, or give an address like postgres://HOST';
 }
 
