@@ -49,19 +49,17 @@ test('status --json reports the healthy full stack', () => {
   expect(readings).toEqual(Array(12).fill('ok'));
 });
 
-test("status and the screen warn if the included stack stands in for the folder's project", async () => {
+test("beside the running included stack, status and the screen mean the folder's project, which is down", async () => {
   const cwd = createTemporaryFolder();
-  const file = join(cwd, 'compose.yaml');
-  writeFileSync(file, 'services: { db: { image: redis } }');
-  const options = { cwd, env: { PAWS_PROJECT: undefined } };
-  expect((await runCli(['status'], options)).stderr).toContain(file);
-  expect((await runCli(['status', ...projectArgs], options)).stderr).not.toContain(file);
+  writeFileSync(join(cwd, 'compose.yaml'), 'name: smoke-shop\nservices: { db: { image: redis } }');
+  expect(await runCli(['status', '--line'], { cwd })).toMatchObject({
+    code: 3,
+    stdout: expect.stringContaining('smoke-shop'),
+  });
 
-  const terminal = openTerminal({ ...options, columns: 200, rows: 70 });
+  const terminal = openTerminal({ cwd });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/ ● OK /, 60_000);
-  terminal.press('v');
-  await terminal.waitFor((screen) => screen.includes(file), 30_000);
+  await terminal.waitFor(/STOPPED +smoke-shop/, 60_000);
 });
 
 test('the doctor reads everything and finds no problem, and neither it nor status prints a password', async () => {
