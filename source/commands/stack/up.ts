@@ -49,8 +49,9 @@ export async function up(options: UpOptions): Promise<number> {
     const listing = connect(options).then((platform) => listAllContainersOn(platform).finally(() => platform.close()));
     const listed = await listing.catch(options.dryRun ? undefined : fallbackOnStackError(null));
     const expected = await select(options, listed ?? []);
-    announceProject(stderr, expected.name);
     const project = await loadKnownProject(options, expected, listed ?? []);
+    announceProject(stderr, expected.name);
+    if (options.composeFile !== null) stderr.write(await warnOfOmittedOverride(resolve(options.composeFile), env));
     installer = await openEngineInstaller({ ...options, project, progress, connect });
 
     progress.step('engine');
@@ -85,7 +86,7 @@ async function loadKnownProject(
   selected: SelectedStack,
   all: readonly ListedContainer[],
 ): Promise<ComposeProject | null> {
-  const { composeFile, env, stderr } = options;
+  const { composeFile, env } = options;
   if (composeFile === null) {
     const isIncluded = selected.folder === null && selected.name === includedStackName(env);
     if (!isIncluded || !listServiceContainers(all, selected.name).every(isFromShippedFolder)) return null;
@@ -98,7 +99,6 @@ async function loadKnownProject(
   const { files } = await readComposeChoice(process.cwd(), env, { ...readComposeFlags(env), composeFile: path });
   const project = await loadComposeProject({ ...options, composeFile: files, mayFetch: true });
   checkFlags(project, options);
-  stderr.write(await warnOfOmittedOverride(path, env));
   return project;
 }
 
