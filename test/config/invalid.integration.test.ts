@@ -28,5 +28,5 @@ test('commands report an invalid project file rather than a missing stack, and d
     const { code, stderr } = await run(...args);
     expect([args, code, stderr]).toEqual([args, 64, expect.stringMatching(/line 2: .*"pasword"/)]);
   }
-  expect((await run('down')).code).toBe(0);
+  expect((await run('down', '--yes')).code).toBe(0);
 });
