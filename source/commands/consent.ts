@@ -14,7 +14,7 @@ export type ConsentFlags = { readonly yes?: boolean | undefined; readonly yesRem
 type ConsentRequest = {
   /** The name of the engine or the cluster, which a person must type; null on this machine. */
   readonly remote: string | null;
-  /** What is confirmed, as in "cannot confirm this plan". */
+  /** What is confirmed, as in "this plan requires --yes". */
   readonly subject?: string;
   /** Shown above the question, if the caller has not printed a plan. */
   readonly summary?: string;
