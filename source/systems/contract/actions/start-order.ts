@@ -63,10 +63,20 @@ export type StartOrder = {
   readonly doubts: readonly DataDoubt[];
   /** The members among which the user must choose, because the evidence does not show which has the newest data. */
   readonly candidates: readonly string[];
+  /** The containers whose different data the start may overwrite. That data is first saved as an automatic snapshot. */
+  readonly overwritten: readonly string[];
 };
 
 /** The members may start in any order, and there is nothing to warn of. */
-export const anyOrder: StartOrder = { stages: [], effects: [], losses: [], dangers: [], doubts: [], candidates: [] };
+export const anyOrder: StartOrder = {
+  stages: [],
+  effects: [],
+  losses: [],
+  dangers: [],
+  doubts: [],
+  candidates: [],
+  overwritten: [],
+};
 
 /** `members` has the members of all systems. `leader` is the one with the newest data, according to the user. */
 export type OrderStart = (members: readonly StoredMember[], leader: string | null) => Promise<StartOrder>;
@@ -76,6 +86,17 @@ export const refuseStart = (text: string): StartOrder => ({
   ...anyOrder,
   dangers: [{ harm: 'data-loss', text, hasFix: true }],
 });
+
+/** A member that the user may choose. `holds` completes a sentence that begins with its name, such as `has 120 keys`. */
+export type Candidate = { readonly name: string; readonly holds: string };
+
+/** The one answer to every start that lacks proof of who has every write. `why` is a clause. */
+export function askForLeader(why: string, candidates: readonly Candidate[]): StartOrder {
+  const holdings = candidates.map(({ name, holds }) => `${name} ${holds}`).join('; ');
+  const fix = 'Choose with paws-top up --leader NAME; the data of the others is first saved as a snapshot';
+  const text = `cannot tell which member has every write: ${why} (${holdings}). ${fix}`;
+  return { ...refuseStart(text), candidates: candidates.map(({ name }) => name) };
+}
 
 /** Merges the orders of independent clusters. Their first stages run side by side, then their second, and so on. */
 export function mergeStartOrders(orders: readonly StartOrder[]): StartOrder {
@@ -90,6 +111,7 @@ export function mergeStartOrders(orders: readonly StartOrder[]): StartOrder {
     dangers: orders.flatMap(({ dangers }) => dangers),
     doubts: orders.flatMap(({ doubts }) => doubts),
     candidates: orders.flatMap(({ candidates }) => candidates),
+    overwritten: orders.flatMap(({ overwritten }) => overwritten),
   };
 }
 
