@@ -16,6 +16,7 @@ import {
   type StartOrder,
   type StoredMember,
 } from '../systems/contract/actions/start-order.ts';
+import type { FindStoredData } from '../systems/contract/data-rules.ts';
 import { findNetworkLoss } from '../systems/find/network-loss.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { findDataDirectory, type Startup } from './directories.ts';
@@ -45,7 +46,7 @@ export async function orderStart(
 
   const orders = [...dataRulesBySystem].map(async ([system, { loadStartOrder }]): Promise<StartOrder> => {
     if (loadStartOrder === undefined || !members.some((member) => member.system === system)) return anyOrder;
-    const order = await loadStartOrder();
+    const order = await loadStartOrder(findStoredData);
     return order(members, leader).catch((error: unknown) => {
       if (!(error instanceof StackError)) throw error;
       return refuseUnread(error.message);
@@ -56,6 +57,9 @@ export async function orderStart(
   const order = failure === null ? merged : refuseUnread(failure);
   return { ...order, dangers: order.dangers.map((danger) => ({ ...danger, text: sanitizeLine(danger.text) })) };
 }
+
+const findStoredData: FindStoredData = async (member) =>
+  (await dataRulesBySystem.get(member.system)?.findStoredData?.(member)) ?? 'unknown';
 
 const refuseUnread = (why: string): StartOrder =>
   refuseStart(`cannot tell which member has the newest data: ${why}; try again`);
@@ -120,10 +124,10 @@ export function describeStoredMember(
   const aliases = [container.name, container.service, hostname, ...addresses].filter((alias) => alias !== null);
   const run = { endedAt: container.finishedAt ?? null, isCleanExit: container.exitCode === 0 };
 
-  const readFiles: StoredMember['readFiles'] = async (paths) => {
+  const readFiles: StoredMember['readFiles'] = async (paths, maxBytes = maxStateBytes) => {
     const files = await platform.openFiles?.();
     if (files === undefined) throw new StackError('precondition.unsupported', 'this platform cannot read their files');
-    return Promise.all(paths.map((path) => files.readEntry(container.id, path, maxStateBytes)));
+    return Promise.all(paths.map((path) => files.readEntry(container.id, path, maxBytes)));
   };
   return {
     name: displayName(container),
@@ -136,6 +140,7 @@ export function describeStoredMember(
     startup: details,
     run: lastStartAt === undefined ? null : { ...run, startedAt: lastStartAt },
     missingVolume: null,
+    mountPaths: details.mounts?.filter(({ isReadOnly }) => !isReadOnly).map(({ destination }) => destination) ?? [],
     readSettings: createRestartReader(platform, details),
     readFiles,
     isEmpty: async () => state === 'stopped' && hasEmptyDirectory(details, readFiles),

@@ -6,10 +6,13 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
-import type { OrderStart } from './actions/start-order.ts';
+import type { OrderStart, StoredMember } from './actions/start-order.ts';
 
 /** Why a copy would fail, or else what could not be checked. Each of `unknowns` completes "it is unknown whether". */
 export type CopyCheck = { readonly obstacle: string } | { readonly unknowns: readonly string[] };
+
+/** Whether a member will start with data. `unknown` if its place could not be found. @throws StackError */
+export type FindStoredData = (member: StoredMember) => Promise<'found' | 'empty' | 'unknown'>;
 
 /** What the guard against data loss needs to know about a system that stores data. `Report` is one cluster's report. */
 export type DataRules<Report = never> = {
@@ -39,7 +42,9 @@ export type DataRules<Report = never> = {
     readLastRun: () => Promise<LastRun | null>,
   ): Promise<IgnoredData | null>;
   /** Loads the rule that orders the members' start, for a system whose members may overwrite each other's data. */
-  loadStartOrder?(): Promise<OrderStart>;
+  loadStartOrder?(findStoredData: FindStoredData): Promise<OrderStart>;
+  /** For a system in which another one keeps its state, so that the other's start order depends on it. */
+  readonly findStoredData?: FindStoredData;
   /** Finds how a server's last run ended, from the end of its log. Null if the lines show no clean shutdown. Pure. */
   readShutdown?(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */

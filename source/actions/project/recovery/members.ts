@@ -145,19 +145,19 @@ function describeAbsentMember(
   const isNeverStarted = missingVolume !== null && change === undefined;
   if (system === undefined || isNeverStarted) return null;
 
-  const readFiles: StoredMember['readFiles'] = async (paths) => {
+  const readFiles: StoredMember['readFiles'] = async (paths, maxBytes = maxStateBytes) => {
     // A new container has no earlier data outside its mounts.
     const places = paths.map((path) => findPlace(path, mounts));
     const stored = places.filter((place) => place !== null);
     const mounted = stored.filter(({ type, source }) => type !== 'volume' || volumes.includes(source));
     if (mounted.length === 0) return paths.map(() => null);
     if (image === null) throw new StackError('precondition.missing-image', `the image of ${declared.name} is missing`);
-    const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxStateBytes);
+    const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxBytes);
     // `entries` has one entry for each of `mounted`, and the result needs one for each of `paths`.
     return places.map((place) => (place === null ? null : (entries?.[mounted.indexOf(place)] ?? null)));
   };
+  const readOnly = (resolved.volumes ?? []).filter((volume) => volume.read_only).map(({ target }) => target);
   async function hasMountedFiles(): Promise<boolean> {
-    const readOnly = (resolved.volumes ?? []).filter((volume) => volume.read_only).map(({ target }) => target);
     // A folder that the command names holds a script or settings, so its files are no sign of earlier data.
     const words = startup.argv.flatMap((arg) => arg.split(/\s+/));
     const isProgramFolder = (path: string): boolean =>
@@ -178,6 +178,7 @@ function describeAbsentMember(
     startup,
     run: null,
     missingVolume,
+    mountPaths: [...mounts.keys()].filter((path) => !readOnly.includes(path)),
     readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: true }),
     readFiles,
     isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),

@@ -30,8 +30,10 @@ export type StoredMember = {
   readonly missingVolume: string | null;
   /** Reads one of its configuration files. */
   readonly readSettings: ReadContainerFile;
-  /** Takes absolute paths. A missing file is null. */
-  readonly readFiles: (paths: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
+  /** The paths of its writable mounts, where its data may be if its settings do not show the place. */
+  readonly mountPaths?: readonly string[];
+  /** Takes absolute paths. A missing file is null. By default, it reads only the beginning of a large file. */
+  readonly readFiles: (paths: readonly string[], maxBytes?: number) => Promise<readonly (FileEntry | null)[]>;
   /** Whether it is stopped, and its data directory is known to be missing or empty. */
   isEmpty(): Promise<boolean>;
   /** Set if it has no container: whether a new one would find files in a mount that may be its data directory. */
