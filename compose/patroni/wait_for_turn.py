@@ -26,7 +26,7 @@ from pathlib import Path
 DATA = Path('/var/lib/postgresql/data')
 GAPS = DATA / 'paws-gaps.json'
 FIRST_GAPS = Path('/tmp') / GAPS.name  # initdb needs an empty directory, so our wrapper of it moves this file there
-GO_AHEAD = Path('/tmp/go-ahead')  # the user creates it to give up on the absent members
+GO_AHEAD = Path('/tmp/go-ahead')  # the user creates it to give up on the absent members, or on this member's own data
 PREFIX = f"/service/{os.environ['PATRONI_SCOPE']}/"
 POSITION_PORT = 8007  # a waiting member sends its position to whoever connects
 EMPTY = []
@@ -246,7 +246,7 @@ def would_lose_data(has_refused):
         return has_refused
     unchecked = [gap for name, gap in known.items() if name not in own and gap['member'] == me]
     unchecked += [gap for name, gap in own.items() if name not in known]
-    if any(read_position()[:2] > gap['position'][:2] for gap in unchecked):
+    if any(read_position()[:2] > gap['position'][:2] for gap in unchecked) and not GO_AHEAD.exists():
         return True
     if known != own:
         save_gaps(known)
@@ -271,10 +271,10 @@ def wait_until_safe():
 if sys.argv[1:] == ['keep-gaps']:
     keep_gaps()
 
+GO_AHEAD.unlink(missing_ok=True)  # a choice holds for one start
 for member in peers:
     threading.Thread(target=watch, args=[member], daemon=True).start()
 wait_until_safe()
-GO_AHEAD.unlink(missing_ok=True)
 # A cluster that began empty has another system identifier, which Patroni checks by itself (patroni/ha.py, _run_cycle).
 if any(gap['position'] != EMPTY for gap in read_own_gaps().values()):
     subprocess.Popen([sys.executable, __file__, 'keep-gaps'])

@@ -150,3 +150,7 @@ export function pad(text: string, columns: number, align: 'left' | 'right' = 'le
   const fill = ' '.repeat(Math.max(0, columns - displayWidth(clipped)));
   return align === 'left' ? clipped + fill : fill + clipped;
 }
+
+/** Formats a WAL position as PostgreSQL does: `0/3051A48`. */
+export const formatLsn = (value: number): string =>
+  `${Math.floor(value / 2 ** 32).toString(16)}/${(value % 2 ** 32).toString(16)}`.toUpperCase();

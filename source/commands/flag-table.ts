@@ -132,7 +132,7 @@ export const flagTable = {
   leader: {
     type: 'string',
     placeholder: 'NAME',
-    description: 'keep the data of this Redis node, and let the others copy it',
+    description: 'keep the data of this member, and let the others copy it',
   },
   runJobs: { type: 'boolean', default: false, description: 'also run the unchanged jobs that the services wait for' },
   watch: {

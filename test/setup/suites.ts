@@ -116,6 +116,7 @@ export const filesOutsideGate = [
   'actions/project/migration.integration.test.ts',
   'actions/project/pulls.integration.test.ts',
   'actions/project/recovery/etcd.integration.test.ts',
+  'actions/project/recovery/patroni.integration.test.ts',
   'actions/project/recovery/resources.integration.test.ts',
   'actions/project/recovery/sentinel.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',

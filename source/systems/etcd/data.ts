@@ -31,6 +31,7 @@ export const etcdDataRules: DataRules<EtcdReport> = {
   },
   writesAtStart: true,
   loadStartOrder: async () => (await import('./start-order.ts')).orderEtcdStart,
+  findStoredData: async (member) => (await import('./stored-data.ts')).findEtcdData(member),
   // An empty member cannot copy the data by itself: it must be removed and added again (etcd.io, "Runtime
   // reconfiguration").
   refills: () => 'no',

@@ -3,8 +3,7 @@
  * majority, create a new cluster, and so hide the keys that the others (the "survivors") still have.
  * A member's `isStarted` means that the planned change will start it, and not that it runs now.
  */
-import { posix } from 'node:path';
-import { formatList, sanitizeLine } from '../../base/format.ts';
+import { formatList } from '../../base/format.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import {
   anyOrder,
@@ -19,68 +18,52 @@ import {
   type StoredMember,
   startTaskTimeoutMs,
 } from '../contract/actions/start-order.ts';
-import { extractCommands } from '../find/command.ts';
-import type { MemberConfig } from '../find/discovery-types.ts';
-import { configFileOf, etcdDataDirectories, etcdDiscovery, etcdSetting } from './discovery.ts';
+import { etcdSetting } from './discovery.ts';
 import { openEtcdProbe } from './probes/probe.ts';
+import { findEtcdData, readStoredConfig, type StoredConfig } from './stored-data.ts';
 
 const probeTimeoutMs = 5_000;
 
-type ConfiguredMember = StoredMember & { readonly config: MemberConfig };
+type EtcdMember = StoredMember & { readonly config: StoredConfig; readonly data: 'found' | 'empty' | 'unknown' };
 
-async function addConfig(member: StoredMember): Promise<ConfiguredMember> {
-  const { argv, env } = member.startup;
-  const given = { args: extractCommands(argv, env).flatMap(({ args }) => args), env };
-  const file = await etcdDiscovery.readConfigFile(given, member.readSettings);
-  return { ...member, config: { ...given, file } };
+async function readMember(member: StoredMember): Promise<EtcdMember> {
+  const [config, data] = await Promise.all([readStoredConfig(member), findEtcdData(member)]);
+  return { ...member, config, data };
 }
+
+/** Members whose settings are hidden from us are taken for one cluster, because they may be one. */
+const nameCluster = ({ config, container }: EtcdMember): string | null =>
+  etcdSetting(config, 'initial-cluster') ?? (config.isComplete ? container : null);
 
 export const orderEtcdStart: OrderStart = async (members) => {
   const etcdMembers = members.filter(({ system }) => system === 'etcd');
   if (etcdMembers.length < 2 || !etcdMembers.some(({ isStarted }) => isStarted)) return anyOrder;
 
-  const all = await Promise.all(etcdMembers.map(addConfig));
-  const clusters = Map.groupBy(all, ({ config, container }) => etcdSetting(config, 'initial-cluster') ?? container);
+  const clusters = Map.groupBy(await Promise.all(etcdMembers.map(readMember)), nameCluster);
   const started = [...clusters.values()].filter(
     (cluster) => cluster.length > 1 && cluster.some(({ isStarted }) => isStarted),
   );
-  const orders = await Promise.all(started.map(orderCluster));
-  return mergeStartOrders([...orders, ...all.map(warnOfUnreadFile)]);
+  return mergeStartOrders(await Promise.all(started.map(orderCluster)));
 };
 
-/** Without its file, a member's cluster is unknown, so it takes part in no order. */
-function warnOfUnreadFile({ name, config }: ConfiguredMember): StartOrder {
-  const path = configFileOf(config);
-  if (path === null || config.file !== null) return anyOrder;
-  return { ...anyOrder, doubts: [{ name, why: `its configuration file ${sanitizeLine(path)} cannot be read` }] };
-}
-
-/** `StoredMember.isEmpty` takes the directory from flags and variables, which etcd ignores if it has a file. */
-async function isEmpty(member: ConfiguredMember): Promise<boolean> {
-  const { config, startup, state } = member;
-  if (config.file === null) return member.isEmpty();
-  if (state !== 'stopped') return false;
-  const paths = etcdDataDirectories(config).map((path) => posix.resolve(startup.workingDirectory || '/', path));
-  const folders = await member.readFiles(paths);
-  return folders.every((folder) => folder?.isEmpty ?? true);
-}
-
 /** Starts members with data first, or an empty majority would create a new cluster (etcd.io, "Disaster recovery"). */
-async function orderCluster(cluster: readonly ConfiguredMember[]): Promise<StartOrder> {
-  const areEmpty = await Promise.all(cluster.map(isEmpty));
-  const survivors = cluster.filter((_, index) => !areEmpty[index]);
-  const empty = cluster.filter((member, index) => areEmpty[index] && member.isStarted);
+async function orderCluster(cluster: readonly EtcdMember[]): Promise<StartOrder> {
+  const holders = cluster.filter(({ data }) => data !== 'empty');
+  if (holders.length === 0) return anyOrder;
+
+  const survivors = cluster.filter(({ data }) => data === 'found');
+  const later = cluster.filter(({ data, isStarted }) => data !== 'found' && isStarted);
+  const empty = later.filter(({ data }) => data === 'empty');
+  const needed = majorityOf(cluster.length);
   // Founders could create a new cluster. A member that is set to join an existing one (a joiner) never does.
-  const founders = empty.filter(({ config }) => etcdSetting(config, 'initial-cluster-state') !== 'existing');
-  const [survivor] = survivors;
-  if (survivor === undefined) return anyOrder;
-  if (founders.length === 0) return orderJoiners(survivors, empty, majorityOf(cluster.length));
+  const founders = later.filter(({ config }) => etcdSetting(config, 'initial-cluster-state') !== 'existing');
+  if (founders.length === 0) return orderJoiners(holders, empty, needed);
 
   const names = formatList(survivors.map(({ name }) => name));
-  const needed = majorityOf(cluster.length);
-  if (survivors.length < needed && !(await hasLeader(survivor))) {
-    const problem = `${empty.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
-    return refuseStart(`${problem}; restore the volumes, or ${adviseRecovery(survivor, founders)}`);
+  const [survivor] = survivors;
+  if (survivors.length < needed && !(survivor && (await hasLeader(survivor)))) {
+    const refusal = refuseStart(explainRefusal(survivors, founders, needed));
+    return { ...refusal, overwritten: holders.map(({ container }) => container) };
   }
 
   const containers = survivors.map(({ container }) => container);
@@ -89,9 +72,23 @@ async function orderCluster(cluster: readonly ConfiguredMember[]): Promise<Start
   const task = active.length < needed ? undefined : waitForLeader(containers, names);
   return {
     ...anyOrder,
-    stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(empty) }],
+    stages: [{ containers: listStartedContainers(survivors), task }, { containers: listStartedContainers(later) }],
     ...describeEmptyMembers(empty, `It starts after ${names}, and must rejoin them.`),
   };
+}
+
+/** There is no choice of a leader to offer, because an empty majority wins whichever member starts first. */
+function explainRefusal(survivors: readonly EtcdMember[], founders: readonly EtcdMember[], needed: number): string {
+  const unknown = founders.filter(({ data }) => data === 'unknown').map(({ name }) => name);
+  const [survivor] = survivors;
+  if (survivor === undefined || unknown.length > 0) {
+    const names = formatList(unknown.length > 0 ? unknown : founders.map(({ name }) => name));
+    return `cannot find the data of ${names}, and empty etcd members could replace the cluster with a new one; set ETCD_DATA_DIR in the Compose file to the directory that each member uses`;
+  }
+
+  const names = formatList(survivors.map(({ name }) => name));
+  const problem = `${founders.map(describeEmptyMember).join(', ')}; only ${names} has etcd's data, but a quorum needs ${needed} members`;
+  return `${problem}; restore the volumes, or ${adviseRecovery(survivor, founders)}`;
 }
 
 /** Starts joining members one by one. Two that join at once wait for each other for ever (seen with etcd 3.5.16). */

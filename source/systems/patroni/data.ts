@@ -33,7 +33,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
       isCertain: directory !== null && !(await mayOverrideDirectory('patroni', { argv, env }, read)),
     };
   },
-  loadStartOrder: async () => (await import('./start-order.ts')).createPatroniOrder(patroniDataRules),
+  loadStartOrder: async (findStoredData) => (await import('./start-order/order.ts')).createPatroniOrder(findStoredData),
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // Patroni refills an empty data directory from the leader, except in maintenance mode.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),

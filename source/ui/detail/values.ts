@@ -1,4 +1,4 @@
-import { formatAge, formatCount, formatElapsed, missingValue, roleDisplayName } from '../../base/format.ts';
+import { formatAge, formatCount, formatElapsed, formatLsn, missingValue, roleDisplayName } from '../../base/format.ts';
 import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import { formatMetricValue } from './detail-graphs.ts';
@@ -107,10 +107,6 @@ function formatPreciseDuration(ms: number): string {
   if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
   return ms < 60_000 ? `${Math.round(ms / 100) / 10} s` : formatElapsed(ms);
 }
-
-/** Formats a WAL position as PostgreSQL does: `0/3051A48`. */
-const formatLsn = (value: number): string =>
-  `${Math.floor(value / 2 ** 32).toString(16)}/${(value % 2 ** 32).toString(16)}`.toUpperCase();
 
 /** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
 function dateAndTime(at: number, now: number): string {
