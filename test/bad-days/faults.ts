@@ -65,7 +65,7 @@ export async function runPatronictl(stack: Stack, ...args: readonly string[]): P
 }
 
 /** Restarts this machine's Docker, and with it every container, also those of other projects. It needs root. */
-async function restartEngine(): Promise<void> {
+export async function restartEngine(): Promise<void> {
   if (process.env.DOCKER_HOST) throw new Error('cannot restart the engine that DOCKER_HOST names; unset the variable');
   if (existsSync('/run/systemd/system')) {
     await execa('systemctl', ['restart', 'docker']);

@@ -25,7 +25,7 @@ export type Series = {
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Parses a list such as `1-20,31`. */
-function parseSeeds(text: string): number[] {
+export function parseSeeds(text: string): number[] {
   return text.split(',').flatMap((part) => {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(part) ?? [];
     const length = Number(last) - Number(first) + 1;

@@ -128,6 +128,8 @@ export const filesOutsideGate = [
   'application/reconnecting.integration.test.ts',
   'application/stranded.integration.test.ts',
   'application/workload/workload.integration.test.ts',
+  'bad-days/kept/included.e2e.test.ts',
+  'bad-days/kept/sentinels.integration.test.ts',
   'bad-days/lost-state.e2e.test.ts',
   'bad-days/series.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',

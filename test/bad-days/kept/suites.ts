@@ -1,0 +1,82 @@
+/** Declares the tests that both projects get. README.md describes the variables. */
+import { afterAll, test } from 'vitest';
+import { eventually } from '../../helpers/stack.ts';
+import { restartEngine } from '../faults.ts';
+import type { Store } from '../members.ts';
+import { parseSeeds } from '../series.ts';
+import { containerName, docker } from '../stack.ts';
+import { type Outcome, runSequence, waitForWrite } from './day.ts';
+import type { OpenProject, Project } from './projects.ts';
+import { generateSequence } from './sequence.ts';
+import { deleteSnapshots, killAll, runCommand } from './user.ts';
+import { createWriter, type Writer } from './writer.ts';
+
+type Options = { readonly open: OpenProject; readonly concurrent: boolean };
+
+const timeout = 900_000;
+
+export function testSequences({ open, concurrent }: Options, stores: readonly Store[], defaultSeeds: string): void {
+  const outcomes: Outcome[] = [];
+  afterAll(() => {
+    const passed = outcomes.filter(({ problem }) => problem === '').length;
+    const questions = outcomes.reduce((sum, outcome) => sum + outcome.questions, 0);
+    const asked = outcomes.filter((outcome) => outcome.questions > 0).length;
+    process.stdout.write(
+      `${passed} of ${outcomes.length} sequences passed; ${questions} questions in ${asked} sequences\n`,
+    );
+  });
+
+  const sequences = parseSeeds(process.env.PAWS_TEST_DAYS ?? defaultSeeds).map((seed) =>
+    generateSequence(seed, stores),
+  );
+  test.for(sequences)('$name', { timeout, concurrent }, async (sequence, context) => {
+    const outcome = await runSequence(await open(context), sequence);
+    outcomes.push(outcome);
+    context.expect(outcome.problem).toBe('');
+  });
+}
+
+async function failOver(project: Project, writer: Writer): Promise<void> {
+  const leaders = await Promise.all(project.stores.map(project.client.findLeader));
+  await docker('stop', ...leaders.map((leader) => containerName(project, leader)));
+  for (const store of project.stores) await waitForWrite(writer, store);
+}
+
+/** What happens before `up`. */
+const quietEvents: Readonly<Record<string, (project: Project, writer: Writer) => Promise<unknown>>> = {
+  down: (project) => runCommand(project, 'down', '--yes'),
+  async 'a failover and down'(project, writer) {
+    await failOver(project, writer);
+    await runCommand(project, 'down', '--yes');
+  },
+  'compose restart': ({ project }) => docker('compose', '--project-name', project, 'restart'),
+  'a restart of the engine': restartEngine,
+  'a power cut': killAll,
+};
+
+/** `without` names the events that the project need not survive without a question. */
+export function testQuietDays({ open, concurrent }: Options, without: readonly string[] = []): void {
+  const runs = Number(process.env.PAWS_TEST_RUNS ?? 1);
+  for (const [name, happen] of Object.entries(quietEvents)) {
+    const isOfEngine = happen === restartEngine;
+    if (without.includes(name) || (isOfEngine && process.env.PAWS_TEST_ENGINE_RESTARTS !== '1')) continue;
+
+    const numbers = Array.from({ length: runs }, (_, index) => index + 1);
+    const options = { timeout, concurrent: concurrent && !isOfEngine };
+    test.for(numbers)(`after ${name}, up asks nothing and loses nothing (%i)`, options, async (_, context) => {
+      const project = await open(context);
+      const writer = await createWriter(project);
+      await writer.readStack();
+      await writer.writeDuring(async () => {
+        await eventually(() => writer.acknowledged.size >= 10 || null, 30_000);
+        await happen(project, writer);
+        // A question is a refusal, which --yes does not answer.
+        await runCommand(project, ...project.up, '--yes');
+      });
+      const kept = await writer.readStack();
+      context.expect([...writer.acknowledged].filter((mark) => !kept.has(mark))).toEqual([]);
+      await writer.erase();
+      await deleteSnapshots(project);
+    });
+  }
+}
