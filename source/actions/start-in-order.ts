@@ -1,13 +1,15 @@
 /** Starts or unpauses existing containers without a project's plan, in the order that their data calls for. */
 import { StackError } from '../base/errors.ts';
 import { displayName } from '../base/replicas.ts';
+import { plainStackName } from '../base/topology.ts';
 import { describeStarts } from '../guard/ignored-data.ts';
-import { describeStoredMember, orderStart } from '../guard/start-order.ts';
+import { describeStoredMember } from '../guard/start-order.ts';
 import type { StackChange } from '../model/guard.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { anyOrder, type StartOrder } from '../systems/contract/actions/start-order.ts';
 import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
+import { openStartJournal } from './start-journal.ts';
 
 export type ResumingVerb = 'start' | 'unpause';
 
@@ -15,13 +17,16 @@ export type ResumingVerb = 'start' | 'unpause';
 export async function orderContainers(dependencies: ActionDependencies, names: readonly string[]): Promise<StartOrder> {
   if (dependencies.platform.openFiles === undefined) return anyOrder;
   const containers = assignReplicaNames(await dependencies.containers()).filter(({ origin }) => !origin.isOneOff);
-  return orderStart(dependencies.platform, (platform) => {
+  const project =
+    containers.find(({ container }) => names.includes(container.name))?.container.project ?? plainStackName;
+  const journal = await openStartJournal({ env: process.env, platform: dependencies.platform, project });
+  return journal.order((platform) => {
     const source = { platform, access: dependencies.access };
     const members = containers.map((details) =>
       describeStoredMember(source, details, names.includes(details.container.name)),
     );
     return members.filter((member) => member !== null);
-  });
+  }, null);
 }
 
 /** Describes to the guard which data a start or an unpause of these containers would put at risk. */
@@ -47,7 +52,7 @@ export async function startInOrder(
   names: readonly string[],
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
-  const { stages, dangers } = await orderContainers(dependencies, names);
+  const { stages, dangers, journal } = await orderContainers(dependencies, names);
   // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
   // yields a danger and no stages, and going on would start all members at once.
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
@@ -64,9 +69,11 @@ export async function startInOrder(
   }
 
   const namesWithoutStage = names.filter((name) => !stages.some(({ containers }) => containers.includes(name)));
+  await journal?.begin();
   await resume(namesWithoutStage);
   for (const { containers, task } of stages) {
     await resume(containers);
     await task?.run(context);
   }
+  await journal?.end();
 }

@@ -39,8 +39,6 @@ const safeValues: Readonly<Record<string, readonly string[]>> = {
   'systems/redis/scale-down.ts': ['to.name', 'master'],
   'systems/redis/sentinel/checks.ts': ['member', 'host', 'setting'],
   'systems/redis/sentinel/peers.ts': ['twins[0]?.status?.myId', 'formatList([...addresses])'],
-  'systems/redis/start-order/history.ts': ['fenceAddress.ip', 'fenceAddress.port'],
-  'systems/redis/start-order/order.ts': ['source.name'],
 };
 
 type Node = {

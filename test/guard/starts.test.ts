@@ -16,7 +16,7 @@ import {
 import { readLastRun, rememberLastRuns } from '../../source/guard/last-run.ts';
 import { createRestartReader, readBoundFile } from '../../source/guard/next-start.ts';
 import { describeRemoval, describeTakeDown } from '../../source/guard/removal.ts';
-import { describeStoredMember, hasEmptyDirectory, orderStart } from '../../source/guard/start-order.ts';
+import { describeStoredMember, orderStart } from '../../source/guard/start-order.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { Platform } from '../../source/platform/platform.ts';
@@ -262,36 +262,19 @@ test('a stored member has its names, its last run and its access', async () => {
   ).toBeNull();
 });
 
-test.each<[Partial<ContainerDetails['container']>, object | null, string, boolean]>([
-  [{}, null, 'running', false],
-  [{ state: 'paused' }, null, 'suspended', false],
-  [{ network: 'shop' }, null, 'suspended', false],
-  [{ state: 'exited' }, null, 'stopped', true],
-  [{ state: 'exited' }, { isEmpty: true }, 'stopped', true],
-  [{ state: 'exited' }, { isEmpty: false }, 'stopped', false],
-])('a member with %j and the folder %j is %s, and empty: %s', async (container, folder, state, isEmpty) => {
-  const readEntry = async (_: string, path: string) => (path === '/data' ? folder : { isEmpty: false });
-  const member = describeMember(redis(container), { openFiles: async () => ({ readEntry }) });
-  expect([member.state, await member.isEmpty()]).toEqual([state, isEmpty]);
+test.each<[Partial<ContainerDetails['container']>, string]>([
+  [{}, 'running'],
+  [{ state: 'paused' }, 'suspended'],
+  [{ network: 'shop' }, 'suspended'],
+  [{ state: 'exited' }, 'stopped'],
+])('a member with %j is %s', (container, state) => {
+  expect(describeMember(redis(container)).state).toBe(state);
 });
 
-test('a member is not taken for empty if its directory is unknown or cannot be read', async () => {
-  expect(await hasEmptyDirectory(containerWith({ argv: ['etcd'] }), async () => [null])).toBe(false);
-  await expect(describeMember(redis({ state: 'exited' })).isEmpty()).rejects.toMatchObject({
+test("a platform that cannot read a member's files does not report them as missing", async () => {
+  await expect(describeMember(redis()).readFiles(['/data'])).rejects.toMatchObject({
     code: 'precondition.unsupported',
   });
-});
-
-test("a member's log is reduced to the matching lines and the last one", async () => {
-  async function read(logs: () => Promise<object>): Promise<string[]> {
-    const lines = await describeMember(redis(), { logs }).readLog(/role/);
-    return lines.map(({ text }) => text);
-  }
-  const unsupported = new StackError('rejected', 'no log', { cause: { statusCode: 501 } });
-  expect(await read(async () => toLog(['a', 'role 1', 'b', 'c']))).toEqual(['role 1', 'c']);
-  expect(await read(async () => toLog(['a', 'role 1']))).toEqual(['role 1']);
-  expect(await read(() => Promise.reject(unsupported))).toEqual([]);
-  await expect(read(() => Promise.reject(timeout))).rejects.toBe(timeout);
 });
 
 test('enough of a data file is read to judge it', async () => {

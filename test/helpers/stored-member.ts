@@ -47,8 +47,6 @@ export function describeStoppedMember(
     missingVolume: null,
     readSettings: (path) => readFile(join(root, path), 'utf8').catch(() => null),
     readFiles: (paths) => Promise.all(paths.map((path) => readEntry(join(root, path)))),
-    isEmpty: async () => false,
-    readLog: async () => [],
     findAccess: async () => null,
     ...more,
   };

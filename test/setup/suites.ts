@@ -118,6 +118,7 @@ export const filesOutsideGate = [
   'actions/project/recovery/etcd.integration.test.ts',
   'actions/project/recovery/patroni.integration.test.ts',
   'actions/project/recovery/resources.integration.test.ts',
+  'actions/project/recovery/sentinel-starts.integration.test.ts',
   'actions/project/recovery/sentinel.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
   'compose-watch/command.integration.test.ts',

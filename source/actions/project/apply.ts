@@ -73,12 +73,14 @@ export async function changeContainers(
   const stepProgress = { ...progress, signal: isReplacing ? delayAbort(progress.signal) : progress.signal };
   let after = before;
   let hasFailed = false;
+  await facts.order?.journal?.begin();
   try {
     for (const call of calls.filter((other) => !isImageCall(other))) {
       if ('awaits' in call && call.awaits.length > 0)
         await waitForContainers(engine.platform, findAwaited(call, await list()), stepProgress, acceptClosedPorts);
       await runStep(change, call, { progress: stepProgress, openDependencies, isAccepted });
     }
+    await facts.order?.journal?.end();
   } catch (error) {
     hasFailed = true;
     const hasRun = (details: ContainerDetails): boolean =>

@@ -70,7 +70,7 @@ function isLogged({ name, value }: SnapshotKey, log: string): boolean {
 }
 
 /** Whether the snapshot is seen to have data that the append-only file never got. False proves nothing. */
-async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
+export async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
   if (!log.every((file) => file?.isWhole)) return false;
 
   const text = log.map((file) => file?.head.toString('latin1')).join('');

@@ -3,14 +3,7 @@
  * newest. The systems decide that. This file describes each member to them, even one that has only its volumes left.
  */
 import { StackError } from '../../../base/errors.ts';
-import {
-  describeStoredMember,
-  findSystem,
-  hasEmptyDirectory,
-  type MemberSource,
-  maxStateBytes,
-  orderStart,
-} from '../../../guard/start-order.ts';
+import { describeStoredMember, findSystem, type MemberSource, maxStateBytes } from '../../../guard/start-order.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ResolvedLaunchService } from '../../../platform/compose/project/compare.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
@@ -21,6 +14,7 @@ import { openEngineInventory } from '../../../platform/providers.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
 import { anyOrder, type StartOrder, type StoredMember } from '../../../systems/contract/actions/start-order.ts';
 import { runStackDiscovery } from '../../../systems/find/stack-discovery.ts';
+import { openStartJournal } from '../../start-journal.ts';
 import { isImageCall } from '../calls.ts';
 import { createNextReader, predictStartup } from '../next-container.ts';
 import type { PlannedChange, ProjectPlan, ProjectRequest } from '../types.ts';
@@ -33,7 +27,7 @@ type Project = {
   readonly plan: ProjectPlan;
 };
 
-/** Returns `anyOrder` if the order does not matter, or cannot be read yet. @throws StackError */
+/** Returns `anyOrder` if the order does not matter, or if the plan will be made again before it starts anything. @throws StackError */
 export async function orderPlannedStart(project: Project, request: ProjectRequest): Promise<StartOrder> {
   const leader = request.leader ?? null;
   const { engine, plan, containers } = project;
@@ -44,11 +38,12 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
   const changes = plan.changes.filter(
     ({ service, outcome }) => outcome === 'runs' && services.some(({ declared }) => declared.name === service),
   );
-  const canReadFiles = engine.platform.openFiles !== undefined;
-  if (services.length < 2 || !canReadFiles) return anyOrder;
+  const memberCount = services.reduce((sum, service) => sum + Math.max(1, service.containers.length), 0);
+  if (memberCount < 2 || engine.platform.openFiles === undefined) return anyOrder;
 
-  // A member that waits for `--leader` runs already, so it may need an order although the plan starts nothing.
-  const awaited = listAwaitedContainers(services, request);
+  // A member that waits for its role runs already, so it may need an order although the plan starts nothing.
+  const journal = await openStartJournal({ ...engine, project: plan.project });
+  const awaited = listAwaitedContainers(services, request, journal.isInterrupted);
   const needsOrder = changes.length === 0 ? awaited.length > 0 : isAnyMemberDown(services, changes);
   if (leader === null && !needsOrder) return anyOrder;
 
@@ -65,7 +60,7 @@ export async function orderPlannedStart(project: Project, request: ProjectReques
     services
       .flatMap((service) => listMembers({ platform, access }, service, changes, volumes))
       .map((member) => ({ ...member, isAwaited: awaited.includes(member.container) }));
-  return orderStart(engine.platform, list, leader);
+  return journal.order(list, leader);
 }
 
 /** No order is needed if all members run: they replicate, and the plan moves their leaders before replacing them. */
@@ -73,13 +68,21 @@ const isAnyMemberDown = (services: readonly ResolvedLaunchService[], changes: re
   changes.some(({ kind }) => kind !== 'replace' && kind !== 'restart') ||
   services.some(({ containers }) => containers.some(({ container }) => container.state !== 'running'));
 
-/** Lists the included stack's running but unhealthy containers, whose start scripts may be waiting for `--leader`. */
-function listAwaitedContainers(services: readonly ResolvedLaunchService[], request: ProjectRequest): readonly string[] {
+/**
+ * Lists the running containers that may lack their roles: all after an interrupted start, and otherwise the included
+ * stack's unhealthy ones, whose start scripts may be waiting for `--leader`.
+ */
+function listAwaitedContainers(
+  services: readonly ResolvedLaunchService[],
+  request: ProjectRequest,
+  isInterrupted: boolean,
+): readonly string[] {
   if (request.starts !== 'all') return [];
   return services
-    .filter(({ project, declared }) => project.isShipped && (request.services?.includes(declared.name) ?? true))
+    .filter(({ declared }) => request.services?.includes(declared.name) ?? true)
+    .filter(({ project }) => isInterrupted || project.isShipped)
     .flatMap(({ containers }) => containers)
-    .filter(({ container }) => container.state === 'running' && container.health !== 'healthy')
+    .filter(({ container }) => container.state === 'running' && (isInterrupted || container.health !== 'healthy'))
     .map(({ container }) => container.name);
 }
 
@@ -124,7 +127,9 @@ function findStateAtStart({ state }: StoredMember, change: PlannedChange | undef
 }
 
 const listDeclaredNames = ({ declared }: ResolvedLaunchService): readonly string[] =>
-  [declared.name, ...declared.aliases].map((name) => name.toLowerCase());
+  [declared.name, ...declared.aliases, ...declared.networks.flatMap(({ aliases }) => aliases)].map((name) =>
+    name.toLowerCase(),
+  );
 
 /** Describes a member that has no container. Returns null if it has never been started, and is not started now. */
 function describeAbsentMember(
@@ -181,9 +186,7 @@ function describeAbsentMember(
     mountPaths: [...mounts.keys()].filter((path) => !readOnly.includes(path)),
     readSettings: createNextReader(platform, service, mounts, undefined, { mayUseHelper: true }),
     readFiles,
-    isEmpty: async () => missingVolume !== null || hasEmptyDirectory(startup, readFiles),
     hasMountedFiles,
-    readLog: async () => [],
     findAccess: async () => null,
   };
 }

@@ -4,7 +4,6 @@ import type { MemberAccess } from '../../../model/access.ts';
 import type { Danger, DataDoubt } from '../../../model/guard.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { FileEntry } from '../../../platform/files.ts';
-import type { TimedLine } from '../../../platform/log-lines.ts';
 import type { ReadContainerFile } from '../../find/discovery-types.ts';
 import type { ActionRunContext } from './types.ts';
 
@@ -21,7 +20,7 @@ export type StoredMember = {
   readonly state: 'running' | 'suspended' | 'stopped';
   /** The planned change will start, unpause or reconnect it. This does not say whether it runs now; `state` does. */
   readonly isStarted: boolean;
-  /** It runs, but is not healthy, and the change would wait for it. */
+  /** It runs, but may lack its role: it is not healthy, or the last start was interrupted. */
   readonly isAwaited?: boolean;
   readonly startup: Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin'>;
   /** Its last run, in epoch ms; null if it has no container that has run. */
@@ -34,12 +33,8 @@ export type StoredMember = {
   readonly mountPaths?: readonly string[];
   /** Takes absolute paths. A missing file is null. By default, it reads only the beginning of a large file. */
   readonly readFiles: (paths: readonly string[], maxBytes?: number) => Promise<readonly (FileEntry | null)[]>;
-  /** Whether it is stopped, and its data directory is known to be missing or empty. */
-  isEmpty(): Promise<boolean>;
-  /** Set if it has no container: whether a new one would find files in a mount that may be its data directory. */
+  /** Whether a mount that may be its data directory has files. */
   hasMountedFiles?(): Promise<boolean>;
-  /** Returns those of its latest log lines that match, and the last line. */
-  readLog(pattern: RegExp): Promise<readonly TimedLine[]>;
   /** Null unless it can be queried. */
   findAccess(): Promise<MemberAccess | null>;
 };
@@ -67,6 +62,8 @@ export type StartOrder = {
   readonly candidates: readonly string[];
   /** The containers whose different data the start may overwrite. That data is first saved as an automatic snapshot. */
   readonly overwritten: readonly string[];
+  /** Records in the journal that the start has begun and ended. A system leaves this out. */
+  readonly journal?: { begin(): Promise<void>; end(): Promise<void> };
 };
 
 /** The members may start in any order, and there is nothing to warn of. */

@@ -19,7 +19,7 @@ export function readOwnCommandCount(member: string | null, command: string): num
   return selected.reduce((sum, counts) => sum + (counts?.get(command) ?? 0), 0);
 }
 
-export type CallsByCommand = ReadonlyMap<string, number>;
+type CallsByCommand = ReadonlyMap<string, number>;
 
 /** Commands that succeeded. They are subtracted when a start checks whether other clients have written to a node. */
 const successesByContainer = new Map<string, Map<string, number>>();
@@ -32,3 +32,6 @@ export function countOwnSuccess(container: string, command: string): void {
 }
 
 export const readOwnSuccesses = (container: string): CallsByCommand => new Map(successesByContainer.get(container));
+
+/** Call this before a server starts, because its own statistics then begin at zero too. */
+export const forgetOwnSuccesses = (container: string): boolean => successesByContainer.delete(container);

@@ -1,7 +1,6 @@
 /**
  * Records a *conflict*: a node was stopped because it has writes that its leader lacks, and the user has not yet chosen
- * between them. The node's log shows that too, but is removed with its container. Without a record, the node's files
- * would then pass for the newest data.
+ * between them. Without a record, those writes could pass for the ones that a failover has given up.
  */
 import { existsSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

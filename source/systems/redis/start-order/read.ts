@@ -1,288 +1,126 @@
-/**
- * Reads the facts from which order.ts plans a start: the files and logs of nodes and Sentinels, the recorded conflicts,
- * and the replies of running nodes. Functions throw StackError. In names, `log` means the append-only file, except in
- * `member.readLog`.
- */
+/** Reads what each Redis node and Sentinel has before a start, and which of them belong together. Functions throw StackError. */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
-import type { FileEntry } from '../../../platform/files.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { StoredMember } from '../../contract/actions/start-order.ts';
-import type { DataSetup, ReadDataFiles } from '../../contract/data-rules.ts';
+import { mergeOverlappingGroups } from '../../contract/clusters.ts';
+import type { DataSetup } from '../../contract/data-rules.ts';
 import { extractCommands } from '../../find/command.ts';
 import { readRedisSetup } from '../data-setup.ts';
 import { findBitnamiMaster, sentinelConfigPaths } from '../discovery.ts';
 import { withRedisSession } from '../inspection/client-probe.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
-import { type ReplicationPosition, readPosition, readSavedAt } from '../snapshot-keys.ts';
-import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import type { RedisProbeResult } from '../types.ts';
-import { clearConflict, hasSavedConflict } from './conflicts.ts';
-import { historyLine, type NodeHistory, readHistory } from './history.ts';
-import { findLatestWriteTime, type NodeFacts, type StoredData } from './newest.ts';
+import { type NodeFiles, readNodeFiles } from './files.ts';
 
-/** `master` is the host that the node is set to replicate from. */
-export type NodeSetup = { readonly member: StoredMember; readonly setup: DataSetup; readonly master: string | null };
+/** `masterHost` is the host that the node is set to replicate from. */
+type ConfiguredNode = StoredMember & { readonly setup: DataSetup; readonly masterHost: string | null };
+/** `live` is the INFO of a server that runs and answers. */
+export type NodeFacts = ConfiguredNode & { readonly files: NodeFiles; readonly live: RedisProbeResult | null };
+/** `master` is the node that the Sentinel's file names. Every failover raises the `epoch`, which is -1 without a saved state. */
+export type SentinelFacts = StoredMember & { readonly master: NodeFacts | null; readonly epoch: number };
 
-/** A master that a Sentinel's file names, with its replicas. `epoch` is null until a Sentinel has saved its state there. */
-export type MonitoredMaster = {
-  readonly host: string;
-  readonly replicas: readonly string[];
-  readonly epoch: number | null;
+export type Group = {
+  readonly nodes: readonly NodeFacts[];
+  readonly sentinels: readonly SentinelFacts[];
+  /** The replicas whose master may be any node, because its address is no member's. */
+  readonly strays: readonly NodeFacts[];
 };
 
-/** The server's command in the included stack, whose containers show only their start script (compose/redis/start). */
-const includedCommand = ['redis-server', '/data/redis.conf'];
-/** The files in which that script notes a node's state; see `NodeFacts.marker`. */
-const markerNames = ['diverged', 'unconfirmed'];
-/** The data directories of the official images and Bitnami's (docker-library/redis, Dockerfile; bitnami/containers). */
-const usualDirectories = ['/data', '/bitnami/redis/data', '/bitnami/valkey/data'];
-/** Generous limits for a rewrite of an append-only file: it takes 5 s, and another second for each megabyte. */
-const slowestRewrite = { fixedMs: 5_000, bytesPerMs: 1_000 };
-/** The defaults in redis.conf. */
-const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb' };
+type MonitoredMaster = { readonly host: string; readonly replicas: readonly string[]; readonly epoch: number };
 
-export async function readNodeSetup(member: StoredMember): Promise<NodeSetup> {
+async function addSetup(member: StoredMember): Promise<ConfiguredNode> {
   const { argv, env, origin } = member.startup;
-  const setup = await readRedisSetup({ argv: origin.isShipped ? includedCommand : argv, env }, member.readSettings);
-  return { member, setup, master: setup.master ?? findBitnamiMaster(env) };
+  // The included stack's containers show only their start script (compose/redis/start).
+  const command = origin.isShipped ? ['redis-server', '/data/redis.conf'] : argv;
+  const setup = await readRedisSetup({ argv: command, env }, member.readSettings);
+  return { ...member, setup, masterHost: setup.master ?? findBitnamiMaster(env) };
 }
 
-async function readNodeFacts({ member, setup, master }: NodeSetup): Promise<NodeFacts> {
-  const { name, container, project, state, isStarted, run, missingVolume } = member;
-  const [history, { data, marker }, isRoleSaved] = await Promise.all([
-    readNodeHistory(member),
-    readNodeData(member, setup),
-    readIsRoleSaved(member, setup),
-  ]);
-  const isUnknown = data === 'unknown' && history === null;
-  const likelyData = isUnknown ? await readLikelyData(member, setup) : null;
-  const hasMountedFiles = isUnknown && likelyData === null && (await member.hasMountedFiles?.()) === true;
-  const startsAsMaster = doesStartAsMaster({ member, setup, master });
-  // A master that is not in the server's own settings comes from Bitnami's variables. Bitnami's script waits for that
-  // master's port (bitnami/containers, libredis.sh, redis_configure_replication).
-  const needsDeclaredMaster = master !== null && setup.master === undefined;
-  return {
-    name,
-    container,
-    project,
-    state,
-    isStarted,
-    isAwaited: member.isAwaited === true,
-    run,
-    missingVolume,
-    startsAsMaster,
-    needsDeclaredMaster,
-    isRoleSaved,
-    history,
-    marker: marker ?? null,
-    likelyData,
-    hasMountedFiles,
-    data,
-  };
-}
-
-/** Returns whether the node starts as a master; null if that is unknown. */
-function doesStartAsMaster({ member, setup, master }: NodeSetup): boolean | null {
-  if (master !== null || setup.isCertain) return master === null;
-  // An empty node of the included stack waits for the others.
-  return member.startup.origin.isShipped ? false : null;
-}
-
-/** Whether the node's role comes from a file that Redis rewrites, and no option on the command line overrides it. */
-async function readIsRoleSaved({ startup, readSettings }: StoredMember, { source, isCertain }: DataSetup) {
-  if (source === null || !isCertain) return false;
-  if (startup.origin.isShipped) return true;
-  const isRewritten = (await readSettings(source))?.includes('# Generated by CONFIG REWRITE') === true;
-  return isRewritten && !startup.argv.some((arg) => /--(replicaof|slaveof)/.test(arg));
-}
-
-async function readNodeHistory(member: StoredMember): Promise<NodeHistory | null> {
-  if (member.run === null) return null;
-  const { startedAt } = member.run;
-  const logged = readHistory(await member.readLog(historyLine), startedAt);
-  if (logged !== null || member.state !== 'running') return logged;
-
-  // The running node logs to a file, or has been a replica for longer than the lines reach back. So it is asked.
-  const status = await askNode(member);
-  if (status === null) return null;
-  if (status.role === 'master')
-    return { kind: 'led', since: startedAt, promotedAt: null, isMaster: true, emptyAt: null };
-  return status.link === 'up' ? { kind: 'copied', at: startedAt } : null;
-}
-
-/** Returns the node's INFO; null if the node does not run or does not answer. */
-async function askNode(member: StoredMember): Promise<RedisProbeResult | null> {
-  const access = member.state === 'running' ? await member.findAccess() : null;
+async function askNode({ run, state, name, findAccess, setup }: ConfiguredNode): Promise<RedisProbeResult | null> {
+  // A server that the plan replaces counts as stopped, but has yet to save what it has in memory.
+  const isReplaced = state === 'stopped' && run?.endedAt === null && setup.files?.length !== 0;
+  const access = state === 'running' || isReplaced ? await findAccess() : null;
   if (access === null) return null;
   const replies = await withRedisSession(access, (session) => session.send(['info'])).catch(fallbackOnStackError(null));
-  return replies === null ? null : parseRedisInfo(String(replies[0]), member.name);
+  const status = replies && parseRedisInfo(String(replies[0]), name);
+  return status?.loading === false ? status : null;
 }
 
-async function askPosition(member: StoredMember): Promise<ReplicationPosition | null> {
-  const status = await askNode(member);
-  const id = status?.replicationIds[0];
-  return status === null || id === undefined ? null : { id, offset: status.offset };
+async function addData(node: ConfiguredNode): Promise<NodeFacts> {
+  return { ...node, files: await readNodeFiles(node, node.setup), live: await askNode(node) };
 }
+
+const findStream = ({ live, files }: NodeFacts): string | undefined => live?.replicationIds[0] ?? files.position?.id;
 
 /**
- * Marks the nodes that an earlier start stopped because they had writes that their leader lacked (conflicts.ts).
- * Removes the record of a conflict that has ended, because one side's data is gone.
+ * Returns the replication groups. Settings, Sentinels' files and replication ids link nodes, so a cache is in no group.
+ * A user who names a `leader` says that the strays are its replicas.
  */
-async function addConflicts(nodes: readonly NodeFacts[]): Promise<readonly NodeFacts[]> {
-  // A node that has not stopped has its data in memory, even without a file. One that has `copied` a master has
-  // that master's data instead of its own.
-  const isOwnDataGone = ({ state, data, history }: NodeFacts): boolean =>
-    (state === 'stopped' && data === 'missing') || history?.kind === 'copied';
-  async function addConflict(node: NodeFacts): Promise<NodeFacts> {
-    const key = { project: node.project, name: node.container };
-    if (!hasSavedConflict(key)) return node;
-    const hasEnded = isOwnDataGone(node) || nodes.every((other) => other === node || isOwnDataGone(other));
-    if (hasEnded) await clearConflict(key);
-    return { ...node, hasConflict: !hasEnded };
-  }
-  return Promise.all(nodes.map(addConflict));
-}
+export async function readGroups(members: readonly StoredMember[], leader: string | null): Promise<readonly Group[]> {
+  const configured = await Promise.all(members.filter(({ system }) => system === 'redis').map(addSetup));
+  const sentinels = members.filter(({ system }) => system === 'sentinel');
+  const isUnrelated = ({ masterHost, setup }: ConfiguredNode): boolean => masterHost === null && setup.isCertain;
+  const included = configured.filter(({ startup }) => startup.origin.isShipped).map(({ name }) => name);
+  if (sentinels.length + included.length === 0 && configured.every(isUnrelated)) return [];
 
-/**
- * Reads the facts of a replication group's nodes. Asking running nodes for their offsets takes a discovery, so it is
- * done only to compare them with a stopped node's snapshot, or with each other after a node has lost its data.
- */
-export async function readGroup(setups: readonly NodeSetup[]): Promise<readonly NodeFacts[]> {
-  const nodes = await addConflicts(await Promise.all(setups.map(readNodeFacts)));
-  const hasSnapshot = nodes.some(
-    ({ state, data }) => state === 'stopped' && typeof data !== 'string' && !data.isAppendOnly,
-  );
-  const hasLoss = nodes.some(({ state, data }) => state === 'stopped' && data === 'missing');
-  const areSeveralRunning = nodes.filter(({ state }) => state === 'running').length > 1;
-  if (!hasSnapshot && !(hasLoss && areSeveralRunning)) return nodes;
+  const [nodes, monitored] = await Promise.all([
+    Promise.all(configured.map(addData)),
+    Promise.all(sentinels.map(readMonitoredMasters)),
+  ]);
+  const find = (host: string | null): NodeFacts | null => findMemberByAddress(nodes, host);
+  const listPeers = (node: NodeFacts): readonly NodeFacts[] =>
+    nodes.filter((other) => findStream(node) !== undefined && findStream(other) === findStream(node));
+  // A name with a domain is a server outside the project.
+  const hasUnknownMaster = ({ masterHost }: NodeFacts): boolean =>
+    masterHost !== null && find(masterHost) === null && !/\.[a-z]/i.test(masterHost);
+  const unlinked = nodes.filter((node) => hasUnknownMaster(node) && listPeers(node).every(hasUnknownMaster));
+  const links = [
+    included,
+    ...nodes.map(({ name, masterHost }) => [name, masterHost]),
+    ...nodes
+      .filter((node) => hasUnknownMaster(node) || !node.setup.isCertain)
+      .map((node) => listPeers(node).map(({ name }) => name)),
+    ...monitored.flat().map(({ host, replicas }) => [host, ...replicas]),
+    find(leader) === null ? [] : [leader, ...unlinked.map(({ name }) => name)],
+  ];
+  const toNames = (hosts: readonly (string | null)[]) => hosts.flatMap((host) => find(host)?.name ?? []);
 
-  const positions = await Promise.all(setups.map(({ member }) => askPosition(member)));
-  return nodes.map((node, index) => ({ ...node, livePosition: positions[index] ?? null }));
-}
-
-function openDirectory({ startup, readFiles }: StoredMember, directory: string): ReadDataFiles {
-  return (names) => readFiles(names.map((name) => posix.resolve(startup.workingDirectory || '/', directory, name)));
-}
-
-/**
- * Reads a node's data files. Without any, `data` is `volatile` if the node saves nothing by design, `missing` if the
- * files do not exist, and `unknown` if the settings do not show where they would be.
- */
-async function readNodeData(member: StoredMember, setup: DataSetup): Promise<Pick<NodeFacts, 'data' | 'marker'>> {
-  const { directory, files, isCertain } = setup;
-  if (isCertain && files?.length === 0) return { data: 'volatile' };
-  if (member.missingVolume !== null) return { data: 'missing' };
-
-  const { isShipped } = member.startup.origin;
-  const read = openDirectory(member, directory ?? '.');
-  // A look into a volume takes a container, so the markers are read along with the data.
-  const names = listDataNames(setup);
-  const entries = await read([...names, ...(isShipped ? markerNames : [])]);
-  const stored = await readStoredData(setup, entries.slice(0, names.length), read);
-  // The included stack's settings are unknown only if the volume with their file is empty.
-  if (stored === null) return { data: isCertain || isShipped ? 'missing' : 'unknown' };
-
-  const [divergedFile, unconfirmedFile] = entries.slice(names.length);
-  if (divergedFile) return { data: stored, marker: 'diverged' };
-  // The marker matters only if the node may have stored a write since the marker was made.
-  const hasOwnWrites = unconfirmedFile && findLatestWriteTime(stored) >= unconfirmedFile.modifiedAt;
-  return { data: stored, marker: hasOwnWrites ? 'unconfirmed' : null };
-}
-
-/** For a node whose settings do not show where it saves: looks for the default files in the usual directories. */
-async function readLikelyData(member: StoredMember, setup: DataSetup): Promise<StoredData | null> {
-  const declared = setup.directory ?? member.startup.env.REDIS_DATA_DIR ?? '.';
-  for (const directory of new Set([declared, ...usualDirectories])) {
-    const read = openDirectory(member, directory);
-    const stored = await readStoredData(usualFiles, await read(listDataNames(usualFiles)), read);
-    if (stored !== null) return stored;
-  }
-  return null;
-}
-
-/** `loads` is the file that the server loads at its start: its append-only file, or else the same as `snapshot`. */
-type DataFiles = Pick<DataSetup, 'loads' | 'snapshot'>;
-
-/** Lists the files to read: the snapshot first, and then the names under which an append-only file may exist. */
-function listDataNames({ loads, snapshot }: DataFiles): readonly string[] {
-  if (loads === undefined || snapshot === undefined) return [];
-  return loads === snapshot ? [snapshot] : [snapshot, ...listLogNames(loads)];
-}
-
-/**
- * Whether a part of an append-only file certainly has commands. It usually begins with one, but they may follow a
- * timestamp (aof-timestamp-enabled) or, before Redis 7, a snapshot in the same file. The first command selects a database
- * (src/aof.c, feedAppendOnlyFile).
- */
-function hasCommands({ head, isWhole, size, modifiedAt }: FileEntry): boolean {
-  if (head.toString('latin1', 0, 1) === '*' || head.includes('*2\r\n$6\r\nSELECT\r\n')) return true;
-  // Only the snapshots of versions before 7, which commands may follow, have this AUX field (src/rdb.c, rdbSaveInfoAuxFields).
-  if (isWhole || !head.includes('aof-preamble')) return false;
-
-  // The snapshot ends beyond what was read. It has the time at which its rewrite began, and once that rewrite has ended,
-  // only a command changes the file.
-  const changedForMs = modifiedAt - (readSavedAt(head) ?? 0);
-  return changedForMs > slowestRewrite.fixedMs + size / slowestRewrite.bytesPerMs;
-}
-
-/** Takes the entries of `listDataNames`. Returns null if the file that the server loads does not exist. */
-async function readStoredData(
-  { loads, snapshot }: DataFiles,
-  [saved, ...entries]: readonly (FileEntry | null)[],
-  read: ReadDataFiles,
-): Promise<StoredData | null> {
-  if (loads === undefined || snapshot === undefined) return null;
-  const isAppendOnly = loads !== snapshot;
-  const log = isAppendOnly ? (await readLog(loads, entries, read)).filter((file) => file !== null) : [];
-  const files = [saved, ...log].filter((file) => file != null);
-  if (files.length === 0) return null;
-
-  // An append-only file has a manifest, a base that may be an RDB file, and commands (redis.io, "Redis persistence").
-  const isManifest = ({ head }: FileEntry): boolean => head.toString('latin1', 0, 5) === 'file ';
-  const commands = log.filter(hasCommands);
-  const loaded = log.length > 0 ? log.filter((file) => !isManifest(file)) : files;
-  const modifiedAt = Math.max(...loaded.map((file) => file.modifiedAt), 0);
-  // The snapshot's position counts only if no append-only file is as new. Without one, `modifiedAt` is its own time.
-  const isSnapshotNewest = saved != null && saved.modifiedAt > (log.length > 0 ? modifiedAt : modifiedAt - 1);
-  return {
-    hasKeys: commands.length > 0 || loaded.some(hasData),
-    isAppendOnly: log.length > 0,
-    modifiedAt,
-    loggedAt: commands.length === 0 ? null : Math.max(...commands.map((file) => file.modifiedAt)),
-    logBytes: log.length > 0 ? loaded.reduce((sum, file) => sum + file.size, 0) : null,
-    position: isSnapshotNewest ? readPosition(saved.head) : null,
-  };
+  return mergeOverlappingGroups(links.map(toNames)).map((names) => {
+    const watching = sentinels.flatMap((sentinel, index): SentinelFacts[] => {
+      const masters = monitored[index] ?? [];
+      const own = masters.find(({ host, replicas }) => toNames([host, ...replicas]).some((at) => names.includes(at)));
+      const watchesOthers = own === undefined && masters.length > 0 && masters.every(({ host }) => find(host));
+      return watchesOthers ? [] : [{ ...sentinel, master: find(own?.host ?? null), epoch: own?.epoch ?? -1 }];
+    });
+    const own = nodes.filter(({ name }) => names.includes(name));
+    // The proof covers a stray only if its master is in the group, which then has a node that may have been a master.
+    return { nodes: own, sentinels: watching, strays: own.every((node) => unlinked.includes(node)) ? own : [] };
+  });
 }
 
 /** Returns the masters of the first file that a Sentinel has saved, or else of the first that it would start from. */
-export async function readMonitoredMasters(member: StoredMember): Promise<readonly MonitoredMaster[]> {
+async function readMonitoredMasters(member: StoredMember): Promise<readonly MonitoredMaster[]> {
   const { argv, env, workingDirectory } = member.startup;
   const args = extractCommands(argv, env).flatMap((command) => command.args);
-  const named = args
-    .filter((arg) => /^[^-].*\.conf$/.test(arg))
-    .map((arg) => posix.resolve(workingDirectory || '/', arg));
+  const named = args.filter((arg) => /^[^-].*\.conf$/.test(arg));
   // A command that copies a template names the copy last.
-  const paths = named.length > 0 ? [...new Set(named.toReversed())] : sentinelConfigPaths;
-  const files = (await member.readFiles(paths)).filter((file) => file?.kind === 'file');
+  const paths = named.toReversed().map((arg) => posix.resolve(workingDirectory || '/', arg));
+  const files = await member.readFiles(paths.length > 0 ? [...new Set(paths)] : sentinelConfigPaths);
   const parsed = files.map((file) => parseMonitoredMasters(file?.head.toString() ?? ''));
-  const saved = parsed.find((masters) => masters.some(({ epoch }) => epoch !== null));
+  const saved = parsed.find((masters) => masters.some(({ epoch }) => epoch >= 0));
   return saved ?? parsed.find((masters) => masters.length > 0) ?? [];
 }
 
 /** Parses lines of the form `sentinel DIRECTIVE MASTER VALUE …` (src/sentinel.c, rewriteConfigSentinelOption). */
-export function parseMonitoredMasters(text: string): readonly MonitoredMaster[] {
-  const lines = text.split('\n').map((line) => line.trim().replaceAll('"', '').split(/\s+/));
-  const directives = lines.filter(([first]) => first?.toLowerCase() === 'sentinel');
+function parseMonitoredMasters(text: string): readonly MonitoredMaster[] {
+  const lines = [...text.replaceAll('"', '').matchAll(/^\s*sentinel +(\S+) +(\S+) +(\S+)/gim)];
   const listValues = (directive: RegExp, master: string | undefined): readonly string[] =>
-    directives
-      .filter(([, word = '', name]) => directive.test(word) && name === master)
-      .map(([, , , value = '']) => value);
-
-  return directives
+    lines.filter(([, word = '', name]) => directive.test(word) && name === master).map(([, , , value = '']) => value);
+  return lines
     .filter(([, word]) => word === 'monitor')
     .map(([, , name, host = '']) => {
-      const [epoch] = listValues(/^config-epoch$/, name);
-      const replicas = listValues(/^known-(replica|slave)$/, name);
-      return { host, replicas, epoch: epoch === undefined ? null : Number(epoch) };
+      const [epoch = -1] = listValues(/^config-epoch$/, name);
+      return { host, replicas: listValues(/^known-(replica|slave)$/, name), epoch: Number(epoch) };
     });
 }

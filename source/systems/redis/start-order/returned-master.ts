@@ -1,88 +1,65 @@
 /** Keeps the writes of a node that has returned as a master, which its first sync as a replica would erase. */
 
-import { StackError } from '../../../base/errors.ts';
-import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
 import { shell } from '../../../base/quoting.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { StartContext } from '../../contract/actions/start-order.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
+import { parseInfoReply } from '../probes/client.ts';
+import { readOwnSuccesses } from '../probes/own-commands.ts';
 import { saveConflict } from './conflicts.ts';
-import { fence, saveData } from './fence.ts';
-import { type Baseline, listForeignWrites } from './foreign-writes.ts';
+import { fence } from './fence.ts';
+import type { NodeFacts } from './read.ts';
 
 type ReturnedMaster = {
   readonly node: RedisNodeHandle;
-  readonly project: string | null;
-  /** The name of the node that it is about to copy. */
+  readonly facts: NodeFacts;
   readonly leader: string;
-  /** The node's state before its start. A comparison with it shows the writes since then. */
-  readonly baseline: Baseline;
-  /** The user has chosen the leader's data. */
   readonly isChosen: boolean;
 };
 
-/**
- * Stops the node's writes, and resolves only if it may copy the leader. If a copy could erase a write without the
- * user's consent, this stops the node instead. @throws StackError `precondition` in that case
- */
+/** Stops the node's writes, and resolves if it may copy the leader. Otherwise stops the node. @throws StackError */
 export async function releaseReturnedMaster(context: StartContext, request: ReturnedMaster): Promise<void> {
-  const { node, leader, isChosen } = request;
-  const { name } = node.member;
+  const { node, facts, leader, isChosen } = request;
+  const { name, container } = node.member;
   // A Sentinel may have demoted the node since the poll. Its statistics would then include its master's writes.
   if ((await readReplicationStatus(node)).role !== 'master') return;
-  // This makes it a replica of nothing, so that it rejects writes, but keeps its data.
   await fence(node);
-  const problem = await describeWrites(context, request);
-  if (problem === null) return;
-  if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem })) {
-    context.log(`warning: ${problem}; it now copies ${leader}, as you chose`);
-    return;
-  }
+  if (!(await hasClientWrites(request).catch(() => true))) return;
 
-  const warning = await recordConflict(request);
-  const outcome = await stopWithData(context, node);
-  const fix = `back up both volumes, and run paws-top up with ${shell`--leader ${leader}`} to discard those writes, or with ${shell`--leader ${name}`} to keep only its data`;
+  const problem = `${name} returned as a master, and may have accepted writes that ${leader} lacks`;
+  if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem }))
+    return context.log(`warning: ${problem}; it now copies ${leader}, as you chose`);
+
+  // The Sentinels would make a running node copy their master.
+  const outcome = await node.session
+    .send(['save'])
+    .then(() => requireCapability(context.dependencies.platform, 'control').stop(container))
+    .then(() => `${name} was stopped again, and keeps its data`)
+    .catch((error: unknown) => `${name} is read-only now; save its data and stop it (${toProblem(error).message})`);
+  await saveConflict({ project: facts.project, name: container }, leader);
+  const fix = `repeat up with ${shell`--leader ${leader}`} or ${shell`--leader ${name}`}, which saves the other's data as a snapshot`;
+  const warning = 'until then, do not run docker compose up, which may overwrite either';
   throw new StackError('precondition.conflicting-writes', `${problem}; ${outcome}; ${fix}; ${warning}`);
 }
 
-/** Returns what the user must avoid until they have chosen, as a clause. */
-async function recordConflict({ node, project, leader }: ReturnedMaster): Promise<string> {
-  const { name, container } = node.member;
-  const warning = `until then, do not run docker compose up, which may overwrite the data of ${leader} or ${name}`;
-  try {
-    await saveConflict({ project, name: container }, leader);
-    return warning;
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error;
-    return `${warning}; do not remove the container of ${name} either, because only its log shows the conflict (${error.message})`;
-  }
-}
+/** The statistics omit the replay of an append-only file, and have `failed_calls` from 6.2 on (redis.io, INFO). */
+async function hasClientWrites({ node, facts }: ReturnedMaster): Promise<boolean> {
+  const text = String((await node.session.send(['info', 'all']))[0]);
+  const info = parseInfoReply(text);
+  // A write command may have changed nothing, as the BRPOP of an idle worker. FLUSHALL resets the count of changes.
+  const isCounted = info.get('rdb_saves') === '0' && !info.has('cmdstat_flushall');
+  if (isCounted && info.get('rdb_changes_since_last_save') === '0') return false;
+  const isLogIdle = info.get('aof_rewrites') === '0' && info.get('aof_buffer_length') === '0';
+  if (isLogIdle && Number(info.get('aof_current_size')) === facts.files.bytes) return false;
+  if (facts.files.kind === 'empty' && !/^db\d+:/m.test(text)) return false;
 
-/** Returns null if no client has written. */
-async function describeWrites({ dependencies }: StartContext, request: ReturnedMaster): Promise<string | null> {
-  const { node, leader, baseline } = request;
-  const { name } = node.member;
-  try {
-    const commands = await listForeignWrites(dependencies.platform, node, baseline);
-    if (commands.length === 0) return null;
-    return sanitizeLine(
-      `${name} returned as a master, and accepted writes that ${leader} may lack (${formatList(commands)})`,
-    );
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error;
-    return `${name} returned as a master, and may have accepted writes that ${leader} lacks (${error.message})`;
-  }
-}
-
-/** Stops the node, because the Sentinels would make it copy their master. Returns what has become of it, as a clause. */
-async function stopWithData({ dependencies }: StartContext, node: RedisNodeHandle): Promise<string> {
-  const { name, container } = node.member;
-  try {
-    await saveData(node);
-    await requireCapability(dependencies.platform, 'control').stop(container);
-    return `${name} was stopped again, and keeps its data`;
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error;
-    return `${name} is read-only now, but cannot be stopped with its data (${error.message}); save its data and stop it before a Sentinel makes it sync`;
-  }
+  const own = readOwnSuccesses(node.member.container);
+  const names = [...text.matchAll(/^cmdstat_([^:]+):calls=(\d+)(?:.*failed_calls=(\d+))?/gm)]
+    .filter(([, name = '', calls, failures = 0]) => Number(calls) - Number(failures) > (own.get(name) ?? 0))
+    .map(([, name = '']) => name);
+  const [descriptions] = await node.session.send(['command', 'info', ...names]);
+  // A renamed command has no description. The flags are the third item (redis.io, COMMAND).
+  return arrayOrEmpty(descriptions).some((entry) => !Array.isArray(entry) || arrayOrEmpty(entry[2]).includes('write'));
 }

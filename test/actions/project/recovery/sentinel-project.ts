@@ -81,7 +81,7 @@ export async function startSentinelProject(layout: Layout) {
   return stack;
 }
 
-function createOperations(project: OwnProject) {
+export function createOperations(project: OwnProject) {
   const nameOf = (service: string) => `${project.name}-${service}-1`;
   const docker = (command: string, ...services: string[]) =>
     execa('docker', [...command.split(' '), ...services.map(nameOf)]);
@@ -107,9 +107,9 @@ function createOperations(project: OwnProject) {
       const { stdout } = await execa('docker', ['exec', '-i', nameOf(master), 'redis-cli'], { input });
       expect(stdout.split('\n')).toEqual(['OK', `${replicas}`]);
     },
-    /** Stops redis1, and returns the node that replaces it, once every Sentinel names that one. */
-    async failOver(): Promise<string> {
-      await docker('stop', 'redis1');
+    /** Stops redis1 with this command, and returns the node that replaces it, once every Sentinel names that one. */
+    async failOver(command = 'stop'): Promise<string> {
+      await docker(command, 'redis1');
       await expect.poll(() => listMasters(['redis2', 'redis3']), { timeout: 60_000 }).toHaveLength(1);
       const [master = ''] = await listMasters(['redis2', 'redis3']);
       await waitForReplicas(master, 1);
@@ -124,6 +124,19 @@ function createOperations(project: OwnProject) {
     async deleteWithVolume(...services: string[]): Promise<void> {
       await docker('rm --volumes', ...services);
       await execa('docker', ['volume', 'rm', '--force', ...services.map((service) => `${project.name}_${service}`)]);
+    },
+    /** Runs a script in the volume of a stopped service. */
+    async editVolume(service: string, script: string): Promise<void> {
+      const options = [
+        '--rm',
+        '--network',
+        'none',
+        '--volume',
+        `${project.name}_${service}:/data`,
+        '--entrypoint',
+        'sh',
+      ];
+      await execa('docker', ['run', ...options, await resolveImage('redis:7.4'), '-ec', script]);
     },
     /** Runs `up`, and expects one master whose key every node has. Returns the output. */
     async expectRecovery(key: string, flags = ''): Promise<string> {

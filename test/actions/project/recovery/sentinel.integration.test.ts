@@ -52,24 +52,25 @@ test('a promoted node stays the master after a power cut, although its command m
   expect(await stack.send(master, 'role')).toMatch(/^master/);
 });
 
-test('the plan stops if nothing shows which node is the newest, and follows --leader', { timeout }, async () => {
+test('the plan stops if two nodes have writes of their own, and follows --leader', { timeout }, async () => {
   const stack = await startSentinelProject('saved');
   const master = await stack.failOver();
   await stack.write(master, 'last', 1);
   await stack.compose('down');
-  await execa('docker', ['volume', 'rm', ...sentinels.map((name) => `${stack.name}_${name}`)]);
+  await stack.compose('up -d redis1');
+  await expect.poll(() => stack.send('redis1', 'set other kept')).toBe('OK');
+  await stack.compose('down');
 
   expect(await stack.expectRefusal('up . --yes')).toContain('--leader');
-  await stack.expectRecovery('last', `--leader ${master}`);
+  // The Sentinels' saved state names the other node.
+  await stack.expectRecovery('other', '--leader redis1');
+  expect(await stack.send(master, 'exists last')).toBe('0');
 });
 
 test('an empty master that runs is stopped before its replicas start', { timeout }, async () => {
   const stack = await startSentinelProject('plain');
   await stack.write('redis1', 'last', 2);
   await stack.docker('stop', ...nodes);
-  // The engine reports the times of files in seconds.
-  for (const node of ['redis2', 'redis3'])
-    await stack.compose(`run --rm --no-deps ${node} find /data -type f -exec touch -d @1000000000 {} +`);
   await stack.deleteWithVolume('redis1');
   await stack.compose('up -d redis1');
   await expect.poll(() => stack.send('redis1', 'ping')).toBe('PONG');

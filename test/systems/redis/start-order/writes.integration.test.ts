@@ -6,15 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../../source/base/errors.ts';
-import { toContainerConfiguration } from '../../../../source/platform/docker/configuration.ts';
 import type { StartContext } from '../../../../source/systems/contract/actions/start-order.ts';
 import { readReplicationStatus } from '../../../../source/systems/redis/actions/nodes.ts';
 import { openRedisWriteTest } from '../../../../source/systems/redis/heartbeat.ts';
 import { readOwnSuccesses } from '../../../../source/systems/redis/probes/own-commands.ts';
 import { openRedisSession } from '../../../../source/systems/redis/probes/session.ts';
 import { hasSavedConflict } from '../../../../source/systems/redis/start-order/conflicts.ts';
-import type { StoredState } from '../../../../source/systems/redis/start-order/foreign-writes.ts';
 import { handOver } from '../../../../source/systems/redis/start-order/hand-over.ts';
+import type { NodeFacts, SentinelFacts } from '../../../../source/systems/redis/start-order/read.ts';
 import { releaseReturnedMaster } from '../../../../source/systems/redis/start-order/returned-master.ts';
 import { RoleKeeper } from '../../../../source/systems/redis/start-order/roles.ts';
 import { startRedis } from '../../../drills/measure/servers.ts';
@@ -47,22 +46,14 @@ async function startNode(name: string, lines: readonly string[] = []) {
 type Node = Awaited<ReturnType<typeof startNode>>;
 
 describe('a node that has returned as a master', () => {
-  type Run = { Start: string; Output: string };
-  const StartedAt = '2026-05-01T10:00:00.123456789Z';
-  const printed = (Output: string): Run => ({ Start: '2026-05-01T10:00:01.5Z', Output });
-  type Options = Partial<StoredState & { isChosen: boolean; isAccepted: boolean; check: string; runs: Run[] }>;
+  type Options = Partial<{ isChosen: boolean; isAccepted: boolean; isEmpty: boolean; logBytes: number }>;
 
-  function release(node: Node, options: Options = {}) {
-    const { isChosen = false, isAccepted = false, isEmpty = false, logBytes = null, check, runs = [] } = options;
+  function release(node: Node, { isChosen = false, isAccepted = false, isEmpty = false, logBytes = 0 }: Options = {}) {
     const stop = vi.fn();
     const log = vi.fn();
-    const Healthcheck = check === undefined ? null : { Test: ['CMD-SHELL', check] };
-    const State = { StartedAt, Health: { Log: runs } };
-    const configuration = async () => toContainerConfiguration({ Config: { Healthcheck }, State });
-    const platform = { control: { stop }, configuration };
-    const context = { dependencies: { platform }, log, isAccepted: () => isAccepted };
-    const baseline = { isEmpty, logBytes, ownCommands: new Map() };
-    const request = { node, project: 'shop', leader: 'r2', baseline, isChosen };
+    const context = { dependencies: { platform: { control: { stop } } }, log, isAccepted: () => isAccepted };
+    const facts = { project: 'shop', files: { kind: isEmpty ? 'empty' : 'sound', bytes: logBytes } } as NodeFacts;
+    const request = { node, facts, leader: 'r2', isChosen };
     return { stop, log, result: releaseReturnedMaster(context as unknown as StartContext, request) };
   }
 
@@ -95,7 +86,7 @@ describe('a node that has returned as a master', () => {
     await node.call(name, ...args);
 
     const { result, stop } = release(node);
-    await expect(result).rejects.toThrow(/\(SET\); r1 was stopped again.*--leader r2.*--leader r1/);
+    await expect(result).rejects.toThrow(/r1 was stopped again.*--leader r2.*--leader r1/);
     expect(stop).toHaveBeenCalledWith(node.member.container);
     expect(await node.call('get', 'key')).toBe('kept');
     expect(await node.readInfo()).toMatch(/^rdb_changes_since_last_save:0/m);
@@ -106,9 +97,8 @@ describe('a node that has returned as a master', () => {
     await node.call('blmove', 'jobs', 'active', 'left', 'left', 0.01);
   }
 
-  test('may copy the leader after the polls of an idle worker, beside our test write', async () => {
+  test('may copy the leader after the polls of an idle worker', async () => {
     const node = await startNode('r1');
-    await node.session.send(['set', 'paws-top:proof', '1'], ['del', 'paws-top:proof']);
     await pollQueues(node);
     await expect(release(node).result).resolves.toBeUndefined();
   });
@@ -147,67 +137,13 @@ describe('a node that has returned as a master', () => {
     test('is stopped if a worker has taken a job', async () => {
       const { node, logBytes } = await restart();
       await node.call('brpop', 'mail', 1);
-      await expect(release(node, { logBytes }).result).rejects.toThrow('(BRPOP)');
+      await expect(release(node, { logBytes }).result).rejects.toThrow('was stopped again');
     });
   });
 
-  const check = 'redis-cli --raw incr ping';
-
-  test('may copy the leader after its own health check, beside an idle worker', async () => {
+  test('may copy the leader if it started empty, and still is', async () => {
     const node = await startNode('r1');
-    await node.call('incr', 'ping');
-    await pollQueues(node);
-    await expect(release(node, { check, runs: [printed('1\n')] }).result).resolves.toBeUndefined();
-  });
-
-  describe("with an old key of its health check's", () => {
-    async function startWithOldKey(): Promise<Node> {
-      const node = await startNode('r1');
-      await node.call('set', 'ping', 500);
-      await node.call('config', 'resetstat');
-      return node;
-    }
-
-    test('may copy the leader, even if the last run is not reported yet', async () => {
-      const node = await startWithOldKey();
-      await node.call('incr', 'ping');
-      await node.call('incr', 'ping');
-      const runs = [printed('LOADING Redis is loading the dataset in memory\n'), printed('501\n')];
-      await expect(release(node, { check, runs }).result).resolves.toBeUndefined();
-    });
-
-    test.each([
-      ['has not run', []],
-      ['has run only before the start', [{ Start: '2026-05-01T09:59:59Z', Output: '400\n' }]],
-      ['was rejected', [printed('NOAUTH Authentication required.\n')]],
-    ])("is stopped after a client's INCR, if the check %s", async (_, runs) => {
-      const node = await startWithOldKey();
-      await node.call('incr', 'visits');
-      await expect(release(node, { check, runs }).result).rejects.toThrow('(INCR)');
-    });
-
-    test("is stopped after a client's INCR beside the check's", async () => {
-      const node = await startWithOldKey();
-      await node.call('incr', 'ping');
-      await node.call('incr', 'visits');
-      await expect(release(node, { check, runs: [printed('501\n')] }).result).rejects.toThrow('(INCR)');
-    });
-  });
-
-  test.each([
-    ['its health check runs none', 'ping', { check: 'redis-cli ping' }],
-    ['of another key', 'visits', { check, isEmpty: true, runs: [printed('1\n')] }],
-    ['its health check hides its output', 'ping', { check: `${check} >/dev/null`, runs: [printed('')] }],
-  ])('is stopped after an INCR: %s', async (_, key, options) => {
-    const node = await startNode('r1');
-    await node.call('incr', 'ping');
-    await node.call('incr', key);
-    await expect(release(node, options).result).rejects.toThrow('(INCR)');
-  });
-
-  test("may copy the leader if it started empty, and has only another paws-top's heartbeat", async () => {
-    const node = await startNode('r1');
-    await node.call('hset', 'paws-top:heartbeat', 'other', 1);
+    await node.call('eval', "redis.call('set', 'a', 1) redis.call('del', 'a')", 0);
     await expect(release(node, { isEmpty: true }).result).resolves.toBeUndefined();
   });
 
@@ -220,6 +156,7 @@ describe('a node that has returned as a master', () => {
 
   test('is stopped if its writes cannot be checked', async () => {
     const node = await startNode('r1', ['rename-command COMMAND ""']);
+    await node.call('set', 'key', 'kept');
     await expect(release(node).result).rejects.toThrow(/may have accepted writes.*was stopped again/);
   });
 
@@ -270,36 +207,33 @@ describe('the tasks of a start', () => {
       stackState: () => ({ snapshot }),
       refresh,
     };
-    const roles = new RoleKeeper({
-      project: 'shop',
-      nodes: nodes.map(({ member }) => member.container),
-      sentinels: ['s1'],
-      stored: new Map(),
-      source: leader.member,
-      successors: [],
-      declaredMaster: null,
-      isRoutine: false,
-      isChosen,
-      findsOwnRoles: false,
-      canSentinelsDecide: false,
-    });
-    return { roles, context: { dependencies, log: vi.fn() } as unknown as StartContext };
+    const files = { kind: 'sound', bytes: 0 };
+    const facts = nodes.map(
+      ({ member }) =>
+        ({ ...member, project: 'shop', state: 'stopped', startup: { origin: {} }, files }) as unknown as NodeFacts,
+    );
+    const source = facts.find(({ name }) => name === 'r2') as NodeFacts;
+    const sentinels = [{ name: 's1', container: 's1' } as SentinelFacts];
+    const roles = new RoleKeeper({ nodes: facts, sentinels, strays: [] }, source, isChosen ? 'chosen' : 'proven');
+    const context = { dependencies, log: vi.fn() } as unknown as StartContext;
+    return { lead: () => roles.lead(sentinels).run(context), join: () => roles.join(facts).run(context) };
   }
   const refusal = { code: 'precondition.conflicting-writes' };
 
   test("our writes to an earlier run do not hide a client's", async () => {
     const returned = await startNode('r1');
     await returned.session.send(['set', 'paws-top:proof', '1'], ['config', 'resetstat']);
-    const { roles, context } = createStart([returned, await startNode('r2')]);
+    const start = createStart([returned, await startNode('r2')]);
+    await start.lead();
     await returned.call('set', 'key', 'kept');
-    await expect(roles.demote([returned.member.container]).run(context)).rejects.toMatchObject(refusal);
+    await expect(start.join()).rejects.toMatchObject(refusal);
   });
 
-  test.each(['r2', 's1'])('a poll that %s misses does not end the watch', async (missed) => {
+  test.each(['r1', 'r2'])('a poll that %s misses does not end the watch', async (missed) => {
     const returned = await startNode('r1');
-    const { roles, context } = createStart([returned, await startNode('r2')], { missed });
+    const start = createStart([returned, await startNode('r2')], { missed });
     await returned.call('set', 'key', 'kept');
-    await expect(roles.demote([returned.member.container]).run(context)).rejects.toMatchObject(refusal);
+    await expect(start.join()).rejects.toMatchObject(refusal);
   });
 
   test('a refusal leaves no replica behind, and is remembered until the choice is carried out', async () => {
@@ -307,17 +241,14 @@ describe('the tasks of a start', () => {
     const leader = await startNode('r2');
     const replica = await startNode('r3', [`replicaof 127.0.0.1 ${returned.port}`]);
     const nodes = [returned, leader, replica];
-    const containers = [returned.member.container, replica.member.container];
     const key = { project: 'shop', name: returned.member.container };
     await returned.call('set', 'key', 'kept');
 
-    const refused = createStart(nodes);
-    await expect(refused.roles.join(containers).run(refused.context)).rejects.toThrow('docker compose up');
+    await expect(createStart(nodes).join()).rejects.toThrow('docker compose up');
     expect(await replica.readInfo()).toContain(`master_port:${leader.port}`);
     expect(hasSavedConflict(key)).toBe(true);
 
-    const chosen = createStart(nodes, { isChosen: true });
-    await chosen.roles.join(containers).run(chosen.context);
+    await createStart(nodes, { isChosen: true }).join();
     expect(hasSavedConflict(key)).toBe(false);
   });
 });
