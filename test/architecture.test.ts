@@ -153,7 +153,7 @@ test('only the platforms inject faults and undo them', () => {
 test('only the judge gives a drill the verdict passed, failed or inconclusive', () => {
   const decision = /\bverdict: [^,\n]*'(?:passed|failed|inconclusive)'|\bdecideVerdict\(/;
   const deciders = inDrills.filter((file) => decision.test(textOf(file)));
-  expect(deciders).toEqual(['drills/judge/judge.ts']);
+  expect(deciders).toEqual(['drills/judge/judge.ts', 'drills/judge/judgement.ts']);
 });
 
 test('references to specific systems outside systems/ do not increase', () => {

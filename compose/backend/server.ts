@@ -41,10 +41,20 @@ async function health(response: ServerResponse): Promise<void> {
   send(response, 200, { status, postgres: db, redis: cache, traffic });
 }
 
+/** Fails unless both PostgreSQL and Redis accept a write now. Drills check this path. */
+async function ready(response: ServerResponse): Promise<void> {
+  await Promise.all([
+    enrol('Readiness check', true),
+    redis.withRedis((client) => client.set('backend:ready', '1', 'EX', 60)),
+  ]);
+  send(response, 200, { status: 'ok' });
+}
+
 async function route(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { pathname } = new URL(request.url ?? '/', 'http://localhost');
   const at = `${request.method} ${pathname}`;
   if (at === 'GET /health') return health(response);
+  if (at === 'GET /ready') return ready(response);
   if (at === 'GET /metrics') {
     response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(trafficMetrics());
     return;
@@ -57,7 +67,7 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
     if (student === null) return send(response, 404, { error: 'no such student' }, { 'x-cache': cache });
     return send(response, 200, student, { 'x-cache': cache });
   }
-  send(response, 404, { error: 'try POST /students, GET /students/:id or GET /health' });
+  send(response, 404, { error: 'try POST /students, GET /students/:id, GET /ready or GET /health' });
 }
 
 const server = createServer((request, response) => {

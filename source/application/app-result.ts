@@ -25,29 +25,32 @@ const excuses = {
   attached: 'A relay was attached, so this does not count against the application.',
 } as const;
 
-/** Returns a sentence such as `http://… recovered after 34.2 s, 12.3 s later than its databases.` */
+/** Returns a sentence such as `http://… was down for 34.2 s, and recovered 12.3 s later than its databases.` */
 export function describeAppResult(result: AppDrillResult): string {
-  const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
+  const { app, outageMs, backMs, why, failingSinceMs, excused } = result;
   if (result.neededUndo) return `${app} did not recover until the fault was undone (${why}).`;
   if (isAppFailing(result)) {
     const when = `${formatDrillDuration(failingSinceMs ?? null)} after the fault`;
     const down = excused === undefined ? 'did not recover' : `began failing ${when}`;
-    const state = backMs === null ? down : `recovered after ${formatDrillDuration(backMs)}, but failed again ${when}`;
+    const state = backMs === null ? down : `recovered, but failed again ${when}`;
     const reason = why === null ? '' : ` (${why})`;
     const excuse = excused === undefined ? '' : ` ${excuses[excused]}`;
     return `${app} ${state}${reason}.${excuse}`;
   }
   if (result.connectsPerRequest)
     return `${app} opens a connection for each request, so it keeps none that could go stale.`;
-  if (result.unnoticedOutageMs !== undefined && backMs === 0)
-    return `${app} stayed available, and did not notice that a database was down for ${formatDrillDuration(result.unnoticedOutageMs)}.`;
+  if (result.unnoticedOutageMs !== undefined)
+    return `${app} kept answering while a database was down for ${formatDrillDuration(result.unnoticedOutageMs)}.`;
   if (backMs === 0) return `${app} stayed available (longest gap ${formatDrillDuration(outageMs)}).`;
 
-  const recovery = `${app} recovered after ${formatDrillDuration(backMs)}`;
-  if (ownMs === null) return `${recovery}.`;
+  const delay = describeOwnDelay(result);
+  return `${app} was down for ${formatDrillDuration(outageMs)}${delay === null ? '' : `, and ${delay}`}.`;
+}
 
-  const delay = ownMs < minOwnDelayMs ? 'together with' : `${formatDrillDuration(ownMs)} later than`;
-  return `${recovery}, ${delay} its databases.`;
+/** Returns a phrase such as `recovered together with its databases`; null if it had no outage, or theirs is unknown. */
+export function describeOwnDelay({ ownMs }: AppDrillResult): string | null {
+  if (ownMs === null) return null;
+  return `recovered ${ownMs < minOwnDelayMs ? 'together with' : `${formatDrillDuration(ownMs)} later than`} its databases`;
 }
 
 /** Returns the least downtime of an application that did not recover; null for any other. */

@@ -8,8 +8,8 @@ import { requireCapability } from '../platform/platform.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { checkApp } from './app.ts';
 
-/** Conventional health check paths, with the front page as a fallback. */
-const healthPaths = ['/health', '/healthz', '/'];
+/** Conventional health check paths, with the front page as a fallback. A readiness check is likeliest to use the database. */
+const healthPaths = ['/ready', '/health', '/healthz', '/'];
 /** Many applications return 200 whenever they are running, and report their databases' health only in the body. */
 const healthyBodyMarkers = ['ok', 'UP', 'pass', 'healthy'].map((status) => `"status":"${status}"`);
 const requestTimeoutMs = 1_000;
@@ -52,6 +52,8 @@ async function findHealthUrl(origin: string): Promise<HealthCheckedApp | null> {
     const failure = await checkApp(app, requestTimeoutMs, (response) => {
       body = response.body;
     });
+    // A single-page application answers every unknown path with its page, which would hide its real health check.
+    if (path === '/ready' && body.trimStart().startsWith('<')) continue;
     const text = healthyBodyMarkers.find((marker) => body.includes(marker));
     if (failure === null) return text === undefined ? app : { ...app, text };
   }

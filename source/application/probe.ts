@@ -252,8 +252,8 @@ type DrillTimes = {
   readonly writableAt: number | null;
   /** The intervals in which at least one of its databases acknowledged no writes. */
   readonly databaseOutages?: readonly Interval[];
-  /** The application may store its writes in a database that the fault did not touch. */
-  readonly hasOtherDatabase?: boolean;
+  /** Those of the outages in which no client could write, by whichever route. By default, all of them. */
+  readonly totalOutages?: readonly Interval[];
   /** The failover was only imitated, on a single server. */
   readonly isImitation?: boolean;
   /** The user stopped the drill early. */
@@ -278,12 +278,12 @@ export function measureAppDowntime(app: MeasuredApp, times: DrillTimes): AppDril
     why: lastFailure?.text ?? null,
     ...(lastFailure && { code: lastFailure.code }),
     ...(app.writer && { writes: app.writer.result() }),
-    ...(times.isImitation ? findUnnoticedImitation(app, times) : findUnnoticedOutage(app, times)),
+    ...(times.isImitation ? findUnnoticedImitation(app) : findUnnoticedOutage(app, times)),
     ...observations,
   };
 }
 
-/** `backMs` runs from the fault to the recovery, and `ownMs` is the part of it after the databases were back. */
+/** `backMs` runs from the fault to the recovery, and `ownMs` is the part of `outageMs` after the databases were back. */
 type Recovery = Pick<AppDrillResult, 'outageMs' | 'backMs' | 'ownMs'>;
 type Failing = Pick<AppDrillResult, 'failingSinceMs' | 'failingForMs' | 'excused' | 'neededUndo'>;
 const unknownRecovery: Recovery = { outageMs: null, backMs: null, ownMs: null };
@@ -328,7 +328,8 @@ function measureRecovery({ outages, downtimeMs }: Availability, times: DrillTime
   if (lastOutage === undefined) return { outageMs, backMs: 0, ownMs: null };
 
   const backMs = Math.round(lastOutage.end - injectedAt);
-  const ownMs = writableAt === null ? null : Math.round(appDelayMs(lastOutage, writableAt, databaseOutages));
+  const longest = outages.reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
+  const ownMs = writableAt === null ? null : Math.round(appDelayMs(longest, writableAt, databaseOutages));
   return { outageMs, backMs, ownMs };
 }
 
@@ -366,29 +367,29 @@ function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: 
     return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
   }
 
-  const { databaseOutages = [], injectedAt, hasOtherDatabase } = times;
-  const outages = databaseOutages.filter((outage) => outage.end > injectedAt && lengthOf(outage) > outageThresholdMs);
+  const { databaseOutages = [], totalOutages = databaseOutages, injectedAt } = times;
+  const outages = totalOutages.filter((outage) => outage.end > injectedAt && lengthOf(outage) > outageThresholdMs);
   if (outages.length === 0 || !outages.every(isUnnoticed)) return {};
 
   const unnoticedOutageMs = Math.round(maxOf(outages.map(lengthOf)));
-  // The success is credible if another database may hold the writes, or if they were read back.
-  if (hasOtherDatabase || writer?.result().readBack) return { unnoticedOutageMs };
+  // Only a read shows that the application did its work all the same, as with a queue or without its cache.
+  if (writer?.result().readBack) return { unnoticedOutageMs };
   if (findings?.isRedirected) return { unnoticedOutageMs, unproven: 'redirected' };
-  return writer ? { unnoticedOutageMs, unproven: 'not-read-back' } : { unnoticedOutageMs };
+  return { unnoticedOutageMs, unproven: writer ? 'not-read-back' : 'unaffected' };
 }
 
 /**
  * An application that reconnected without a failed check has either repeated the broken write or dropped it. Only a
  * read can tell which, so without one its success is unproven.
  */
-function findUnnoticedImitation({ writer, findings }: MeasuredApp, { hasOtherDatabase }: DrillTimes): AppObservations {
-  if (!findings?.hasReconnectedSilently || !writer || hasOtherDatabase) return {};
+function findUnnoticedImitation({ writer, findings }: MeasuredApp): AppObservations {
+  if (!findings?.hasReconnectedSilently || !writer) return {};
   return writer.result().readBack ? {} : { unproven: 'not-read-back' };
 }
 
 /** Returns how long the gap continued after the databases had recovered. */
 function appDelayMs(gap: Interval, writableAt: number, databaseOutages: readonly Interval[]): number {
-  const recoveredAt = Math.max(writableAt, ...outagesDuring(gap, databaseOutages).map(({ end }) => end));
+  const recoveredAt = Math.max(gap.start, writableAt, ...outagesDuring(gap, databaseOutages).map(({ end }) => end));
   return Math.max(0, gap.end - recoveredAt);
 }
 

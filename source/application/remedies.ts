@@ -58,8 +58,9 @@ function listLibraryRemedies(
   return remedies;
 }
 
-/** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
+/** Adds the known remedies for the observed client problems to a report that did not pass, for each measured system. */
 export async function addRemediesToReport(report: DrillReport): Promise<DrillReport> {
+  if (report.verdict === 'passed') return report;
   const { stranded = [] } = report;
   // Leave out the applications that were `attached` to a relay, because it has changed the fault's effect on them.
   const apps = report.apps?.filter(({ unproven }) => unproven !== 'attached') ?? [];

@@ -144,14 +144,14 @@ export async function openLedgers(
   plan: DrillPlan,
   options: LedgerOptions & { readonly platform: Platform },
   onClose: (close: () => void) => void,
-  onUnmeasured: (text: string) => void,
+  onUnmeasured: (proxy: string, obstacle: string) => void,
 ): Promise<readonly Ledger[]> {
   const ledgers: Ledger[] = [];
   for (const system of measuredSystems().filter((name) => plan.drill.expects[name] !== undefined)) {
     const isProxy = proxyWriteSupportOf(system) !== null;
     const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : openLedger(system, options));
     if (typeof ledger === 'string') {
-      onUnmeasured(`${system} is not measured: ${ledger}`);
+      onUnmeasured(system, ledger);
       continue;
     }
 

@@ -73,10 +73,6 @@ export function systemsInDrillOrder(): readonly string[] {
 export const measuredSystems = (): readonly MeasuredSystem[] =>
   systemsInDrillOrder().filter((system) => systemByName(system)?.writes !== undefined);
 
-/** Returns the system that is assumed to hold an application's data: PostgreSQL if present, rather than a cache. */
-export const findMainDatabase = (snapshot: Snapshot): MeasuredSystem | undefined =>
-  measuredSystems().find((system) => proxyWriteSupportOf(system) === null && membersOf(snapshot, system).length > 0);
-
 /** Returns the system to write to when testing `system`: itself, its backend, or one that depends on it. Null if none. */
 export function findMeasuredSystem(system: string, present: PresentSystems): MeasuredSystem | null {
   if (systemByName(system)?.writes !== undefined) return findBackendSystem(system, present);

@@ -7,15 +7,25 @@
 import { clip } from '../base/format.ts';
 import type { RehearsedFault } from '../drills/judge/rehearsal.ts';
 import { judgeTrial } from '../drills/judge/trial.ts';
-import { isDamaged, type Trial, type WriteComparison, type WriteDifference } from '../model/drills/rehearsal.ts';
+import {
+  isDamaged,
+  isGuessed,
+  type Trial,
+  type WriteComparison,
+  type WriteDifference,
+} from '../model/drills/rehearsal.ts';
 import { systemTitle } from '../systems/systems.ts';
 import type { Expectation } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
 import { type FaultFinding, selectWorstFinding } from './rows/failure-judge.ts';
+import type { Profile } from './rows/profile.ts';
+import { mayBelongToQueue } from './rows/repeat-judge.ts';
 import { allTables, toTableId } from './rows/types.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
 import { decideResult } from './trace/compare.ts';
 import { recordsActivity } from './trace/expected.ts';
+import { doubtGuesses } from './trace/guesses.ts';
+import { isAccepted } from './trace/purpose.ts';
 import { isStored, listStoredWrites } from './trace/stored.ts';
 import { type TracedStatement, toStatementKey } from './trace/types.ts';
 
@@ -128,22 +138,40 @@ function describeOwedWork(rehearsal: Rehearsal, run: TrialRun): Partial<Trial> {
 }
 
 /**
- * Whether the user's read can settle each difference whose weight is `unknown`, as it can for a job, or for a function
- * that gets the id. The read shows only whether the id is stored, and perhaps how often.
+ * A read shows that the request's work is stored, but not by which write. So it speaks for the queue that leads to that
+ * work, and for the request's only other target, but not for a `charge()` beside the INSERT of an order.
  */
-function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComparison): boolean {
-  if (!writes?.hasRead || path === null) return false;
-  const { timing, writes: expected } = path.expectation;
-  const isCovered = ({ kind, target, reason, mayFireTrigger }: WriteDifference): boolean => {
-    if (reason === 'possible-copy' || reason === 'unattributed' || mayFireTrigger) return false;
+function mayReadShow(profile: Profile, difference: WriteDifference): boolean {
+  if (isGuessed(difference) || difference.mayFireTrigger) return false;
+  const work = profile.writes.filter(
+    ({ isJudged, purpose, example }) => isJudged && purpose !== 'transient' && !mayBelongToQueue(profile, example),
+  );
+  const targets = new Set(work.map(({ example }) => example.target));
+  return !targets.has(difference.target) || targets.size === 1;
+}
+
+/**
+ * Whether the user's read can settle each difference whose weight is `unknown`, as it can for a job, or for a function
+ * that gets the id. The read shows only whether the id is stored, and perhaps how often, or else it is a counter.
+ */
+function isCoveredByRead({ writes, path }: Rehearsal, { check }: TrialRun, { differences }: WriteComparison): boolean {
+  if (writes === null || path === null) return false;
+  const { timing, profile } = path.expectation;
+  const doubts = differences.filter(({ weight }) => weight === 'unknown');
+  if (!doubts.every((difference) => mayReadShow(profile, difference))) return false;
+  if (!writes.hasRead) return check?.result === 'passed' && check.isCounterOnly === true;
+
+  return doubts.every(({ kind, target, reason }) => {
+    if (reason === 'possible-copy' || reason === 'unattributed') return false;
     if (kind === 'changed' && reason !== 'opaque') return false;
     if (kind === 'unexpected' && !timing.hasWorker) return false;
     // Any difference but a missing write may be a duplicate, which only a read that counts can rule out.
     if (kind !== 'missing' && !writes.countsCopies) return false;
     // The read covers only a worker's work, or a write whose transaction carries the id.
-    return timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable);
-  };
-  return differences.filter(({ weight }) => weight === 'unknown').every(isCovered);
+    return (
+      timing.hasWorker || profile.writes.some(({ example, isTraceable }) => example.target === target && isTraceable)
+    );
+  });
 }
 
 /** `isRunning`: the rehearsal is still in progress, so damage may not have had its confirming run yet. */
@@ -166,10 +194,11 @@ function toTrial(rehearsal: Rehearsal, run: TrialRun, { isRunning = false } = {}
   if (isRace && writes?.hasId) trial.writeId = run.requests[0]?.id ?? '';
   if (trial.health === 'stalled' && run.repetition?.observation.health === 'working') trial.needsEarlierTrials = true;
 
-  const data = compareRun(rehearsal, run);
-  if (data === null) return trial;
+  const comparison = compareRun(rehearsal, run);
+  if (comparison === null) return trial;
+  const data = doubtGuesses(comparison, rehearsal.accepted);
   trial.data = data;
-  if (data.result === 'unknown' && !isRace) trial.isCoveredByRead = isCoveredByRead(rehearsal, data);
+  if (data.result === 'unknown' && !isRace) trial.isCoveredByRead = isCoveredByRead(rehearsal, run, data);
   if (isDamaged(data) && !isRunning && run.observation.health === 'working')
     trial.isConfirmed = run.repetition !== null && isDamaged(compareRun(rehearsal, run.repetition));
   return trial;
@@ -200,12 +229,15 @@ function selectReportedRun(rehearsal: Rehearsal, run: TrialRun): TrialRun {
 
 /**
  * Whether the verdict depends on this statement. It does not if the statement only changes a table whose differences
- * the user has accepted, or bookkeeping such as a "last seen" time. A `transient` write, such as a job, does count.
+ * the user has accepted, or only records the current time.
  */
 function isImportant({ path }: Rehearsal, { changes }: TracedStatement): boolean {
   return changes.some(({ target, verb }) => {
     const known = path?.expectation.writes.filter(({ example }) => example.target === target && example.verb === verb);
-    return !known?.length || known.some(({ isJudged, purpose }) => isJudged || purpose === 'transient');
+    return (
+      !known?.length ||
+      known.some(({ isJudged, purpose, example }) => isJudged || (purpose !== 'accepted' && !recordsActivity(example)))
+    );
   });
 }
 
@@ -320,10 +352,12 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
   const significant = runs.filter((run) => !isNegligible(rehearsal, run));
   const reported = significant.length > 0 ? significant : runs;
   const requests = countPossibleWrites(rehearsal);
+  const isUnaccepted = (name: string): boolean => !isAccepted({ name }, rehearsal.accepted);
 
   return {
     kind: 'rehearsed',
     trials: reported.toSorted((a, b) => order(a) - order(b)).map((run) => toTrial(rehearsal, run, { isRunning })),
+    plannedTrials: rehearsal.plannedCount,
     idPrefix: writes?.hasId && requests > 0 ? writes.ledger.idPrefix : null,
     requests,
     hasWrite: writes !== null,
@@ -337,15 +371,14 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
     uncutWrites: listUncutWrites(rehearsal),
     lateWrites: listLateWrites(rehearsal),
     endedWrites: summarize(rehearsal.endedWrites),
-    backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
+    backgroundTargets: writes?.log.background.listTargets().filter(isUnaccepted) ?? [],
     unreadTables: listUnreadTables(rehearsal),
-    unfedQueues: listUnfedQueues(rehearsal),
+    unfedQueues: listUnfedQueues(rehearsal).filter(isUnaccepted),
     sharedTargets: listSharedTargets(rehearsal),
     doubledTables: path?.expectation.listDoubledTables() ?? [],
     hasRaces: rehearsal.hasRaces,
     negligibleTrials: runs.length - reported.length,
-    unusedServers: rehearsal.unused.map(({ name }) => name),
-    expectsAllServers: rehearsal.areRelaysNamed,
+    unusedServers: rehearsal.canBypassRelays ? rehearsal.unused.map(({ name }) => name) : [],
     unmatched: rehearsal.unmatched,
     limitMs: rehearsal.limitMs,
     settleMs: path?.expectation.timing.hasWorker ? rehearsal.settleMs : null,

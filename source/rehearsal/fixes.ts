@@ -1,9 +1,9 @@
 /** What to change after a failed trial. A library's own fix is given only if there is a sign of that library. */
 
 import { isUnhandledErrorEvent } from '../application/workload/output.ts';
-import { listLeftovers } from '../drills/judge/trial-groups.ts';
+import { listDecisive, listLeftovers } from '../drills/judge/trial-groups.ts';
 import { type ClientFault, type ClientLibrary, formatAdvice } from '../model/drills/client-libraries.ts';
-import { hasPossibleCopy, type TrialOutcome, type TrialResult } from '../model/drills/rehearsal.ts';
+import { hasPossibleCopy, isGuessed, type TrialOutcome, type TrialResult } from '../model/drills/rehearsal.ts';
 import { trialKinds } from '../model/drills/trial-kinds.ts';
 
 const repeatFix =
@@ -24,7 +24,8 @@ const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
   partial: 'Make these writes in one transaction, or store a job with the first that completes the others.',
   raced:
     'Let the database decide: add a unique constraint, update the value in one statement, or lock the row before reading it.',
-  unverified: 'Add --app-verify with a check of the data, or an --app-read that counts the copies of {id}.',
+  unverified:
+    "Add --app-verify with a check of the data. For a request's only write, an --app-read that counts the copies of {id} is enough.",
 };
 
 function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | null {
@@ -38,6 +39,8 @@ export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[
   if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
   // No read or check can vouch for an extra row.
   if (trial.outcome === 'unverified' && trial.data !== undefined && hasPossibleCopy(trial.data)) return [];
+  // Only the user knows whether a cache or a log may differ, and the report prints the line that accepts it.
+  if (trial.outcome === 'unverified' && trial.data && listDecisive(trial.data).some(isGuessed)) return [];
   // The missing work was done only after paws-top had restarted the application.
   if (trial.needsRestart) return [restartFix];
   // Another trial's failure ended the wait for the missing writes, so they might still have come.

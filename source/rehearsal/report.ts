@@ -9,7 +9,7 @@ import type { RehearsalOptions } from './state.ts';
 
 export const rehearsalId = 'rehearse';
 
-const unmeasured = { measurements: [], apps: [], limits: {} };
+const unmeasured = { planned: [], measurements: [], apps: [], limits: {} };
 
 /**
  * Runs a rehearsal, has it judged, and builds its report. `formatRepeat` returns the command for one trial. `onTrials`

@@ -38,8 +38,8 @@ export type RehearsalSettings = {
 export type RehearsalOptions = RehearsalSettings & {
   readonly relays: readonly Relay[];
   readonly rowSources: readonly RowSource[];
-  /** The user named each server, so the application is expected to use them all. */
-  readonly areRelaysNamed: boolean;
+  /** False if all its connections are redirected, so that an unused relay proves an unused server. */
+  readonly canBypassRelays: boolean;
   /** Null if the write is a command that connects to the database itself. */
   readonly launcher: AppLauncher | null;
   /** The application is a new process, so whatever already answers at the write's address is another one. */

@@ -250,6 +250,8 @@ export type ProxyWriteSupport = {
   readonly connections: (proxies: readonly RunningMember[], direct: MemberAccessList) => Promise<MemberAccessList>;
   /** Returns the names or addresses of all servers that a proxy may use. Pure. */
   readonly serversOf?: (snapshot: Snapshot, proxy: string) => readonly string[];
+  /** Whether the proxies are known to serve something else, such as web servers, and so are no entry point. Pure. */
+  readonly leadsElsewhere?: (snapshot: Snapshot) => boolean;
   /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
   readonly predict?: () => Promise<(input: PredictionInput, backend: DowntimePrediction) => DowntimePrediction>;
   readonly role?: undefined;

@@ -51,7 +51,7 @@ async function startPinnedClient(member: string): Promise<string> {
 test(
   'an application’s downtime matches that of an independent prober, and only a client pinned to the former Redis master is stranded',
   async () => {
-    const url = `http://127.0.0.1:${await portOf('backend')}/health`;
+    const url = `http://127.0.0.1:${await portOf('backend')}/ready`;
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'survive.yaml');
@@ -77,6 +77,15 @@ test(
   },
   drills.length * 80_000,
 );
+
+test('a check that answers without its database proves nothing, and meets no limit', async () => {
+  const origin = `http://127.0.0.1:${await portOf('backend')}`;
+  const checks = ['--app', `${origin}/health`, '--app', `${origin}/ready`];
+  const { code, report } = await runDrillWithReport('redis-master-kill', ...checks, '--max-downtime', '25s');
+  expect({ code, codes: report.codes }, report.why).toEqual({ code: 3, codes: ['drill.app-unproven'] });
+  expect(report.apps?.map(({ unproven }) => unproven)).toEqual(['unaffected', undefined]);
+  expect(report.apps?.[1]?.outageMs).toBeGreaterThan(1_000);
+});
 
 test('a drill is not run if the application is already unhealthy', async () => {
   const url = `http://127.0.0.1:${await freePort()}/`;

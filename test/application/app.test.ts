@@ -85,7 +85,7 @@ describe('an application that is failing when the drill ends', () => {
       formatJunit([report]),
       history,
     ]) {
-      expect(text).toContain('recovered after 2.0 s');
+      expect(text).toContain('recovered, but failed again');
       expect(text).not.toMatch(/never(?! sent)|did not recover/);
     }
     expect(formatJunit([report])).toMatch(/<testcase name="http:..shop.".*\n *<failure/);
@@ -167,9 +167,10 @@ test("a command's name hides the secrets in the environment", ({ onTestFinished 
 
 test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
-    addRemediesToReport(
-      reportWith([resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
-    );
+    addRemediesToReport({
+      ...reportWith([resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
+      verdict: 'failed',
+    });
   expect((await after(5_500, 'HTTP 500')).cures).toBeUndefined();
   expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
   const hung = await after(9_000, timedOut);

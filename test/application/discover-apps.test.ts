@@ -7,12 +7,14 @@ import type { Platform } from '../../source/platform/platform.ts';
 import { stateFromSnapshot } from '../actions/fake-dependencies.ts';
 import { container, healthySnapshot } from '../helpers/snapshots.ts';
 
+const bodies: Readonly<Record<string, string>> = { '/healthz': '{"status":"UP"}', '/ready': '<!doctype html>' };
+
 /** Starts an application that returns 200 only for these paths, and records the requests it receives. */
 async function application(...healthyPaths: readonly string[]) {
   const requests: string[] = [];
   const server = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
-    response.writeHead(healthyPaths.includes(url ?? '') ? 200 : 404).end(url === '/healthz' ? '{"status":"UP"}' : '');
+    response.writeHead(healthyPaths.includes(url ?? '') ? 200 : 404).end(bodies[url ?? ''] ?? '');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -21,7 +23,7 @@ async function application(...healthyPaths: readonly string[]) {
 }
 
 test('the published ports of database clients are probed with GET only, until a health check path responds', async () => {
-  const shop = await application('/healthz', '/');
+  const shop = await application('/ready', '/healthz', '/');
   const site = await application('/');
   const silent = await application();
   const unrelated = await application('/');
@@ -50,6 +52,6 @@ test('the published ports of database clients are probed with GET only, until a 
     { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', isDiscovered: true },
     { url: `http://127.0.0.1:${site.port}/`, isDiscovered: true },
   ]);
-  expect(shop.requests).toEqual(['GET /health', 'GET /healthz']);
+  expect(shop.requests).toEqual(['GET /ready', 'GET /health', 'GET /healthz']);
   expect(unrelated.requests).toEqual([]);
 });

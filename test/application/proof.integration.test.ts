@@ -27,7 +27,16 @@ test('a redirect is followed into the outage, and checks that never notice it ar
     if (url === '/health/') await server.query('select 1').catch(() => response.writeHead(500));
     return response.end();
   });
-  const checks = ['--app', `${origin}/health`, '--app', `${origin}/private`, '--app-write', `${origin}/{id}`];
+  const checks = [
+    '--app',
+    `${origin}/health`,
+    '--app',
+    `${origin}/private`,
+    '--app',
+    origin,
+    '--app-write',
+    `${origin}/{id}`,
+  ];
   const run = startMeasure([addressAt(server.port), '--json', ...checks]);
   async function waitForWrites(count: number): Promise<void> {
     const total = writes + count;
@@ -43,7 +52,12 @@ test('a redirect is followed into the outage, and checks that never notice it ar
 
   const { code, report } = await run.report();
   expect(code, report.why).toBe(3);
-  expect(report.apps?.map(({ unproven }) => unproven)).toEqual([undefined, 'redirected', 'not-read-back']);
+  expect(report.apps?.map(({ unproven }) => unproven)).toEqual([
+    undefined,
+    'redirected',
+    'unaffected',
+    'not-read-back',
+  ]);
   expect(report.apps?.[0]?.outageMs).toBeGreaterThan(1_500);
 });
 

@@ -6,8 +6,7 @@ import { proveAppWork } from '../../source/application/proof.ts';
 import { chooseRedirectStep } from '../../source/application/redirects.ts';
 import { addRemediesToReport } from '../../source/application/remedies.ts';
 import { findAppRuntime } from '../../source/application/runtime.ts';
-import { parseDrillLimits } from '../../source/commands/drill/drill-limits.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
+import { parseLimits } from '../../source/commands/drill/drill-limits.ts';
 import { findInapplicableReason } from '../../source/drills/plan/applicability.ts';
 import { findDrill } from '../../source/drills/plan/choose.ts';
 import { summarizeEntryPoints } from '../../source/drills/report/summary-view.ts';
@@ -95,15 +94,16 @@ test('a read that always lags is noticed before the fault, and the setting is na
   await expect(writer.proveRead(signal)).rejects.toMatchObject({ code: 'precondition.app-read', message });
 });
 
-test("one drill's limits apply to its databases and its application", () => {
-  const parse = (maxDowntime: string) =>
-    parseDrillLimits(
-      { ...defaultFlags, maxDowntime, maxLost: '0' },
-      findDrill('redis-master-kill', stackStateWith()),
-      true,
-    );
+test('a limit without a name covers the databases, the proxies and the application', () => {
+  const measured = { systems: ['patroni', 'haproxy', 'pgbouncer'], hasApps: true, scope: 'this drill' };
+  const parse = (maxDowntime: string) => parseLimits({ maxDowntime, maxLost: '0' }, measured);
 
-  expect(parse('redis=5s,9s')).toEqual({ redis: { outageMs: 5_000, lost: 0 }, app: { outageMs: 9_000 } });
+  expect(parse('patroni=5s,9s')).toEqual({
+    patroni: { outageMs: 5_000, lost: 0 },
+    haproxy: { outageMs: 9_000, lost: 0 },
+    pgbouncer: { outageMs: 9_000, lost: 0 },
+    app: { outageMs: 9_000 },
+  });
   expect(() => parse('etcd=5s')).toThrow(expect.objectContaining({ code: 'usage.invalid-value' }));
 });
 
@@ -127,13 +127,12 @@ test.each([
 });
 
 test.each([
-  ['replaced', false, 'not-read-back'],
-  ['replaced', true, undefined],
-  ['per-request', false, undefined],
-] as const)('unread writes with %s connections; another database: %s', async (fate, hasOtherDatabase, unproven) => {
+  ['replaced', 'not-read-back'],
+  ['per-request', undefined],
+] as const)('unread writes with %s connections', async (fate, unproven) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const times = { injectedAt: performance.now(), writableAt: null, isImitation: true, hasOtherDatabase };
+  const times = { injectedAt: performance.now(), writableAt: null, isImitation: true };
   const request = { url: 'http://app/{id}' };
   const probe = { ...startAppProbe(request, async () => null), writer: createAppWriter({ write: request }, 1_000) };
   const proof = proveAppWork([probe], { limitMs: 6_000, describeConnections: () => fate, signal });

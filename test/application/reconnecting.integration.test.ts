@@ -57,7 +57,11 @@ test("a drill's report names a client that connects only briefly, with the advic
   };
   const state = { snapshot } as StackState;
   const result = await addRemediesToReport(
-    await addStrandedClientsToReport({ ...patroniLeaderKill, systems, apps: [app] }, state, dependencies),
+    await addStrandedClientsToReport(
+      { ...patroniLeaderKill, verdict: 'failed', systems, apps: [app] },
+      state,
+      dependencies,
+    ),
   );
   expect(result.stranded).toMatchObject([{ client, member: 'patroni2' }]);
   expect(result.cures?.[0]?.text).toMatch(/^node-postgres /);

@@ -146,7 +146,8 @@ test('after each leader change, exactly the stranded clients are reported, and a
       ...(writers.includes(client) ? { writes: true } : {}),
     }));
     expect(new Set(report.stranded)).toEqual(new Set(expected));
-    expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(['stranded', 'late']));
+    const symptoms = report.verdict === 'passed' ? [] : ['stranded', 'late'];
+    expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(symptoms));
     // A fresh status call, which did not observe the failover, finds the same clients.
     await expect
       .poll(async () => new Set((await waitForHealthy()).stranded), { timeout: 100_000 })

@@ -49,7 +49,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('say A new leader is elected, and writes resume');
   await waitFor(/ (PASSED|FAILED|INCONCLUSIVE) · /, 90_000);
   if (!/ PASSED · /.test(screen())) throw new Error(`the drill did not pass:\n${screen()}`);
-  await waitFor(/App +● http\S+ recovered after/);
+  await waitFor(/App +● http\S+ recovered/);
   cue('speed 1');
   cue('say The report: database and application downtime, and data loss');
   cue('hold 4000');

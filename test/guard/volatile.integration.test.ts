@@ -74,7 +74,7 @@ describe('a stack with all its data in memory', () => {
     expect(output.runs).toMatchObject([{ drill: 'etcd-move-leader', healed: true }]);
     const [{ codes = [], why }]: [DrillReport] = output.runs;
     expect(listUnexplainedCodes(output.runs[0]), why).toEqual([]);
-    expect(code).toBe(codes.length === 0 ? 0 : 1);
+    expect(code).toBe(codes.length === 0 ? 3 : 1);
 
     await waitUntilOk();
     expect([

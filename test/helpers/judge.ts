@@ -6,6 +6,7 @@ import type { DrillExpectation } from '../../source/systems/contract/drills/type
 /** An injected fault that was healed, before anything is measured. */
 export const injectedEvidence = (healingMs: number | null = null, wasHealedExternally = false): DrillEvidence => ({
   fault: { kind: 'injected', healingMs, wasHealedExternally },
+  planned: [],
   stopped: false,
   healed: true,
   measurements: [],

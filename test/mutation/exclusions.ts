@@ -26,7 +26,7 @@ const exclusions: readonly Exclusion[] = [
   },
   {
     file: 'drills/judge/rehearsal.ts',
-    names: ['listNotes', 'listCoverageNotes'],
+    names: ['listRehearsalNotes', 'listTrialNotes'],
     reason: 'Notes are sentences without a code, and change no verdict.',
   },
   {

@@ -292,7 +292,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
     relays: [relay],
     // No rows can be read, so the statements decide.
     rowSources: [{ system: 'postgres', open: links === undefined ? null : () => simulateRowReader(links) }],
-    areRelaysNamed: true,
+    canBypassRelays: true,
     launcher: { ...launcher, ownsProcess: settings.ownsProcess ?? true },
     argv: [],
     env: {},

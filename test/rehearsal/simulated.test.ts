@@ -1,7 +1,7 @@
 /** Whole rehearsals with their default waits, on a simulated clock. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { listRemarks } from '../../source/drills/report/rehearsal-view.ts';
+import { listRemarks, listTrialProblems } from '../../source/drills/report/rehearsal-view.ts';
 import { rehearseSimulatedShop, type Shop } from './simulated-shop.ts';
 
 /** Each run of a property is a test with its own time limit. A `path` selects one run of fast-check's seeded sequence. */
@@ -177,6 +177,22 @@ describe('the requests that fail in an outage do not hide', () => {
   });
 });
 
+describe.each(['cut-before', 'demotion'])('a failed request that has written to a table named cache (%s)', (kind) => {
+  const shop = { firstQuery: 'INSERT INTO cache VALUES (1)' };
+
+  test('is inconclusive, and the report has the line that accepts it', async () => {
+    const { verdict, rehearsal } = await rehearseSimulatedShop(shop, { only: [kind] });
+    expect(verdict).toBe('inconclusive');
+    const facts = rehearsal && listTrialProblems(rehearsal)[0]?.facts;
+    expect(facts).toContainEqual(['to accept', 'rehearse: { accept: [cache] }']);
+  });
+
+  test('passes with that line', async () => {
+    const { verdict, why } = await rehearseSimulatedShop(shop, { only: [kind], accepted: ['cache'] });
+    expect(verdict, why).toBe('passed');
+  });
+});
+
 const faults = ['outage', 'demotion', 'blackhole'];
 const recovered = faults.map((kind) => `postgres:${kind} recovered`);
 
@@ -291,15 +307,20 @@ test('an exit at the end of a black hole does not hide that only the restart has
   expect(trials).toMatchObject([{ outcome: 'exited', needsRestart: true }]);
 });
 
-test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }, { verify: 'check' }])(
-  'a pass that relies on %o names the call whose effect is unknown',
-  async (settings) => {
-    const shop = { chargesCustomer: true, isIdempotent: true, retriesAtOnce: true };
-    const { verdict, rehearsal } = await rehearseSimulatedShop(shop, { ...settings, only: ['answer-lost'] });
+describe('a call with an unknown effect that is repeated beside the order', () => {
+  const shop = { chargesCustomer: true, isIdempotent: true, retriesAtOnce: true };
+
+  test.each([{ hasRead: true }, { hasRead: true, readsCounter: true }])('is not settled by %o', async (settings) => {
+    const result = await rehearseSimulatedShop(shop, { ...settings, only: ['answer-lost'] });
+    expect(result).toMatchObject({ verdict: 'inconclusive', isDamaged: true });
+  });
+
+  test("is settled by the user's check of all data, and the report names the call", async () => {
+    const { verdict, rehearsal } = await rehearseSimulatedShop(shop, { verify: 'check', only: ['answer-lost'] });
     expect(verdict).toBe('passed');
     expect(rehearsal && listRemarks(rehearsal)).toContainEqual(expect.stringMatching(/\bcharge\b/));
-  },
-);
+  });
+});
 
 describe('beside a health check', () => {
   const reading = 'SELECT 1';

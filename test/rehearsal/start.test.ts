@@ -47,7 +47,7 @@ function rehearse(write: AppRequest, changes: object) {
     relays: [],
     rowSources: [],
     hasRaces: false,
-    areRelaysNamed: false,
+    canBypassRelays: false,
     startsProcess: true,
     argv: [],
     env: {},

@@ -1,29 +1,49 @@
-import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
-import type { DrillLimits, LimitsBySystem } from '../../model/drills/report.ts';
-import type { Drill } from '../../systems/contract/drills/types.ts';
-import type { Flags } from '../flags.ts';
-import { parseTargets } from './suite.ts';
+/** Parses `--max-downtime` and `--max-lost` for a drill, the suite and `measure`. */
+import { durationPattern, parseDurationMs } from '../../base/duration.ts';
+import { listCoveredSubjects, resolveTargets, type SuiteTarget } from '../../drills/suite/limits.ts';
+import type { LimitsBySystem } from '../../model/drills/report.ts';
+import { type Flags, invalidValueError } from '../flags.ts';
+
+type LimitFlags = Pick<Flags, 'maxDowntime' | 'maxLost'>;
+
+/** What is measured. `scope` names its owner in an error. */
+type Measured = { readonly systems: readonly string[]; readonly hasApps: boolean; readonly scope: string };
+
+/** Returns null if the value is invalid. */
+type LimitParser = (value: string) => SuiteTarget['limits'] | null;
+
+const parseDowntimeLimit: LimitParser = (value) =>
+  durationPattern.test(value) ? { outageMs: parseDurationMs(value) } : null;
+const parseLossLimit: LimitParser = (value) => (/^\d+$/.test(value) ? { lost: Number(value) } : null);
 
 /**
- * Parses `--max-downtime` and `--max-lost` for one drill. A limit without a name applies to the databases that it
- * measures, and a downtime also to the applications. @throws StackError `usage`
+ * Each flag is a comma-separated list of `VALUE` or `SYSTEM=VALUE`. A *target* is one such entry here, and not the
+ * target of a fault. @throws StackError `usage`
  */
-export function parseDrillLimits({ maxDowntime, maxLost }: Flags, drill: Drill, hasApps: boolean): LimitsBySystem {
-  const systems = Object.keys(drill.expects);
-  const limits: Record<string, DrillLimits> = {};
+export function parseTargets(flags: LimitFlags, { systems, hasApps, scope }: Measured): readonly SuiteTarget[] {
+  function parseList(flag: string, list: string | undefined, example: string, parseLimit: LimitParser): SuiteTarget[] {
+    const names = hasApps && parseLimit === parseDowntimeLimit ? [...systems, 'app'] : systems;
+    return (list?.split(',') ?? []).map((entry) => {
+      // Matches `30s` or `redis=30s`.
+      const [, system = null, value = ''] = /^(?:([^=]*)=)?(.*)$/s.exec(entry.trim()) ?? [];
+      if (system !== null && !names.includes(system))
+        throw invalidValueError(`${flag} must name a system of ${scope}: ${names.join(', ')}`);
 
-  function addLimits(flags: Pick<Flags, 'maxDowntime' | 'maxLost'>, subjects: readonly string[]): void {
-    const targets = parseTargets(flags, subjects, 'this drill');
-    const general = targets.findLast(({ system }) => system === null);
-    for (const subject of subjects) {
-      const named = targets.findLast(({ system }) => system === subject);
-      // A proxy gets only a limit that names it.
-      const target = named ?? (proxyWriteSupportOf(subject) === null ? general : undefined);
-      if (target !== undefined) limits[subject] = { ...limits[subject], ...target.limits };
-    }
+      const limits = parseLimit(value);
+      if (limits === null)
+        throw invalidValueError(`${flag} must be a value such as ${example}, or a list such as ${names[0]}=${example}`);
+      return { system, limits, text: `${flag} ${entry.trim()}` };
+    });
   }
 
-  addLimits({ maxDowntime, maxLost: undefined }, hasApps ? [...systems, 'app'] : systems);
-  addLimits({ maxDowntime: undefined, maxLost }, systems);
-  return limits;
+  return [
+    ...parseList('--max-downtime', flags.maxDowntime, '30s', parseDowntimeLimit),
+    ...parseList('--max-lost', flags.maxLost, '0', parseLossLimit),
+  ];
+}
+
+/** A limit without a name applies to everything that is measured. @throws StackError `usage` */
+export function parseLimits(flags: LimitFlags, measured: Measured): LimitsBySystem {
+  const { systems, hasApps } = measured;
+  return resolveTargets(parseTargets(flags, measured), (target) => listCoveredSubjects(target, systems, hasApps));
 }

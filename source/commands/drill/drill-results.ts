@@ -1,7 +1,17 @@
 /** Prints the results of `drill`, `measure` and `rehearse` in the requested format, and chooses the exit code. */
 import { writeFile } from 'node:fs/promises';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
+import {
+  type Doubt,
+  decideVerdict,
+  doubtIf,
+  doubtToReason,
+  emptyJudgement,
+  type Judgement,
+  listReasons,
+} from '../../drills/judge/judgement.ts';
 import { reasonCodes, reasonTexts } from '../../drills/judge/reasons.ts';
+import { listVerdictCaveats } from '../../drills/report/availability-view.ts';
 import { formatRehearsalMarkdown } from '../../drills/report/rehearsal-markup.ts';
 import { combineRuns, type StepProblem } from '../../drills/report/repeat.ts';
 import { formatMeasurementMarkdown } from '../../drills/report/report-markdown.ts';
@@ -23,6 +33,8 @@ export type DrillRunResults = {
   readonly clientLanes?: readonly ClientLanes[];
   /** Failures of the sequence itself, such as an unmet `until` condition, as opposed to failures of its drills. */
   readonly stepFailures: readonly DrillReason[];
+  /** Doubts of the sequence itself, such as the drills that a suite skipped. */
+  readonly doubts?: readonly Doubt[];
   /** For a dry run: whether every drill could be run. */
   readonly runnable: boolean;
   /** The user interrupted the command, at any point. */
@@ -36,14 +48,26 @@ type Output = TextOptions & { readonly write: (text: string) => Promise<void> };
 
 export const drillExitCodes: Record<DrillVerdict, number> = { passed: 0, failed: 1, 'not-run': 2, inconclusive: 3 };
 
+function listSequenceDoubts({ doubts = [], unfinished = false, runs }: DrillRunResults): readonly Doubt[] {
+  const problem = 'interrupted before all steps ended';
+  return [...doubts, ...doubtIf(unfinished && runs.length > 0, 'drill.stopped', problem, 'let them run to their end')];
+}
+
+const toStepProblem = (judgement: Judgement): StepProblem => ({
+  verdict: decideVerdict(judgement),
+  why: reasonTexts(listReasons(judgement)).join(' '),
+});
+
 /** Writes the requested report files, prints the results and returns the exit code. */
 export async function printDrillResults(outcome: DrillRunResults, flags: Flags, output: Output): Promise<number> {
-  const { name, runs, stepFailures, runnable, stopped, unfinished } = outcome;
+  const { name, runs, stepFailures, runnable, stopped } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
 
-  const problems = stepFailures.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
-  if (unfinished && runs.length > 0)
-    problems.push({ verdict: 'inconclusive', why: 'interrupted before all steps ended' });
+  const doubts = listSequenceDoubts(outcome);
+  const problems = [
+    ...stepFailures.map((failure) => toStepProblem({ ...emptyJudgement, failures: [failure] })),
+    ...doubts.map((doubt) => toStepProblem({ ...emptyJudgement, doubts: [doubt] })),
+  ];
   const scorecard = outcome.suite && buildScorecard(runs, outcome.suite);
 
   // Write the files first, because the reader of stdout may be slow or gone.
@@ -55,7 +79,12 @@ export async function printDrillResults(outcome: DrillRunResults, flags: Flags, 
   const [firstRun] = runs;
   // In the JSON output, the failures of the sequence itself are called `broken`.
   const failureFields = { broken: reasonTexts(stepFailures), brokenCodes: reasonCodes(stepFailures) };
-  const combined = { ...combineRuns(name, runs, problems), ...(stepFailures.length === 0 ? {} : failureFields) };
+  const doubtReasons = doubts.map(doubtToReason);
+  const combined = {
+    ...combineRuns(name, runs, problems),
+    ...(stepFailures.length > 0 && failureFields),
+    ...(doubts.length > 0 && { doubts: reasonTexts(doubtReasons), doubtCodes: reasonCodes(doubtReasons) }),
+  };
   const { verdict } = combined.summary;
   // A single run is printed as a plain report in JSON, without the wrapper for several runs.
   const isSingle = !scorecard && runs.length === 1 && stepFailures.length === 0 && firstRun?.verdict === verdict;
@@ -122,7 +151,8 @@ async function writeReportFiles(
 function listVerdicts(runs: readonly DrillReport[]): string {
   const width = Math.max(...runs.map(({ drill }) => drill.length));
   const rows = runs.map(
-    (run, index) => `${String(index + 1).padStart(3)}  ${run.drill.padEnd(width)}  ${run.verdict}\n`,
+    (run, index) =>
+      `${String(index + 1).padStart(3)}  ${run.drill.padEnd(width)}  ${[run.verdict, ...listVerdictCaveats([run])].join(' · ')}\n`,
   );
   const passed = runs.filter(({ verdict }) => verdict === 'passed').length;
   return `${rows.join('')}${passed} of ${runs.length} passed`;

@@ -3,6 +3,7 @@ import { formatAppRecovery, isAppFailing } from '../../application/app-result.ts
 import * as format from '../../base/format.ts';
 import { median } from '../../base/median.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
+import { listVerdictCaveats } from '../../drills/report/availability-view.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
 import { readDrillHistory, readDrillReportsSince } from '../../drills/report/history.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/report/repeat.ts';
@@ -27,7 +28,7 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
   const verdictCounts = Object.entries(summary.verdicts)
     .filter(([, times]) => times !== 0)
     .map(([verdict, times]) => `${times} ${verdict.replace('-', ' ')}`);
-  const facts = [drill, format.plural(summary.runs, 'run'), verdictCounts.join(', ')];
+  const facts = [drill, ...listVerdictCaveats(runs), format.plural(summary.runs, 'run'), verdictCounts.join(', ')];
   const head = [formatDrillVerdictLine(summary.verdict, facts, opts)];
   for (const [index, { verdict, why }] of runs.entries()) {
     if (verdict !== 'passed') head.push(...formatLabelledLines(`run ${index + 1}`, why, opts));
@@ -81,7 +82,13 @@ export function formatDrillHistory(
   const newest = reports.at(-1);
   if (newest === undefined) return joinBlocks([[`${drill}  has no saved runs on this machine`, ...noteLines]], opts);
 
-  const facts = [drill, newest.stack, format.plural(reports.length, 'run'), 'oldest first'];
+  const facts = [
+    drill,
+    ...listVerdictCaveats([newest]),
+    newest.stack,
+    format.plural(reports.length, 'run'),
+    'oldest first',
+  ];
   const head = [
     formatDrillVerdictLine(newest.verdict, facts, opts),
     ...compareWithEarlierRuns(reports).flatMap(({ system, metric, nowMs, beforeMs, description }) => {

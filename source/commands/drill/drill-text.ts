@@ -105,7 +105,7 @@ function headLines(report: DrillReport, isMeasurement: boolean, opts: TextOption
   const healedText = healed ? 'yes' : 'NO: run paws-top heal';
 
   return [
-    formatDrillVerdictLine(verdict, [drill, ...listVerdictCaveats(report), stack, duration], opts),
+    formatDrillVerdictLine(verdict, [drill, ...listVerdictCaveats([report]), stack, duration], opts),
     // A measurement gets no table rows for its systems, because `measurementLines` prints their figures.
     ...entryPointLines(isMeasurement ? { ...report, systems: [] } : report, opts),
     ...(why === '' ? [] : indented(why, opts)),
@@ -248,7 +248,7 @@ export function formatDrillPlan(plan: DrillPlan): string {
   const explained = explainPredictions(predictions);
   const nameWidth = Math.max(...explained.map(({ system }) => systemTitle(system).length));
   const predicted = explained.map(({ system, prediction, why }) => {
-    const target = formatTimeLimit(drill.expects[system]?.targetMs ?? 0);
+    const target = formatTimeLimit(drill.limits?.[system]?.outageMs ?? drill.expects[system]?.targetMs ?? 0);
     return `  ${systemTitle(system).padEnd(nameWidth)}  ${formatPredictedRange(prediction)}, target ${target}: ${why}`;
   });
   const canLose = Object.entries(tolerance).map(([system, members]) => `${systemTitle(system)} can lose ${members}`);

@@ -10,6 +10,7 @@ import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { pause } from '../../base/wait.ts';
 import type { DrillFileResolver, DrillSequenceStep } from '../../drills/file/drill-file.ts';
+import { decideVerdict } from '../../drills/judge/judgement.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
 import { applicableDrills, findDrill } from '../../drills/plan/choose.ts';
 import { pickRandomDrills } from '../../drills/plan/random.ts';
@@ -32,7 +33,7 @@ import type { TerminalPrompt } from '../consent.ts';
 import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
 import { promptToConfirmDrill } from './drill-confirm.ts';
-import { parseDrillLimits } from './drill-limits.ts';
+import { parseLimits } from './drill-limits.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { type ClientLanes, formatDrillPlan } from './drill-text.ts';
 import { prepareSuite } from './suite.ts';
@@ -75,14 +76,14 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
   const unfinished = stopped && !isComplete;
   if (conclude === undefined) return { name, runs, clientLanes, stepFailures, runnable, stopped, unfinished };
 
-  // A suite's `gaps` are checks that the user asked for and that no drill could make.
-  const { runs: scoredRuns, suite, gaps } = conclude(runs);
+  const { runs: scoredRuns, suite, coverage } = conclude(runs);
   return {
     name,
     runs: scoredRuns,
     clientLanes,
-    stepFailures: [...stepFailures, ...gaps],
-    runnable: runnable && gaps.length === 0,
+    stepFailures: [...stepFailures, ...coverage.failures],
+    doubts: coverage.doubts,
+    runnable: runnable && decideVerdict(coverage) === 'passed',
     stopped,
     unfinished,
     suite,
@@ -239,7 +240,7 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
     throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
   }
   if (id === 'suite') {
-    const planned = await prepareSuite(options, state);
+    const planned = await prepareSuite(options, state, await hasApps());
     return { ...planned, name: id, steps: repeat(planned.steps), stopOnFailure: false };
   }
   if (id === 'random') {
@@ -249,7 +250,8 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
   }
 
   const drill = findDrill(id, state);
-  const limits = parseDrillLimits(flags, options.runner.plan(drill, state).drill, await hasApps());
+  const systems = Object.keys(options.runner.plan(drill, state).drill.expects);
+  const limits = parseLimits(flags, { systems, hasApps: await hasApps(), scope: 'this drill' });
   return { name: id, steps: repeat([{ kind: 'drill', drill, limits }]), stopOnFailure: false };
 }
 

@@ -1,15 +1,14 @@
 /**
  * The command-line side of `drill suite`, which runs every drill that applies: reads its baseline, announces its plan
- * and formats its scorecard. The parser of `--max-downtime` and `--max-lost` also serves `drill ID` and `measure`.
+ * and formats its scorecard.
  */
 
-import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { isUnknownRecord } from '../../base/fields.ts';
 import { plural } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
+import { listReasons } from '../../drills/judge/judgement.ts';
 import type { PlanningSession } from '../../drills/plan/when-ready.ts';
 import { listAppSections } from '../../drills/report/app-view.ts';
-import type { SuiteTarget } from '../../drills/suite/limits.ts';
 import { type PlannedSuite, planSuite } from '../../drills/suite/plan.ts';
 import { type Scorecard, scorecardNotes, scorecardTable, summarizeScorecard } from '../../drills/suite/scorecard.ts';
 import { measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
@@ -25,69 +24,32 @@ import {
   wrapWithHangingIndent,
 } from '../../text/plain-table.ts';
 import { type Flags, invalidValueError } from '../flags.ts';
+import { parseTargets } from './drill-limits.ts';
 import { appSectionLines, formatDrillVerdictLine } from './drill-text.ts';
 
 /** Plans the suite with the limits that the flags give, and announces it. @throws StackError */
 export async function prepareSuite(
   options: PlanningSession & { readonly flags: Flags },
   firstState: StackState,
+  hasApps: boolean,
 ): Promise<PlannedSuite> {
   const { flags, stderr } = options;
   const systems = measuredSystems().filter((system) => membersOf(firstState.snapshot, system).length > 0);
-  const targets = parseTargets(flags, systems);
+  const targets = parseTargets(flags, { systems, hasApps, scope: 'this stack' });
   const baseline = flags.baseline === undefined ? [] : await readBaseline(flags.baseline);
-  const planned = await planSuite(options, firstState, { targets, baseline, rate: flags.rate });
+  const planned = await planSuite(options, firstState, { targets, baseline, rate: flags.rate, hasApps });
 
   // Conclude without any runs, to learn which drills are skipped and which checks are impossible.
-  const { suite, gaps } = planned.conclude([]);
+  const { suite, coverage } = planned.conclude([]);
   const ids = suite.drills.map(({ id }) => id);
   if (flags.baseline !== undefined && !baseline.some(({ drill }) => ids.includes(drill)))
     throw invalidValueError(`the baseline ${flags.baseline} has no run of a drill that applies to this stack`);
 
   stderr.write(`The suite has ${plural(ids.length, 'drill')}: ${ids.join(', ')}\n`);
   for (const { drill, why } of suite.skipped) stderr.write(`Skipping ${drill}: ${why}\n`);
-  for (const { text } of gaps) stderr.write(`The suite cannot pass: ${text}\n`);
+  for (const { text } of listReasons(coverage)) stderr.write(`The suite cannot pass: ${text}\n`);
   return planned;
 }
-
-/**
- * Parses `--max-downtime` and `--max-lost`. Each is a comma-separated list of `VALUE` or `SYSTEM=VALUE`. A *target* is
- * one such entry here, and not the target of a fault. `scope` names the owner of `systems` in an error.
- */
-export function parseTargets(
-  { maxDowntime, maxLost }: Pick<Flags, 'maxDowntime' | 'maxLost'>,
-  systems: readonly string[],
-  scope = 'this stack',
-): readonly SuiteTarget[] {
-  function parseList(flag: string, list: string | undefined, example: string, parseLimit: LimitParser): SuiteTarget[] {
-    const entries = list?.split(',') ?? [];
-    return entries.map((entry) => {
-      // Matches `30s` or `redis=30s`.
-      const [, system = null, value = ''] = /^(?:([^=]*)=)?(.*)$/s.exec(entry.trim()) ?? [];
-      if (system !== null && !systems.includes(system))
-        throw invalidValueError(`${flag} must name a system of ${scope}: ${systems.join(', ')}`);
-
-      const limits = parseLimit(value);
-      if (limits === null)
-        throw invalidValueError(
-          `${flag} must be a value such as ${example}, or a list such as ${systems[0]}=${example}`,
-        );
-      return { system, limits, text: `${flag} ${entry.trim()}` };
-    });
-  }
-
-  return [
-    ...parseList('--max-downtime', maxDowntime, '30s', parseDowntimeLimit),
-    ...parseList('--max-lost', maxLost, '0', parseLossLimit),
-  ];
-}
-
-/** Returns null if the value is invalid. */
-type LimitParser = (value: string) => SuiteTarget['limits'] | null;
-
-const parseDowntimeLimit: LimitParser = (value) =>
-  durationPattern.test(value) ? { outageMs: parseDurationMs(value) } : null;
-const parseLossLimit: LimitParser = (value) => (/^\d+$/.test(value) ? { lost: Number(value) } : null);
 
 const maxBaselineBytes = 64 * 2 ** 20;
 

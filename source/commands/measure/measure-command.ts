@@ -11,7 +11,7 @@ import { accountForSilentServers } from '../../drills/measure/silent-servers.ts'
 import { waitForFirstState } from '../../drills/plan/when-ready.ts';
 import { saveDrillReport } from '../../drills/report/history.ts';
 import { type MeasuredRoute, openRoutesAt, openRoutesTo } from '../../ledger/routes.ts';
-import type { DrillLimits, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
@@ -20,9 +20,9 @@ import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import { filterConnectionsByCluster, listClientConnections } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../drill/app-flags.ts';
+import { parseLimits } from '../drill/drill-limits.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { printDrillHistory } from '../drill/drill-runs-text.ts';
-import { parseTargets } from '../drill/suite.ts';
 import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { findHistoryProject, withStackToChange } from '../target/select.ts';
@@ -183,7 +183,7 @@ async function repeatMeasurement(
       timeoutMs: flags.timeout,
       perSecond: flags.rate,
       expectsFailover: flags.expectFailover,
-      limitsFor: (systems) => parseLimits(flags, systems, options.apps.length > 0),
+      limitsFor: (systems) => parseLimits(flags, { systems, hasApps: options.apps.length > 0, scope: 'this stack' }),
       onProgress: view.onProgress,
       onWriting: view.onWriting,
     }).finally(view.close);
@@ -197,24 +197,6 @@ async function repeatMeasurement(
 
 function toUserCommand(argv: readonly string[], { json, markdown }: Flags, env: NodeJS.ProcessEnv): UserCommand {
   return { argv, env: removeInternalVariables(env), redirectsOutput: json || markdown };
-}
-
-/** Parses `--max-downtime` and `--max-lost`. A limit that names a system overrides a general one. */
-function parseLimits(flags: Flags, systems: readonly string[], hasApps: boolean): LimitsBySystem {
-  // `--max-lost` does not apply to applications, because any write that an application loses is a failure.
-  const downtimeSubjects = hasApps ? [...systems, 'app'] : systems;
-  const downtimes = parseTargets({ maxDowntime: flags.maxDowntime, maxLost: undefined }, downtimeSubjects);
-  const losses = parseTargets({ maxDowntime: undefined, maxLost: flags.maxLost }, systems);
-  const targets = [...downtimes, ...losses];
-  const generalFirst = [...targets.filter(({ system }) => !system), ...targets.filter(({ system }) => system)];
-
-  const limits: Record<string, DrillLimits> = {};
-  for (const target of generalFirst) {
-    const subjects = downtimes.includes(target) ? downtimeSubjects : systems;
-    for (const system of target.system === null ? subjects : [target.system])
-      limits[system] = { ...limits[system], ...target.limits };
-  }
-  return limits;
 }
 
 /** Resolves with false at the end of the input, or on an interrupt. */

@@ -58,7 +58,6 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
   for (const { name, address } of relays) print(`relaying port ${address.port} to ${name}`);
   const env = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
   const launcher = argv.length === 0 ? null : createProcessLauncher(argv, env, signal);
-  const areRelaysNamed = addresses.length > 0;
   const startsProcess = launcher !== null;
   const rowSources = relays.map(({ system, target }) => ({ system, open: target.openRowReader }));
   const options = {
@@ -67,7 +66,7 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
     launcher,
     relays,
     rowSources,
-    areRelaysNamed,
+    canBypassRelays: true,
     startsProcess,
     env,
     signal,

@@ -171,7 +171,7 @@ export const projectSchema = z
         verify: z.string().optional().describe('Command that checks the data after each trial, as for --app-verify.'),
         accept: oneOrManySchema(z.string())
           .optional()
-          .describe('Tables and keys whose differences are only notes. * matches any text.'),
+          .describe('Tables, keys and columns of times whose differences are only notes. * matches any text.'),
       })
       .optional()
       .describe('Settings of paws-top rehearse, which also uses app.'),

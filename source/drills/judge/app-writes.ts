@@ -1,7 +1,8 @@
 /** Judges the writes made through an application: none may be lost, duplicated or missed by a later read. */
 import { formatCount } from '../../base/format.ts';
 import type { AppDrillResult, DrillReason } from '../../model/drills/report.ts';
-import { attachedText } from './attached.ts';
+import { attachedTexts } from './attached.ts';
+import { type Doubt, doubtIf } from './judgement.ts';
 import { reasonIf } from './reasons.ts';
 
 export function findAppWriteFailures({ app, writes }: AppDrillResult): readonly DrillReason[] {
@@ -19,24 +20,40 @@ export function findAppWriteFailures({ app, writes }: AppDrillResult): readonly 
   ];
 }
 
-/** Why it is not proven that an application works. Each text follows the application's name. */
-const unprovenTexts: Readonly<Record<NonNullable<AppDrillResult['unproven']>, string>> = {
-  'not-read-back': 'acknowledged writes although it had lost its database, and they were not read back; add --app-read',
-  redirected: 'redirects to a page that also answered while the database was down; check a URL that uses the database',
-  'undone-early': 'was not seen to do its work before the fault was undone; hold the fault for longer',
-  attached: attachedText,
+type Unproven = NonNullable<AppDrillResult['unproven']>;
+
+/** Why it is not proven that an application works. Each `problem` follows the application's name. */
+const unprovenTexts: Readonly<Record<Unproven, Omit<Doubt, 'code'>>> = {
+  unaffected: {
+    problem: 'kept answering while the database was down',
+    remedy: 'check a URL that fails when it cannot write there, or use --app-write with --app-read',
+  },
+  'not-read-back': {
+    problem: 'acknowledged writes although it had lost its database, and they were not read back',
+    remedy: 'add --app-read',
+  },
+  redirected: {
+    problem: 'redirects to a page that also answered while the database was down',
+    remedy: 'check a URL that uses the database',
+  },
+  'undone-early': {
+    problem: 'was not seen to do its work before the fault was undone',
+    remedy: 'hold the fault for longer',
+  },
+  attached: attachedTexts,
 };
 
-export function findAppWriteDoubts(result: AppDrillResult): readonly DrillReason[] {
+export function findAppWriteDoubts(result: AppDrillResult): readonly Doubt[] {
   const { app, unproven } = result;
   const unread = findUnreadWrites(result);
   if (unproven === undefined) return unread;
-  return [{ code: 'drill.app-unproven', text: `${app} ${unprovenTexts[unproven]}` }, ...unread];
+  const { problem, remedy } = unprovenTexts[unproven];
+  return [{ code: 'drill.app-unproven', problem: `${app} ${problem}`, remedy }, ...unread];
 }
 
-function findUnreadWrites({ app, writes }: AppDrillResult): readonly DrillReason[] {
+function findUnreadWrites({ app, writes }: AppDrillResult): readonly Doubt[] {
   if (!writes?.readBack) return [];
   const { unread, whyUnread } = writes.readBack;
-  const text = `${app}: ${formatCount(unread)} of ${formatCount(writes.attempted)} writes were not read back (${whyUnread})`;
-  return reasonIf(unread > 0, 'drill.app-loss-unknown', text);
+  const problem = `${app}: ${formatCount(unread)} of ${formatCount(writes.attempted)} writes were not read back (${whyUnread})`;
+  return doubtIf(unread > 0, 'drill.app-loss-unknown', problem, 'its read must answer at the end of the run');
 }

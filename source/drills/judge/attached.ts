@@ -9,8 +9,10 @@ import type { AppDrillResult } from '../../model/drills/report.ts';
 import { causesPeerTimeouts } from '../../systems/contract/drills/fault-kinds.ts';
 import type { Fault } from '../../systems/contract/drills/types.ts';
 
-export const attachedText =
-  'is not judged, because an attached relay changes how a client meets this fault; end the trace, and run the drill again';
+export const attachedTexts = {
+  problem: 'is not judged, because an attached relay changes how a client meets this fault',
+  remedy: 'end the trace, and run the drill again',
+} as const;
 
 /** Whether a relay changes how a client sees the fault. A user's command is included, as its effect is unknown. */
 export const isChangedByRelay = (fault: Fault): boolean =>

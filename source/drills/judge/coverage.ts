@@ -1,22 +1,41 @@
 /**
- * A suite decides whether CI passes, so it fails if it cannot check something that the user asked for. That is either a
- * "target", which here is a limit that the user gave the suite, or a drill of the baseline (the reports of an earlier run).
+ * Judges what a suite leaves out. It fails if it cannot check a "target", which here is a limit that the user gave it, or
+ * a drill of the baseline (the reports of an earlier run). Any other skipped drill is a doubt, unless it has no target.
  */
+import { formatList } from '../../base/format.ts';
 import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
 import { drillCatalogue } from '../plan/catalogue.ts';
 import { hostCutId } from '../plan/host-drills.ts';
 import { podDrillIds } from '../plan/pod-drills.ts';
 import { findSystemsOfTarget, type SuiteDrill, type SuiteTarget, selectBaselineRuns } from '../suite/limits.ts';
+import type { Judgement } from './judgement.ts';
+
+/** `codes` are those of the preconditions that the drill did not meet. */
+export type SkippedDrill = { readonly drill: string; readonly why: string; readonly codes: readonly string[] };
 
 export type SuiteCoverage = {
   readonly targets: readonly SuiteTarget[];
   readonly baseline: readonly DrillReport[];
   readonly drills: readonly SuiteDrill[];
-  readonly skipped: readonly { readonly drill: string; readonly why: string }[];
+  readonly skipped: readonly SkippedDrill[];
 };
 
-/** Returns a failure for each target that applies to no drill, and for each of the baseline's drills that does not run. Pure. */
-export function judgeCoverage({ targets, baseline, drills, skipped }: SuiteCoverage): readonly DrillReason[] {
+/** A healthy stack without such a member, as without a sync standby, cannot have that fault. */
+const lacksTarget = ({ codes }: SkippedDrill): boolean => codes.includes('precondition.no-target');
+
+export function judgeCoverage(coverage: SuiteCoverage): Judgement {
+  const { drills, skipped } = coverage;
+  const untested = skipped.filter((drill) => !lacksTarget(drill));
+  const doubts = [...Map.groupBy(untested, ({ why }) => why)].map(([why, group]) => ({
+    code: 'drill.skipped',
+    problem: `The suite skipped ${formatList(group.map(({ drill }) => drill))}: ${why}`,
+    remedy: 'solve that, or list the other drills in a drill file',
+  }));
+  return { proved: drills.map(({ defined }) => `${defined.id} can run`), failures: findGaps(coverage), doubts };
+}
+
+/** Returns a failure for each target that applies to no drill, and for each of the baseline's drills that does not run. */
+function findGaps({ targets, baseline, drills, skipped }: SuiteCoverage): readonly DrillReason[] {
   const failures: DrillReason[] = [];
   for (const target of targets) {
     if (drills.some((drill) => findSystemsOfTarget(target, drill).length > 0)) continue;

@@ -71,8 +71,19 @@ type FaultEvidence =
   | RehearsedFault
   | { readonly kind: 'unobserved' };
 
+/** Something that the run was to measure: a ledger's subject, an application's name, or `workloadSubject`. */
+export type PlannedCheck = {
+  readonly subject: string;
+  /** What is known to have prevented the measurement, and the way around that. */
+  readonly obstacle?: { readonly text: string; readonly alternative: string };
+};
+
+export const workloadSubject = 'The workload';
+
 export type DrillEvidence = {
   readonly fault: FaultEvidence;
+  /** Each of these that has no result is a doubt. */
+  readonly planned: readonly PlannedCheck[];
   /** The user stopped the drill early. */
   readonly stopped: boolean;
   /** The error that ended the drill before anything was read back. */

@@ -23,13 +23,10 @@ import {
   type WriteMeasurement,
   wasHealedExternally,
 } from './evidence.ts';
-import { findLimit } from './limits.ts';
-import { reasonIf } from './reasons.ts';
+import { type Doubt, doubtIf } from './judgement.ts';
 
 /** When no outage is expected, gaps between writes up to this long are tolerated, in ms. */
 const toleratedGapMs = 1_000;
-
-const ledgerFullText = 'the drill reached the maximum number of test writes; use a lower --rate';
 
 /**
  * Whether downtime has a starting point: a write from before the fault that survived or, if nothing was read back, any
@@ -42,47 +39,49 @@ function hasWritesBeforeFault(measurement: WriteMeasurement): boolean {
 }
 
 /** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no starting point. */
-function isTimingValid(measurement: WriteMeasurement, evidence: DrillEvidence): boolean {
+export function isTimingValid(measurement: WriteMeasurement, evidence: DrillEvidence): boolean {
   if (evidence.stopped || wasHealedExternally(evidence) || areTimesUnreliable(evidence)) return false;
   return !measurement.isLedgerFull && hasWritesBeforeFault(measurement);
 }
 
-/** Returns the reasons why the measurement is inconclusive. */
-export function findDoubts(measurement: WriteMeasurement, evidence: DrillEvidence): DrillReason[] {
+export function findDoubts(measurement: WriteMeasurement, evidence: DrillEvidence): Doubt[] {
   const subject = formatLedgerSubject(measurement);
-  const { isLedgerFull, hasRelapsed = false } = measurement;
-  const noEarlierWriteText = `${subject}: cannot measure downtime, because no test write made before the fault was read back`;
-  if (!hasWritesBeforeFault(measurement)) return [{ code: 'drill.no-baseline', text: noEarlierWriteText }];
+  const { isLedgerFull, hasRelapsed = false, writes } = measurement;
+  if (!hasWritesBeforeFault(measurement)) {
+    const problem = `${subject}: cannot measure downtime, because no test write made before the fault was read back`;
+    return [{ code: 'drill.no-baseline', problem, remedy: 'make the server keep its data, and run the drill again' }];
+  }
 
+  const isStalled = hasRelapsed && !isLedgerFull;
+  const ledgerFullText = 'the drill reached the maximum number of test writes';
   return [
-    ...reasonIf(hasRelapsed && !isLedgerFull, 'drill.writes-stalled', 'writes were failing again at the end'),
-    ...reasonIf(isLossInDoubt(measurement, evidence), 'drill.loss-unknown', describeDataLoss(measurement)),
-    ...reasonIf(isLedgerFull, 'drill.too-many-writes', ledgerFullText),
+    ...doubtIf(isStalled, 'drill.writes-stalled', 'writes were failing again at the end', 'run it again'),
+    ...(writes.lost === null ? [describeUnknownLoss(measurement)] : []),
+    ...doubtIf(isLedgerFull, 'drill.too-many-writes', ledgerFullText, 'use a lower --rate'),
     ...(measurement.kind === 'ledger' ? findLedgerDoubts(measurement, evidence) : []),
-  ].map(({ code, text }) => ({ code, text: `${subject}: ${text}` }));
+  ].map((doubt) => ({ ...doubt, problem: `${subject}: ${doubt.problem}` }));
 }
 
-/**
- * Whether unknown data loss makes the drill inconclusive. If `lossUnknown` explains why loss cannot be measured, the
- * drill may still pass, unless the user has set a limit on loss or paws-top has injected a real fault.
- */
-function isLossInDoubt(measurement: WriteMeasurement, evidence: DrillEvidence): boolean {
-  const { lost, lossUnknown } = measurement.writes;
-  if (lost !== null) return false;
-  if (lossUnknown === undefined || findLimit(measurement, 'lost', evidence) !== undefined) return true;
-  return measurement.kind === 'ledger' && evidence.fault.kind === 'injected';
+function describeUnknownLoss({ writes: { lossUnknown } }: WriteMeasurement): Doubt {
+  return {
+    code: 'drill.loss-unknown',
+    problem: `data loss is unknown: ${lossUnknown?.text ?? 'the test writes were not read back'}`,
+    remedy: lossUnknown?.remedy ?? 'run it again when a single server accepts writes at the end',
+  };
 }
 
-function findLedgerDoubts(measurement: LedgerMeasurement, evidence: DrillEvidence): DrillReason[] {
+function findLedgerDoubts(measurement: LedgerMeasurement, evidence: DrillEvidence): Doubt[] {
   const { expects, leaderBefore, leaderAfter, stopsByMs } = measurement;
   const healingMs = healingMsOf(evidence);
   const mustBlockWrites = !evidence.stopped && expects.outage === 'until-healed';
   const isHealedEarly = mustBlockWrites && (healingMs === null || healingMs <= stopsByMs);
+  const healedEarlyText = 'the fault was undone before writes were expected to stop';
   const isLeaderUnknown = expects.change !== 'either' && (leaderBefore === null || leaderAfter === null);
   const when = leaderBefore === null ? 'before' : 'after';
+  const leaderText = `cannot tell which member was leader ${when} the fault`;
   return [
-    ...reasonIf(isHealedEarly, 'drill.healed-early', 'the fault was undone before writes were expected to stop'),
-    ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `cannot tell which member was leader ${when} the fault`),
+    ...doubtIf(isHealedEarly, 'drill.healed-early', healedEarlyText, 'hold the fault for longer'),
+    ...doubtIf(isLeaderUnknown, 'drill.leader-unknown', leaderText, 'run it again when paws-top status shows a leader'),
   ];
 }
 
@@ -206,8 +205,7 @@ function describeDataLoss(
   { writes }: WriteMeasurement,
   { crashLosses }: Pick<DrillEvidence, 'crashLosses'> = {},
 ): string {
-  const { lost, acked, durability, lossUnknown } = writes;
-  if (lost === null) return `data loss is unknown: ${lossUnknown?.text ?? 'the test writes were not read back'}`;
-  if (lost === 0) return describeLostWrites(lost, crashLosses);
+  const { lost, acked, durability } = writes;
+  if (!lost) return describeLostWrites(lost, crashLosses);
   return `${formatCount(lost)} of ${formatCount(acked)} acknowledged writes lost (${durability})`;
 }

@@ -2,24 +2,22 @@
 
 import { isAppFailing } from '../../application/app-result.ts';
 import { formatDrillDuration } from '../../model/drills/format.ts';
-import type { DrillReason } from '../../model/drills/report.ts';
 import type { DrillEvidence, ImitatedFault } from './evidence.ts';
-import { reasonIf } from './reasons.ts';
-
-const unaffectedText =
-  'No check failed and no connection was replaced, so the fault was not seen to reach the application; check a URL that writes through its pool, and close any other clients';
+import { doubtIf, emptyJudgement, type Judgement } from './judgement.ts';
 
 /** The drill is inconclusive unless an application was seen to fail or to replace its connections. */
-export function findImitationDoubts(
-  imitation: ImitatedFault,
-  { apps, stopped }: DrillEvidence,
-): readonly DrillReason[] {
-  if (stopped || apps.some(isAppFailing)) return [];
+export function judgeImitation(imitation: ImitatedFault, { apps, stopped }: DrillEvidence): Judgement {
+  if (stopped || apps.some(isAppFailing)) return emptyJudgement;
   // An application that connects for each request has no open connection for the fault to reach.
-  if (apps.length > 0 && apps.every(({ connectsPerRequest }) => connectsPerRequest)) return [];
-  return reasonIf(!imitation.hasReconnected || apps.length === 0, 'drill.app-unaffected', unaffectedText);
+  if (apps.length > 0 && apps.every(({ connectsPerRequest }) => connectsPerRequest)) return emptyJudgement;
+  const doubts = doubtIf(
+    !imitation.hasReconnected || apps.length === 0,
+    'drill.app-unaffected',
+    'No check failed and no connection was replaced, so the fault was not seen to reach the application',
+    'check a URL that writes through its pool, and close any other clients',
+  );
+  return { ...emptyJudgement, doubts };
 }
 
-export function describeImitation(imitation: ImitatedFault): readonly string[] {
-  return [`This was an imitation, held for ${formatDrillDuration(imitation.heldMs)}: no server failed over`];
-}
+export const describeImitation = (imitation: ImitatedFault): string =>
+  `This was an imitation, held for ${formatDrillDuration(imitation.heldMs)}: no server failed over`;

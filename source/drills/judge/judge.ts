@@ -1,9 +1,8 @@
 /**
- * The one place that decides whether a drill passed. The rules in this folder return two kinds of reasons: a "failure" is
- * something that certainly went wrong, and a "doubt" is something that the drill could not establish.
+ * Judges a drill, a measurement or a rehearsal. Each of its parts has a judge in this folder, which returns what it
+ * proved, what failed and its doubts (judgement.ts).
  */
 
-import { describeAppResult, isAppAtFault, isAppFailing } from '../../application/app-result.ts';
 import type {
   AppDrillResult,
   DrillReason,
@@ -11,22 +10,25 @@ import type {
   DrillVerdict,
   SystemDrillResult,
 } from '../../model/drills/report.ts';
-import { findAppWriteDoubts, findAppWriteFailures } from './app-writes.ts';
+import { judgeApp } from './app.ts';
 import { discountAppResult } from './attached.ts';
-import { areTimesUnreliable, type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';
-import { describePass, findDoubts, findUnmetExpectations, forbidsLoss, isAsPredicted } from './expectations.ts';
-import { describeImitation, findImitationDoubts } from './imitation.ts';
+import type { DrillEvidence, WriteMeasurement } from './evidence.ts';
+import { forbidsLoss, isAsPredicted } from './expectations.ts';
+import { describeImitation, judgeImitation } from './imitation.ts';
+import { combineJudgements, decideVerdict, emptyJudgement, type Judgement, listReasons } from './judgement.ts';
 import { isDecidedBeforeUndo } from './late-undo.ts';
 import { findExceededAppLimits, findExceededLimits, findLimit, findUnappliedLimits } from './limits.ts';
-import { findOwnTroubleDoubts, withLowerBounds } from './own-trouble.ts';
-import { drillStoppedReason, joinSentences, notHealedReason, reasonCodes, reasonIf, reasonTexts } from './reasons.ts';
-import { judgeRehearsal } from './rehearsal.ts';
-import { findCommandFailures, findUserFaultDoubts } from './user-fault.ts';
+import { judgeMeasurement, toPublicCodes } from './measurement.ts';
+import { withLowerBounds } from './own-trouble.ts';
+import { joinSentences, reasonCodes, reasonTexts } from './reasons.ts';
+import { judgeRehearsal, listRehearsalNotes } from './rehearsal.ts';
+import { findEarlyEnd, judgeRun } from './run.ts';
+import { judgeUserFault } from './user-fault.ts';
 import { judgeWorkload } from './workload.ts';
 
 type MeasurementJudgement = Pick<
   SystemDrillResult,
-  'verdict' | 'asPredicted' | 'failures' | 'failureCodes' | 'maxLost'
+  'verdict' | 'asPredicted' | 'failures' | 'failureCodes' | 'maxLost' | 'maxOutageMs'
 >;
 
 /** `measurements` and `apps` have the same order as in `DrillEvidence`. */
@@ -35,10 +37,7 @@ export type DrillJudgement = Pick<DrillReport, 'verdict' | 'why' | 'codes' | 'wo
   readonly apps: readonly AppDrillResult[];
 };
 
-/**
- * Any failure fails the drill. Otherwise, any doubt makes it inconclusive. No rule removes another rule's failure. A
- * time outside the predicted range is not a failure.
- */
+/** A time outside the predicted range is not a failure. */
 export function judgeDrill(observed: DrillEvidence): DrillJudgement {
   const evidence = {
     ...observed,
@@ -46,181 +45,109 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
     apps: observed.wasChangedByRelay ? observed.apps.map(discountAppResult) : observed.apps,
     wasUndoDelayed: observed.wasUndoDelayed === true && !isDecidedBeforeUndo(observed),
   };
-  const doubts = findAllDoubts(evidence);
-  // An unknown value fails the user's limit only if the drill is complete, with nothing else in doubt.
-  const context = { ...evidence, isComplete: doubts.length === 0 };
+  const workload = judgeWorkload(evidence.workload, evidence);
+  const withoutLimits = combineJudgements([
+    judgeFault(evidence),
+    ...evidence.measurements.map((measurement) => judgeMeasurement(measurement, evidence)),
+    ...evidence.apps.map((app) => judgeApp(app, evidence)),
+    workload,
+    judgeRun(evidence),
+  ]);
 
-  // The times are judged at their lower bounds, so that a problem of paws-top itself cannot fail the drill.
+  // An unknown value fails the user's limit only if nothing else is in doubt.
+  const context = { ...evidence, isComplete: withoutLimits.doubts.length === 0 };
   const measurements = evidence.measurements.map((measurement) => ({
     measurement,
-    unmet: toPublicCodes(measurement, findUnmetExpectations(withLowerBounds(measurement), evidence)),
+    own: judgeMeasurement(measurement, evidence),
     exceeded: toPublicCodes(measurement, findExceededLimits(withLowerBounds(measurement), context)),
   }));
   const apps = evidence.apps.map((app) => ({ app, exceeded: findExceededAppLimits(app, context) }));
-  const appsAtFault = evidence.apps.filter((app) => isBlamed(app, evidence));
-  const workload = judgeWorkload(evidence.workload, evidence);
-  const { healed = true } = evidence;
-  const fault = judgeFault(evidence);
-  const failures = [
-    ...fault.failures,
+  const brokenLimits = [
     ...[...measurements, ...apps].flatMap(({ exceeded }) => exceeded),
     ...findUnappliedLimits(context),
-    ...appsAtFault.map((app) => ({ code: 'drill.app-down', text: describeAppResult(app) })),
-    ...evidence.apps.flatMap(findAppWriteFailures),
-    ...workload.failures,
-    ...measurements.flatMap(({ unmet }) => unmet),
-    ...(healed || evidence.isHealingUnknown ? [] : [notHealedReason]),
   ];
 
-  const reasons = [...failures, ...doubts];
-  const isClean = doubts.length === 0 && healed && measurements.every(({ unmet }) => unmet.length === 0);
-  const passes = isClean ? evidence.measurements.map((measurement) => describePass(measurement, evidence)) : [];
-  const recoveredApps = evidence.apps.filter((app) => !isAppFailing(app)).map(describeAppResult);
-  const verdict = decideVerdict(failures, doubts);
-  const failing = measurements.filter(({ unmet, exceeded }) => unmet.length + exceeded.length > 0);
+  const judgement = combineJudgements([{ ...emptyJudgement, failures: brokenLimits }, withoutLimits]);
+  const verdict = decideVerdict(judgement);
+  const reasons = listReasons(judgement);
+  const findings = verdict === 'passed' ? judgement.proved : reasonTexts(reasons);
+  const failing = measurements.filter(({ own, exceeded }) => own.failures.length + exceeded.length > 0);
   const blamedSystems = new Set(failing.map(({ measurement }) => measurement.system));
 
   /** A system shares the drill's verdict, unless only other systems failed. */
-  function judgeSystem(measurement: WriteMeasurement): DrillVerdict {
-    if (blamedSystems.size === 0 || blamedSystems.has(measurement.system)) return verdict;
-    return decideVerdict([], findMeasurementDoubts(measurement, evidence));
-  }
+  const judgeSystem = ({ system }: WriteMeasurement, own: Judgement): DrillVerdict =>
+    blamedSystems.size === 0 || blamedSystems.has(system) ? verdict : decideVerdict(own);
 
   return {
     verdict,
-    why: joinSentences([...reasonTexts(reasons), ...passes, ...recoveredApps, ...fault.notes]),
+    why: joinSentences([...findings, ...listNotes(evidence)]),
     codes: reasonCodes(reasons),
     ...(workload.result && { workload: workload.result }),
     ...judgeTrials(evidence),
-    measurements: measurements.map(({ measurement, unmet, exceeded }) => ({
-      verdict: judgeSystem(measurement),
+    measurements: measurements.map(({ measurement, own, exceeded }) => ({
+      verdict: judgeSystem(measurement, own),
       ...(Boolean(measurement.writes.lost) && { maxLost: findMaxLost(measurement, evidence) }),
+      ...toLimitField(findLimit(measurement, 'outageMs', evidence)),
       asPredicted: isAsPredicted(measurement, evidence),
-      failures: reasonTexts([...unmet, ...exceeded]),
-      failureCodes: reasonCodes([...unmet, ...exceeded]),
+      failures: reasonTexts([...own.failures, ...exceeded]),
+      failureCodes: reasonCodes([...own.failures, ...exceeded]),
     })),
-    apps: apps.map(({ app, exceeded }) =>
-      exceeded.length === 0
-        ? app
-        : { ...app, brokenLimits: reasonTexts(exceeded), brokenLimitCodes: reasonCodes(exceeded) },
-    ),
+    apps: apps.map(({ app, exceeded }) => ({
+      ...addBrokenLimits(app, exceeded),
+      ...toLimitField(evidence.limits.app?.outageMs),
+    })),
   };
 }
 
+const toLimitField = (maxOutageMs: number | undefined) => (maxOutageMs === undefined ? {} : { maxOutageMs });
+
+const addBrokenLimits = (app: AppDrillResult, exceeded: readonly DrillReason[]): AppDrillResult =>
+  exceeded.length === 0
+    ? app
+    : { ...app, brokenLimits: reasonTexts(exceeded), brokenLimitCodes: reasonCodes(exceeded) };
+
 /** Judges a drill that ended before it measured anything. */
-export const judgeUnmeasured = (
+export function judgeUnmeasured(
   known: Pick<DrillEvidence, 'error' | 'healed' | 'workload' | 'isHealingUnknown'>,
-): DrillJudgement =>
-  judgeDrill({ fault: { kind: 'unobserved' }, stopped: false, measurements: [], apps: [], limits: {}, ...known });
-
-const describeStop = ({ kind }: DrillEvidence['fault']): DrillReason =>
-  kind === 'rehearsed'
-    ? { ...drillStoppedReason, text: 'The rehearsal was stopped before it finished' }
-    : drillStoppedReason;
-
-/** Each trial of a rehearsal has a verdict of its own. */
-function judgeTrials({ fault, error, stopped }: DrillEvidence): Pick<DrillReport, 'rehearsal'> {
-  if (fault.kind !== 'rehearsed') return {};
-  const judged = judgeRehearsal(fault);
-  const trials = judged.trials.map(({ trial, failures, doubts }) => ({
-    ...trial,
-    verdict: decideVerdict(failures, doubts),
-  }));
-  const earlyEnd = stopped ? describeStop(fault) : error;
-  const remarks = earlyEnd === undefined ? judged.remarks : [earlyEnd.text, ...judged.remarks];
-  const isComplete = judged.isComplete && earlyEnd === undefined;
-  return { rehearsal: { trials, idPrefix: fault.idPrefix, requests: fault.requests, isComplete, remarks } };
+): DrillJudgement {
+  const nothing = { planned: [], measurements: [], apps: [], limits: {} };
+  return judgeDrill({ fault: { kind: 'unobserved' }, stopped: false, ...nothing, ...known });
 }
 
-function decideVerdict(
-  failures: readonly DrillReason[],
-  doubts: readonly DrillReason[],
-): Exclude<DrillVerdict, 'not-run'> {
-  if (failures.length > 0) return 'failed';
-  return doubts.length > 0 ? 'inconclusive' : 'passed';
+/** Each trial of a rehearsal has a verdict of its own. */
+function judgeTrials(evidence: DrillEvidence): Pick<DrillReport, 'rehearsal'> {
+  const { fault } = evidence;
+  if (fault.kind !== 'rehearsed') return {};
+  const earlyEnd = findEarlyEnd(evidence);
+  const judged = judgeRehearsal(fault, { hasEndedEarly: earlyEnd.length > 0 });
+  const trials = judged.trials.map((judgement) => ({ ...judgement.trial, verdict: decideVerdict(judgement) }));
+  const general = combineJudgements([{ ...emptyJudgement, doubts: earlyEnd }, judged.general]);
+  const remarks = [...reasonTexts(listReasons(general)), ...listRehearsalNotes(fault)];
+  const isComplete = general.doubts.length === 0;
+  return { rehearsal: { trials, idPrefix: fault.idPrefix, requests: fault.requests, isComplete, remarks } };
 }
 
 const findMaxLost = (measurement: WriteMeasurement, evidence: DrillEvidence): number | null =>
   forbidsLoss(measurement) ? 0 : (findLimit(measurement, 'lost', evidence) ?? null);
 
-type FaultJudgement = Readonly<{
-  failures: readonly DrillReason[];
-  doubts: readonly DrillReason[];
-  notes: readonly string[];
-}>;
-
 /** Applies the rules that belong to one kind of fault. */
-function judgeFault(evidence: DrillEvidence): FaultJudgement {
+function judgeFault(evidence: DrillEvidence): Judgement {
   const { fault } = evidence;
   switch (fault.kind) {
     case 'user':
-      return {
-        failures: findCommandFailures(fault, evidence),
-        doubts: findUserFaultDoubts(fault, evidence),
-        notes: [],
-      };
+      return judgeUserFault(fault, evidence);
     case 'imitated':
-      return { failures: [], doubts: findImitationDoubts(fault, evidence), notes: describeImitation(fault) };
+      return judgeImitation(fault, evidence);
     case 'rehearsed':
-      return judgeRehearsal(fault);
+      return judgeRehearsal(fault, { hasEndedEarly: findEarlyEnd(evidence).length > 0 });
     case 'injected':
     case 'unobserved':
-      return { failures: [], doubts: [], notes: evidence.crashLosses ?? [] };
+      return emptyJudgement;
   }
 }
 
-const healedExternallyText = 'Another process undid the fault during the measurement';
-const connectionLostText =
-  'The times are unreliable, because the connection to the platform or one of its nodes was lost during the drill';
-
-const undoDelayedText = 'The times are unreliable, because the fault could not be undone on time';
-const healingUnknownText =
-  'It could not be verified that the stack is healed; run paws-top heal, and then paws-top status';
-
-const findMeasurementDoubts = (measurement: WriteMeasurement, evidence: DrillEvidence): readonly DrillReason[] => [
-  ...findOwnTroubleDoubts(measurement, evidence),
-  ...findDoubts(measurement, evidence),
-];
-
-function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
-  const { error, stopped, wasConnectionLost = false, measurements, apps } = evidence;
-  const excusedApps = apps.filter((app) => isAppFailing(app) && !isBlamed(app, evidence));
-  const workloadDoubts = judgeWorkload(evidence.workload, evidence).doubts;
-  const mayMeasureNothing = evidence.fault.kind === 'rehearsed' || error !== undefined || workloadDoubts.length > 0;
-
-  return [
-    ...(error === undefined ? [] : [error]),
-    ...(stopped ? [describeStop(evidence.fault)] : []),
-    ...reasonIf(wasHealedExternally(evidence), 'drill.healed-externally', healedExternallyText),
-    ...measurements.flatMap((measurement) => findMeasurementDoubts(measurement, evidence)),
-    ...reasonIf(measurements.length === 0 && !mayMeasureNothing, 'drill.nothing-measured', 'No system was measured'),
-    ...judgeFault(evidence).doubts,
-    ...excusedApps.map((app) => ({ code: 'drill.app-inconclusive', text: describeAppResult(app) })),
-    ...apps.flatMap(findAppWriteDoubts),
-    ...workloadDoubts,
-    ...reasonIf(wasConnectionLost, 'drill.connection-lost', connectionLostText),
-    ...reasonIf(evidence.wasUndoDelayed === true, 'drill.undo-delayed', undoDelayedText),
-    ...reasonIf(
-      evidence.isHealingUnknown === true && evidence.healed === false,
-      notHealedReason.code,
-      healingUnknownText,
-    ),
-  ];
-}
-
-/** If paws-top lost its connection or undid the fault late, that may be why the application failed. */
-const isBlamed = (app: AppDrillResult, evidence: DrillEvidence): boolean =>
-  isAppAtFault(app) && !areTimesUnreliable(evidence);
-
-/** Failures of writes through a Kubernetes Service are reduced to two codes, on which users' scripts match. */
-const serviceCodes: Readonly<Record<string, string>> = {
-  'drill.not-writable': 'drill.long-downtime',
-  'drill.slow-recovery': 'drill.long-downtime',
-  'drill.limit-downtime': 'drill.long-downtime',
-  'drill.limit-data-loss': 'drill.data-loss',
-};
-
-function toPublicCodes(measurement: WriteMeasurement, reasons: readonly DrillReason[]): readonly DrillReason[] {
-  if (measurement.kind === 'client' || measurement.service === undefined) return reasons;
-  return reasons.map(({ code, text }) => ({ code: serviceCodes[code] ?? code, text }));
+/** A note states a known fact that changes no verdict. Whatever is unknown or untested is a doubt instead. */
+function listNotes({ fault, crashLosses = [] }: DrillEvidence): readonly string[] {
+  if (fault.kind === 'imitated') return [describeImitation(fault)];
+  return fault.kind === 'rehearsed' ? listRehearsalNotes(fault) : crashLosses;
 }

@@ -1,10 +1,9 @@
 /** The rules for times that are only known as a range, because of a problem of paws-top itself, such as a stall. */
-import type { DrillReason } from '../../model/drills/report.ts';
 import { describeOwnTrouble } from '../report/availability-view.ts';
 import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 import { findUnmetExpectations } from './expectations.ts';
+import { type Doubt, doubtIf } from './judgement.ts';
 import { findExceededLimits } from './limits.ts';
-import { reasonIf } from './reasons.ts';
 
 /** Returns the measurement with the shortest times that its attempts allow. */
 export function withLowerBounds(measurement: WriteMeasurement): WriteMeasurement {
@@ -19,7 +18,7 @@ export function withLowerBounds(measurement: WriteMeasurement): WriteMeasurement
 }
 
 /** Reports a doubt if writes went untested, or if the two ends of the range lead to different results. */
-export function findOwnTroubleDoubts(measurement: WriteMeasurement, evidence: DrillEvidence): readonly DrillReason[] {
+export function findOwnTroubleDoubts(measurement: WriteMeasurement, evidence: DrillEvidence): readonly Doubt[] {
   const { availability } = measurement;
   if (availability?.ownTrouble === undefined) return [];
 
@@ -29,5 +28,5 @@ export function findOwnTroubleDoubts(measurement: WriteMeasurement, evidence: Dr
   const isUndecided = countFailures(measurement) > countFailures(withLowerBounds(measurement));
   const wasUntested = availability.ownTrouble.untestedMs > 0 || availability.ending === 'unknown';
   const text = `${formatLedgerSubject(measurement)}: ${describeOwnTrouble(measurement)}`;
-  return reasonIf(isUndecided || wasUntested, 'drill.own-trouble', text);
+  return doubtIf(isUndecided || wasUntested, 'drill.own-trouble', text, 'solve that, and run it again');
 }

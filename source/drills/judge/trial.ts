@@ -12,35 +12,50 @@ import {
 import type { DrillReason } from '../../model/drills/report.ts';
 import { trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
+import { emptyJudgement, type Judgement } from './judgement.ts';
 import { classifyOtherRows } from './trial-groups.ts';
 
 export type ClassifiedTrial = Omit<TrialResult, 'verdict'>;
 
-const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure: boolean }>>> = {
-  duplicated: { isFailure: true, code: 'drill.app-duplicates', text: 'A write is stored twice' },
-  repeated: { isFailure: true, code: 'drill.app-duplicates', text: 'A write is applied twice' },
-  lost: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged write is missing' },
-  dropped: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged request drops a write' },
-  partial: { isFailure: true, code: 'drill.app-partial-write', text: 'A failed request is partly stored' },
-  raced: { isFailure: true, code: 'drill.app-race', text: 'Two equal requests damage the data' },
-  'check-failed': { isFailure: true, code: 'drill.app-check-failed', text: 'The check of the data fails' },
-  exited: { isFailure: true, code: 'drill.app-exited', text: 'The application exits' },
-  hanging: { isFailure: true, code: 'drill.app-hangs', text: 'A request is never answered' },
-  failing: { isFailure: true, code: 'drill.app-down', text: 'The application keeps failing' },
-  stalled: { isFailure: true, code: 'drill.app-down', text: 'New writes are no longer stored' },
-  unread: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether writes survive' },
-  unverified: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether the data is correct' },
-  unconfirmed: { isFailure: false, code: 'drill.not-confirmed', text: 'Only one run showed damage' },
-  suspected: { isFailure: false, code: 'drill.not-confirmed', text: 'The application may exit' },
-  'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
+/** An outcome with a `remedy`, which says what would decide the trial, is a doubt. The others are failures. */
+const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { readonly remedy?: string }>>> = {
+  duplicated: { code: 'drill.app-duplicates', text: 'A write is stored twice' },
+  repeated: { code: 'drill.app-duplicates', text: 'A write is applied twice' },
+  lost: { code: 'drill.app-data-loss', text: 'An acknowledged write is missing' },
+  dropped: { code: 'drill.app-data-loss', text: 'An acknowledged request drops a write' },
+  partial: { code: 'drill.app-partial-write', text: 'A failed request is partly stored' },
+  raced: { code: 'drill.app-race', text: 'Two equal requests damage the data' },
+  'check-failed': { code: 'drill.app-check-failed', text: 'The check of the data fails' },
+  exited: { code: 'drill.app-exited', text: 'The application exits' },
+  hanging: { code: 'drill.app-hangs', text: 'A request is never answered' },
+  failing: { code: 'drill.app-down', text: 'The application keeps failing' },
+  stalled: { code: 'drill.app-down', text: 'New writes are no longer stored' },
+  unread: {
+    code: 'drill.app-loss-unknown',
+    text: 'It is unknown whether writes survive',
+    remedy: 'run this trial alone, with a read and a check that answer',
+  },
+  unverified: {
+    code: 'drill.app-loss-unknown',
+    text: 'It is unknown whether the data is correct',
+    remedy: 'look at the difference, and accept it if it does no harm',
+  },
+  unconfirmed: { code: 'drill.not-confirmed', text: 'Only one run showed damage', remedy: 'run this trial alone' },
+  suspected: { code: 'drill.not-confirmed', text: 'The application may exit', remedy: 'run this trial alone' },
+  'not-reached': {
+    code: 'drill.not-reached',
+    text: 'No request showed what happens',
+    remedy: 'use a request that makes the same writes each time, through the pool',
+  },
 };
+
+/** Returns what would decide a trial with this outcome; undefined unless the outcome is inconclusive. */
+export const findRemedy = (outcome: TrialOutcome): string | undefined => problems[outcome]?.remedy;
 
 /** Whether the effect on the data is unknown, and neither `app.read` nor an `--app-verify` check settles it. */
 function isUnverified({ data, check, isCoveredByRead }: Trial): boolean {
   if (data?.result !== 'unknown') return false;
-  // A check that has only read a counter may miss the table that a trigger changes.
-  if (check?.isCounterOnly && data.differences.some(({ mayFireTrigger }) => mayFireTrigger)) return true;
-  const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
+  const isVouchedFor = (check?.result === 'passed' && !check.isCounterOnly) || isCoveredByRead === true;
   return !isVouchedFor || hasPossibleCopy(data);
 }
 
@@ -66,7 +81,7 @@ export function classifyData(trial: Trial): TrialOutcome | null {
 }
 
 export const isFailure = (outcome: TrialOutcome | null): boolean =>
-  outcome !== null && problems[outcome]?.isFailure === true;
+  outcome !== null && problems[outcome] !== undefined && findRemedy(outcome) === undefined;
 
 /**
  * Returns the one outcome that the report shows. Problems come first. The outcomes from `unaffected` on all pass, and
@@ -88,22 +103,16 @@ function classifyTrial(trial: Trial): TrialOutcome {
   return isResent ? 'retried' : 'stored';
 }
 
-export function judgeTrial(observed: Trial): {
-  trial: ClassifiedTrial;
-  failures: DrillReason[];
-  doubts: DrillReason[];
-} {
+export function judgeTrial(observed: Trial): Judgement & { readonly trial: ClassifiedTrial } {
   const trial = { ...observed, outcome: classifyTrial(observed) };
+  const text = describeTrial(trial);
   const problem = problems[trial.outcome];
-  if (problem === undefined) return { trial, failures: [], doubts: [] };
+  if (problem === undefined) return { ...emptyJudgement, trial, proved: [text] };
 
-  const { code } = problem;
-  const reasons = [{ code, text: describeTrial(trial) }];
-  return {
-    trial: { ...trial, code },
-    failures: problem.isFailure ? reasons : [],
-    doubts: problem.isFailure ? [] : reasons,
-  };
+  const { code, remedy } = problem;
+  const findings =
+    remedy === undefined ? { failures: [{ code, text }] } : { doubts: [{ code, problem: text, remedy }] };
+  return { ...emptyJudgement, ...findings, trial: { ...trial, code } };
 }
 
 /** Returns a text such as "COMMIT of orders, stock". It is empty if the trial cuts no statement. */

@@ -2,9 +2,15 @@
 import { shellExitCodes } from '../../base/errors.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
 import type { DrillEvidence, UserFault } from './evidence.ts';
-import { reasonIf } from './reasons.ts';
+import { type Doubt, doubtIf, type Judgement } from './judgement.ts';
 
-export function findCommandFailures({ command }: UserFault, { stopped }: DrillEvidence): readonly DrillReason[] {
+export const judgeUserFault = (fault: UserFault, evidence: DrillEvidence): Judgement => ({
+  proved: [],
+  failures: findCommandFailures(fault, evidence),
+  doubts: findUserFaultDoubts(fault, evidence),
+});
+
+function findCommandFailures({ command }: UserFault, { stopped }: DrillEvidence): readonly DrillReason[] {
   if (command === null || command.exitCode === 0) return [];
 
   // An interrupt ends the command too, and makes the measurement inconclusive anyway.
@@ -18,10 +24,7 @@ export function findCommandFailures({ command }: UserFault, { stopped }: DrillEv
 const notSettledText = 'Writes were not healthy for --settle when --timeout passed, so an outage may have been missed';
 
 /** Lists why the result is in doubt: the writes never settled, or an expected failover was not seen. */
-export function findUserFaultDoubts(
-  userFault: UserFault,
-  { stopped, measurements }: DrillEvidence,
-): readonly DrillReason[] {
+function findUserFaultDoubts(userFault: UserFault, { stopped, measurements }: DrillEvidence): readonly Doubt[] {
   if (stopped) return [];
 
   // For each measured endpoint, whether it leads to another server afterwards.
@@ -33,7 +36,7 @@ export function findUserFaultDoubts(
     : 'the server did not change';
   const isUnchanged = userFault.expectsFailover && !changes.includes('changed');
   return [
-    ...reasonIf(!userFault.hasSettled, 'drill.not-settled', notSettledText),
-    ...reasonIf(isUnchanged, 'drill.no-failover', `A failover was expected, but ${finding}; try a longer --settle`),
+    ...doubtIf(!userFault.hasSettled, 'drill.not-settled', notSettledText, 'use a longer --timeout'),
+    ...doubtIf(isUnchanged, 'drill.no-failover', `A failover was expected, but ${finding}`, 'try a longer --settle'),
   ];
 }

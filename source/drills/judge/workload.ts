@@ -2,37 +2,37 @@
 
 import { describeExit } from '../../application/app-result.ts';
 import type { WorkloadResult } from '../../model/drills/app.ts';
-import type { DrillReason } from '../../model/drills/report.ts';
-import { attachedText } from './attached.ts';
-import type { DrillEvidence } from './evidence.ts';
+import { attachedTexts } from './attached.ts';
+import { type DrillEvidence, workloadSubject } from './evidence.ts';
+import { type Doubt, emptyJudgement, type Judgement } from './judgement.ts';
 
-type WorkloadJudgement = Readonly<{
-  failures: readonly DrillReason[];
-  doubts: readonly DrillReason[];
-  result: WorkloadResult | null;
-}>;
+type WorkloadJudgement = Judgement & { readonly result: WorkloadResult | null };
 
 /** The exit codes of a workload that paws-top stopped: null for a signal, or a shell's 128 + SIGINT or SIGKILL. */
 const stoppedExitCodes: readonly (number | null)[] = [null, 130, 137];
 
-const attachedDoubt: DrillReason = { code: 'drill.app-unproven', text: `The workload ${attachedText}` };
+const attachedDoubt: Doubt = {
+  code: 'drill.app-unproven',
+  problem: `${workloadSubject} ${attachedTexts.problem}`,
+  remedy: attachedTexts.remedy,
+};
 
-function findDoubt(workload: WorkloadResult): DrillReason | null {
+function findDoubt(workload: WorkloadResult): Doubt | null {
   if (workload.ending === 'before-fault') {
-    const hint = workload.connected
+    const remedy = workload.connected
       ? 'make it run for longer than the drill'
       : 'it was not seen to connect to the stack, so check its output and the address that it uses';
-    const text = `The workload ${describeExit(workload)} before the fault; ${hint}`;
-    return { code: 'drill.workload-ended-early', text };
+    const problem = `The workload ${describeExit(workload)} before the fault`;
+    return { code: 'drill.workload-ended-early', problem, remedy };
   }
   if (!workload.connected) {
-    const text = 'The workload was not seen to connect to the stack; check the address that it uses';
-    return { code: 'drill.workload-not-connected', text };
+    const problem = 'The workload was not seen to connect to the stack';
+    return { code: 'drill.workload-not-connected', problem, remedy: 'check the address that it uses' };
   }
   if (workload.ending !== 'unfinished') return null;
 
-  const text = 'The workload was stopped before it ended; if it never ends, use --stop-workload';
-  return { code: 'drill.workload-unfinished', text };
+  const problem = 'The workload was stopped before it ended';
+  return { code: 'drill.workload-unfinished', problem, remedy: 'if it never ends, use --stop-workload' };
 }
 
 /**
@@ -44,18 +44,18 @@ export function judgeWorkload(
   workload: WorkloadResult | undefined,
   { wasChangedByRelay, wasUndoDelayed }: Pick<DrillEvidence, 'wasChangedByRelay' | 'wasUndoDelayed'> = {},
 ): WorkloadJudgement {
-  if (workload === undefined) return { failures: [], doubts: [], result: null };
+  if (workload === undefined) return { ...emptyJudgement, result: null };
   const doubt = findDoubt(workload) ?? (wasChangedByRelay ? attachedDoubt : null);
-  if (doubt !== null) return { failures: [], doubts: [doubt], result: { ...workload, code: doubt.code } };
+  if (doubt !== null) return { ...emptyJudgement, doubts: [doubt], result: { ...workload, code: doubt.code } };
 
   const { exitCode, ending } = workload;
   const hasPassed = exitCode === 0 || (ending === 'stopped' && stoppedExitCodes.includes(exitCode));
-  if (hasPassed) return { failures: [], doubts: [], result: workload };
+  if (hasPassed) return { ...emptyJudgement, proved: ['The workload ran through the fault'], result: workload };
   const text = `The workload ${describeExit(workload)}`;
   if (wasUndoDelayed) {
-    const excuse = { code: 'drill.app-inconclusive', text };
-    return { failures: [], doubts: [excuse], result: { ...workload, code: excuse.code } };
+    const excuse = { code: 'drill.app-inconclusive', problem: text, remedy: 'repeat the drill with an undo on time' };
+    return { ...emptyJudgement, doubts: [excuse], result: { ...workload, code: excuse.code } };
   }
   const failure = { code: 'drill.workload-failed', text };
-  return { failures: [failure], doubts: [], result: { ...workload, code: failure.code } };
+  return { ...emptyJudgement, failures: [failure], result: { ...workload, code: failure.code } };
 }

@@ -12,7 +12,7 @@ import type {
   SystemDrillResult,
 } from '../../model/drills/report.ts';
 import type { DrillPlan } from '../../systems/contract/drills/types.ts';
-import type { ClientMeasurement } from '../judge/evidence.ts';
+import { type ClientMeasurement, formatLedgerSubject, workloadSubject } from '../judge/evidence.ts';
 import { judgeDrill } from '../judge/judge.ts';
 import { type DrillRecorder, monotonicToEpochMs } from '../observe/recorder.ts';
 import { listLostWrites, reportHeader } from '../observe/results.ts';
@@ -63,9 +63,15 @@ export function buildMeasurementReport(data: MeasurementData): DrillReport {
   const injectedAt = recorder.injectedAt() ?? performance.now();
   const results = clients.map((client, index) => evaluateClient(client, reads[index] ?? null, data, injectedAt));
   const command = toCommandResult(data, injectedAt);
+  const subjects = [
+    ...results.map(({ measurement }) => formatLedgerSubject(measurement)),
+    ...data.probes.map(({ name }) => name),
+    ...(data.workload === undefined ? [] : [workloadSubject]),
+  ];
 
   const { measurements, apps, ...verdict } = judgeDrill({
     fault: { kind: 'user', command, hasSettled, expectsFailover },
+    planned: subjects.map((subject) => ({ subject })),
     stopped,
     limits,
     measurements: results.map(({ measurement }) => measurement),

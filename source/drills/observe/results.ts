@@ -1,7 +1,8 @@
 /** Builds a drill's report: from what it measured, or from the reason why it was not run or was aborted. */
+import { isAppAtFault } from '../../application/app-result.ts';
 import { type AppProbe, measureAppDowntime } from '../../application/probe.ts';
 import { errorCodeOf, toProblem } from '../../base/errors.ts';
-import { findMainDatabase } from '../../ledger/measured-systems.ts';
+import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
 import { buildWriteHistogram, markLostWrites, tallyWrites, type WriteTally } from '../../ledger/tally.ts';
 import type { Ledger } from '../../model/drills/ledger.ts';
 import type { LossUnknown } from '../../model/drills/outage.ts';
@@ -16,8 +17,9 @@ import type {
 import type { StackState } from '../../model/view.ts';
 import { formatFault, isImitation, isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/contract/drills/types.ts';
+import { systemByName } from '../../systems/systems.ts';
 import type { ImitationOutcome } from '../imitation/await-recovery.ts';
-import type { DrillEvidence, LedgerMeasurement } from '../judge/evidence.ts';
+import { type DrillEvidence, type LedgerMeasurement, type PlannedCheck, workloadSubject } from '../judge/evidence.ts';
 import { judgeDrill, judgeUnmeasured } from '../judge/judge.ts';
 import { drillStoppedReason, joinSentences, reasonCodes, reasonTexts } from '../judge/reasons.ts';
 import { type DrillRecorder, monotonicToEpochMs } from './recorder.ts';
@@ -42,6 +44,8 @@ export type DrillRunData = Pick<
   readonly stack: string;
   readonly recorder: DrillRecorder;
   readonly observations: readonly LedgerObservations[];
+  /** The proxies and Services that could not be written through. */
+  readonly unmeasured?: readonly PlannedCheck[];
   readonly probes: readonly AppProbe[];
   readonly startedWorkload?: { result(faultAt: number): DrillEvidence['workload'] } | undefined;
   readonly before: StackState;
@@ -87,6 +91,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
   const undo = { healingMs, wasHealedExternally };
   const { measurements, apps, ...verdict } = judgeDrill({
     fault: imitation === undefined ? { kind: 'injected', ...undo } : { kind: 'imitated', ...undo, ...imitation },
+    planned: listPlannedChecks(runData),
     stopped,
     wasConnectionLost,
     isHealingUnknown: runData.isHealingUnknown ?? false,
@@ -107,10 +112,11 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     const judged = measurements[index];
     if (judged === undefined) continue;
 
-    const { failures, failureCodes } = judged;
+    const { failures, failureCodes, maxOutageMs } = judged;
+    const againstLimits = { failures, failureCodes, ...(maxOutageMs !== undefined && { maxOutageMs }) };
     const { service, system, outageMs, writes } = measurement;
     if (service === undefined) systems.push({ ...result, ...judged });
-    else services.push({ service, system, outageMs, acked: writes.acked, lost: writes.lost, failures, failureCodes });
+    else services.push({ service, system, outageMs, acked: writes.acked, lost: writes.lost, ...againstLimits });
   }
 
   return {
@@ -127,20 +133,41 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
   };
 }
 
+function listPlannedChecks({ plan, unmeasured = [], probes, startedWorkload }: DrillRunData): readonly PlannedCheck[] {
+  const systems = Object.keys(plan.drill.expects).filter((name) => !unmeasured.some(({ subject }) => subject === name));
+  const apps = probes.filter(({ isDiscovered }) => !isDiscovered).map(({ name }) => name);
+  const subjects = [...systems, ...apps, ...(startedWorkload === undefined ? [] : [workloadSubject])];
+  // An application's checks take the clients' way, and so replace the test writes through a Service.
+  const required = unmeasured.filter(({ subject }) => apps.length === 0 || subject in plan.drill.expects);
+  return [...required, ...subjects.map((subject) => ({ subject }))];
+}
+
 function measureApps(runData: DrillRunData, databases: readonly Measured[], injectedAt: number): AppDrillResult[] {
   const { probes, stopped, imitation } = runData;
   const outages = databases.flatMap(({ serviceOutages }) => serviceOutages);
-  const mainDatabase = findMainDatabase(runData.before.snapshot);
+  const systems = databases.map(({ result }) => result.system);
+  // An application may bypass a proxy, and does not write to the store on which its database depends.
+  const isStore = (system: string): boolean =>
+    proxyWriteSupportOf(system) === null &&
+    !systems.some((other) => systemByName(other)?.dependsOn?.some((name) => name === system));
+  const stores = databases.filter(({ result }) => isStore(result.system));
   const writableTimesMs = databases.map(({ result }) => result.phases.writableMs);
   const times = {
     injectedAt,
     writableAt: writableTimesMs.includes(null) ? null : injectedAt + Math.max(0, ...writableTimesMs.map(Number)),
     databaseOutages: outages.filter(({ start, end }) => !imitation || end - start >= minImitationOutageMs),
     isImitation: imitation !== undefined,
-    hasOtherDatabase: !databases.some(({ result }) => result.system === mainDatabase),
+    totalOutages: stores.flatMap(({ serviceOutages }) => serviceOutages),
     isStopped: stopped,
   };
-  return probes.map((probe) => measureAppDowntime(probe, times));
+  const results: AppDrillResult[] = [];
+  for (const probe of probes) {
+    const result = measureAppDowntime(probe, times);
+    // The user did not ask for a check that paws-top found by itself, so one that proves nothing is no doubt either.
+    const provesNothing = runData.wasChangedByRelay || (result.unproven !== undefined && !isAppAtFault(result));
+    if (!probe.isDiscovered || !provesNothing) results.push(result);
+  }
+  return results;
 }
 
 type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;

@@ -10,6 +10,7 @@ import { openFaultInjector } from '../../platform/faults/open-injector.ts';
 import type { ServiceRelay } from '../../platform/orchestrator.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import type { DrillContext, DrillPlan, UndoStep } from '../../systems/contract/drills/types.ts';
+import type { PlannedCheck } from '../judge/evidence.ts';
 import type { DrillSafetyNet } from '../run/safety-net.ts';
 import type { DrillRecorder } from './recorder.ts';
 import { leaderOf } from './recovery.ts';
@@ -24,11 +25,13 @@ type Options = {
   readonly safety: DrillSafetyNet;
   readonly recorder: DrillRecorder;
   readonly onClose: (close: () => unknown) => void;
-  readonly onUnmeasured: (text: string) => void;
+  readonly onUnmeasured: (check: Required<PlannedCheck>) => void;
 };
 
 /** The deadline of the journal entry that removes the relay pod. The pod ends by itself much earlier. */
 const cleanupTimeoutMs = 3_600_000;
+
+const alternative = 'check one of its clients with --app';
 
 /** Opens a ledger for each measured system that has a Service for its leader. */
 export async function openServiceWriters(options: Options): Promise<readonly ServiceWriter[]> {
@@ -39,7 +42,8 @@ export async function openServiceWriters(options: Options): Promise<readonly Ser
 
   const writers: ServiceWriter[] = [];
   const permissionProblem = status.problems.find(({ code }) => code === 'engine.not-permitted');
-  if (permissionProblem !== undefined) onUnmeasured(`Services may not be measured: ${permissionProblem.text}`);
+  if (permissionProblem !== undefined && status.leaderRoutes.length === 0)
+    onUnmeasured({ subject: 'The Service', obstacle: { text: permissionProblem.text, alternative } });
 
   const databases = Object.keys(plan.drill.expects).filter((name) => proxyWriteSupportOf(name) === null);
   for (const system of databases) {
@@ -57,7 +61,7 @@ export async function openServiceWriters(options: Options): Promise<readonly Ser
       writers.push({ service: route.name, ledger: await openServiceLedger(route.name, relay, leader, options) });
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
-      onUnmeasured(`Service ${route.name} is not measured: ${error.message}`);
+      onUnmeasured({ subject: `Service ${route.name}`, obstacle: { text: error.message, alternative } });
     }
   }
   return writers;

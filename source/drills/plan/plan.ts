@@ -1,5 +1,11 @@
 /** Makes a drill's plan from the stack's state, and detects when a confirmed plan has become outdated. */
-import { findBackendSystem, measuredSystems, membersOf, systemReportOf } from '../../ledger/measured-systems.ts';
+import {
+  findBackendSystem,
+  measuredSystems,
+  membersOf,
+  proxyWriteSupportOf,
+  systemReportOf,
+} from '../../ledger/measured-systems.ts';
 import type { MeasuredSystem } from '../../model/drills/ledger.ts';
 import type { DrillLimits, DrillReason } from '../../model/drills/report.ts';
 import { namespaceOf } from '../../model/snapshot.ts';
@@ -125,7 +131,7 @@ export function adaptDrillToStack(drill: Drill, state: StackState, facts: DrillF
     const backendExpectation = expects[findBackendSystem(system, state.snapshot)];
     if (ownExpectation !== undefined) expects[system] = extendRecoveryTarget(ownExpectation, drill.limits?.[system]);
     // A proxy inherits its backend's expectation, except for the leader change, which is checked on the backend.
-    else if (backendExpectation !== undefined)
+    else if (backendExpectation !== undefined && !proxyWriteSupportOf(system)?.leadsElsewhere?.(state.snapshot))
       expects[system] = extendRecoveryTarget({ ...backendExpectation, change: 'either' }, drill.limits?.[system]);
   }
 

@@ -5,6 +5,7 @@ import { formatCount } from '../../base/format.ts';
 import type { AppWrites, WorkloadResult } from '../../model/drills/app.ts';
 import type { AppDrillResult, DrillReason, DrillReport } from '../../model/drills/report.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
+import type { Doubt } from '../judge/judgement.ts';
 import { judgeWorkload } from '../judge/workload.ts';
 
 /** `mark` is null for a fact that only informs. */
@@ -23,7 +24,7 @@ export type AppSection = {
 const maxIdsShown = 3;
 
 /** Marks a fact by what the judge found. */
-function chooseMark(failures: readonly DrillReason[], doubts: readonly DrillReason[] = []): AppFact['mark'] {
+function chooseMark(failures: readonly DrillReason[], doubts: readonly Doubt[] = []): AppFact['mark'] {
   if (failures.length > 0) return 'failed';
   return doubts.length > 0 ? 'inconclusive' : 'passed';
 }
@@ -31,7 +32,7 @@ function chooseMark(failures: readonly DrillReason[], doubts: readonly DrillReas
 const createInfoFact = (label: string, text: string): AppFact => ({ label, text, mark: null });
 
 function listReadFacts(app: AppDrillResult, { attempted, acked, readBack }: AppWrites): readonly AppFact[] {
-  if (readBack === null) return [createInfoFact('lost', 'not checked, since no read is configured')];
+  if (readBack === null) return [createInfoFact('lost', 'add --app-read to count them')];
 
   const facts: AppFact[] = [];
   const failures = findAppWriteFailures(app);
@@ -51,7 +52,7 @@ function listReadFacts(app: AppDrillResult, { attempted, acked, readBack }: AppW
   addCount('lost', 'drill.app-data-loss', lost, `${formatCount(acked)} acknowledged writes`, lostIds);
   addCount('duplicated', 'drill.app-duplicates', duplicated, `${formatCount(attempted)} writes`, duplicatedIds);
   if (duplicated === null && unread === 0)
-    facts.push(createInfoFact('duplicated', 'not checked, since the read does not count'));
+    facts.push(createInfoFact('duplicated', 'to count them, let the read return a list or a number'));
   addCount('stale reads', 'drill.app-stale-reads', staleReads, `${formatCount(reads)} reads after a write`, staleIds);
   return facts;
 }

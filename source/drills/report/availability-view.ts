@@ -35,13 +35,24 @@ export function describeDowntimeParts(result: SystemDrillResult): string {
   return `${formatDrillDuration(availability.unavailableMs)} without service; ${describeLoss(result)}`;
 }
 
-/** Returns what a reader must know beside the word "passed", if anything. */
-export function listVerdictCaveats({ verdict, systems }: DrillReport): readonly string[] {
-  if (verdict !== 'passed') return [];
+/** Returns what a reader must know beside the verdict of these runs: that they lost writes, or measured no failover. */
+export function listVerdictCaveats(runs: readonly DrillReport[]): readonly string[] {
+  const clients = runs
+    .flatMap(({ systems }) => systems)
+    .map(({ client }) => client)
+    .filter((client) => client !== undefined);
+  const hasNoFailover = clients.length > 0 && clients.every(({ server }) => server !== 'changed');
+  const passed = runs.filter(({ verdict }) => verdict === 'passed');
+  return [...listLosses(passed), ...(hasNoFailover ? ['no failover seen'] : [])];
+}
 
-  const lossy = systems.filter(({ writes }) => writes.lost);
-  if (lossy.length === 0) return systems.some(({ writes }) => writes.lost === null) ? [describeLostWrites(null)] : [];
+function listLosses(runs: readonly DrillReport[]): readonly string[] {
+  const systems = runs.flatMap((run) => run.systems);
+  const counts = [...systems.map(({ writes }) => writes), ...runs.flatMap(({ services = [] }) => services)];
+  const total = counts.reduce((sum, { lost }) => sum + (lost ?? 0), 0);
+  // Only a stored report can have passed with an unknown loss.
+  if (total === 0) return counts.some(({ lost }) => lost === null) ? [describeLostWrites(null)] : [];
 
-  const lost = describeLostWrites(lossy.reduce((sum, { writes }) => sum + (writes.lost ?? 0), 0));
-  return [lossy.some(({ maxLost }) => maxLost === null) ? `${lost}, and no limit was set` : lost];
+  const text = describeLostWrites(total);
+  return [systems.some(({ maxLost }) => maxLost === null) ? `${text}, and no limit was set` : text];
 }

@@ -128,8 +128,8 @@ export function drillOutcomeEvent({
     const prefix = systems.length > 1 ? `${system} ` : '';
     return prefix + parts.join(', ');
   });
-  const appResults = apps.map(({ app, backMs }) => {
-    const outcome = backMs ? `recovered after ${formatSeconds(backMs)}` : 'stayed available';
+  const appResults = apps.map(({ app, backMs, outageMs }) => {
+    const outcome = backMs && outageMs ? `was down for ${formatSeconds(outageMs)}` : 'stayed available';
     return `${sanitizeLine(app)} ${outcome}`;
   });
 

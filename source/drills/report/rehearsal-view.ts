@@ -4,9 +4,12 @@
  */
 
 import { clip, formatSeconds, plural } from '../../base/format.ts';
+import { formatAcceptLine } from '../../model/drills/format.ts';
 import {
   cutKinds,
   isDamaged,
+  isGuessed,
+  listNamesToAccept,
   type RehearsalResult,
   relayFaults,
   type TrialCheck,
@@ -17,7 +20,7 @@ import {
 import { listTrialKinds, trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';
-import { classifyData, describeTrial, isFailure, nameStatement } from '../judge/trial.ts';
+import { classifyData, describeTrial, findRemedy, isFailure, nameStatement } from '../judge/trial.ts';
 import { classifyOtherRows, groupTrials, listDecisive, listLeftovers, listOtherRows } from '../judge/trial-groups.ts';
 
 /** One row of a table, with a trial for each column. A cell is undefined if no such trial was run. */
@@ -139,10 +142,11 @@ export function listHeadlines({ trials, requests, isComplete }: RehearsalResult)
   const intact = isComplete === false ? 'inconclusive: not every write was tested' : `no damage in ${total}`;
   const hasFaults = trials.some(({ statement }) => statement === undefined);
   const recovered = hasFaults ? 'works again after each trial' : 'works again after each trial; no fault was held';
-  return [
-    ['data', describe(dataProblems, requests === 0 ? 'not tested' : intact)],
-    ['recovery', describe(healthProblems, recovered)],
-  ];
+  const recovery: Fact = ['recovery', describe(healthProblems, recovered)];
+  // Health checks alone store nothing.
+  return requests === 0 && dataProblems.length === 0
+    ? [recovery]
+    : [['data', describe(dataProblems, intact)], recovery];
 }
 
 export function listTrialTables({ trials }: RehearsalResult): readonly TrialTable[] {
@@ -188,8 +192,10 @@ export function formatDifference({ target, rows, statement }: WriteDifference, i
 }
 
 /** A write is called "not stored" only if the rows or the statements prove that. */
-function labelDifference({ kind, weight, rows }: WriteDifference): string {
-  return kind === 'missing' && weight === 'unknown' && rows === undefined ? 'unproven' : differenceLabels[kind];
+function labelDifference(difference: WriteDifference): string {
+  const { kind, weight, rows } = difference;
+  const isUnproven = kind === 'missing' && weight === 'unknown' && rows === undefined && !isGuessed(difference);
+  return isUnproven ? 'unproven' : differenceLabels[kind];
 }
 
 function listDifferenceFacts({ data, kind }: TrialResult): Fact[] {
@@ -207,9 +213,7 @@ function formatAcceptance(trials: readonly TrialResult[]): string {
     ({ outcome, data }) => outcome === 'unverified' || (isDamaged(data) && outcome === data.result),
   );
   const serious = judged.flatMap(({ data }) => data?.differences.filter(({ weight }) => weight !== 'harmless') ?? []);
-  const quoteForYaml = (name: string): string => (/^[a-z_][\w.]*$/i.test(name) ? name : JSON.stringify(name));
-  const names = new Set(serious.map(({ target }) => quoteForYaml(target)));
-  return names.size === 0 ? '' : `rehearse: { accept: [${[...names].join(', ')}] }`;
+  return serious.length === 0 ? '' : formatAcceptLine(serious.flatMap(listNamesToAccept));
 }
 
 /** Suggests accepting only the smallest damage, the group's last, which may be harmless even if the rest is not. */
@@ -243,6 +247,7 @@ export function toTrialProblem(trial: TrialResult): TrialProblem {
     ['note', trial.isSuspected ? 'The application exited after this trial and others, but not after it alone.' : ''],
     ['note', checkNotes[trial.check?.result ?? 'passed'] ?? ''],
     ...fixes.map((text) => ['fix', text] as const),
+    ['to decide', fixes.length === 0 ? (findRemedy(trial.outcome) ?? '') : ''],
   ];
   return { title: describeTrial(trial), facts: facts.filter(([, text]) => text !== ''), output, repeat };
 }
@@ -288,12 +293,9 @@ export function listTrialProblems({ trials }: RehearsalResult): readonly TrialPr
 
 const harmlessTexts: Readonly<Record<string, string>> = {
   'same-result': 'repeated with the same result',
-  bookkeeping: 'bookkeeping',
-  cache: 'cache entry',
   transient: 'job or lock',
   accepted: 'accepted',
   'taken-back': 'taken back',
-  unexpected: 'not part of a clean request',
   changed: 'other data after an error',
 };
 
@@ -316,7 +318,7 @@ function listVouchedWrites(trials: readonly TrialResult[]): string[] {
   const doubts = vouched.flatMap(({ data }) => data?.differences.filter(({ weight }) => weight === 'unknown') ?? []);
   const targets = clip([...new Set(doubts.map(({ target }) => target))].join(', '), 400);
   if (targets === '') return [];
-  return [`Only your own check vouches for ${targets}; make sure that it would show a repeated or missing write there`];
+  return [`Your own check decided the result for ${targets}, so it must show a repeated or missing write there`];
 }
 
 export function listRemarks({ trials, remarks, idPrefix, requests }: RehearsalResult): readonly string[] {

@@ -9,7 +9,7 @@ import { overloadNotes } from '../observe/host-load.ts';
 import { renderScorecardHtml } from '../suite/markup.ts';
 import type { Scorecard } from '../suite/scorecard.ts';
 import { type AppSection, listAppSections } from './app-view.ts';
-import { describeLoss } from './availability-view.ts';
+import { describeLoss, listVerdictCaveats } from './availability-view.ts';
 import { escapeMarkup } from './markup.ts';
 import { renderRehearsalHtml } from './rehearsal-markup.ts';
 import { type StepProblem, worstVerdict } from './repeat.ts';
@@ -105,10 +105,11 @@ function renderHeader(report: DrillReport, heading: 'h1' | 'h2', eyebrow = `Dril
     ['Healed', describeHealing(report)],
   ];
   const entries = facts.map(([name, value]) => `<div><dt>${name}</dt><dd>${escapeMarkup(value)}</dd></div>`);
+  const headline = [drill, ...listVerdictCaveats([report])].join(' · ');
   const notes = overloadNotes(report).map((text) => `<p class="why" role="note">${escapeMarkup(text)}</p>`);
 
   return `<header><p class="eyebrow">${escapeMarkup(eyebrow)}</p>
-<div class="title"><${heading}>${escapeMarkup(drill)}</${heading}>${renderBadge(verdict)}</div>
+<div class="title"><${heading}>${escapeMarkup(headline)}</${heading}>${renderBadge(verdict)}</div>
 <p class="does">${escapeMarkup(does)}</p>
 ${renderReason(report)}${notes.join('')}
 <dl class="facts">${entries.join('')}</dl></header>`;
@@ -126,7 +127,7 @@ function renderAppsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): stri
     const cells = Object.values(formatAppFigures(result)).map((text) => `<td class="n">${text}</td>`);
     return `<tr><th scope="row">${escapeMarkup(result.app)}</th>${cells.join('')}</tr>`;
   });
-  const titles = ['requests', 'failed', 'slowest', 'downtime (RTO)', 'recovered after', 'delay after database'];
+  const titles = ['requests', 'failed', 'slowest', 'downtime (RTO)', 'delay after database'];
   const headers = titles.map((title) => `<th class="n">${title}</th>`);
   const table = `<table><thead><tr><th></th>${headers.join('')}</tr></thead><tbody>${rows.join('')}</tbody></table>`;
   return `<section class="system"><${heading}>Applications</${heading}>${table}</section>`;

@@ -190,7 +190,7 @@ function buildCases(report: DrillReport): TestCase[] {
 
 function classifyAppResult(result: AppDrillResult): TestCase['outcome'] {
   if (appFailures(result).length > 0) return 'failure';
-  return isAppFailing(result) ? 'error' : null;
+  return isAppFailing(result) || result.unproven !== undefined ? 'error' : null;
 }
 
 function systemResultLines(result: SystemDrillResult): string[] {

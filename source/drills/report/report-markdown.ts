@@ -19,7 +19,7 @@ export function formatAppSectionMarkdown({ title, subject, facts, output }: AppS
 /** Formats a report of `paws-top measure` for a pull request or a ticket. */
 export function formatMeasurementMarkdown(report: DrillReport): string {
   const sentences = [report.does, report.why, ...overloadNotes(report)].map(escapeMarkdown);
-  const headline = [report.verdict, ...listVerdictCaveats(report)].join(' · ');
+  const headline = [report.verdict, ...listVerdictCaveats([report])].join(' · ');
   const blocks = [`### Measurement: ${headline}`, sentences.join(' ')];
   for (const result of report.systems) {
     const { client, system } = result;

@@ -1,6 +1,6 @@
 /** The texts and rows of a drill's result, which the terminal, the screen and the report files share. */
 
-import { formatAppRecovery, formatOpenDowntime } from '../../application/app-result.ts';
+import { formatOpenDowntime } from '../../application/app-result.ts';
 import { formatCount } from '../../base/format.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
 import type { AppDrillResult, DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
@@ -54,13 +54,16 @@ export function buildTimeRows(result: SystemDrillResult): { phases: TimeRow[]; s
 
   const prediction = { predicted: formatPredictedRange(predicted) };
   const target = { target: formatTimeLimit(targetMs), isBad: hasMissedTarget(result, phases.writableMs) };
+  const { maxOutageMs } = result;
+  const limit =
+    maxOutageMs === undefined ? {} : { target: formatTimeLimit(maxOutageMs), isBad: (outageMs ?? 0) > maxOutageMs };
   return {
     phases: [
       row('detected', phases.detectedMs),
       row('elected', phases.electedMs),
       row('writable', phases.writableMs, predicted.maxMs === 0 ? target : { ...target, ...prediction }),
       row('redundant', phases.redundantMs),
-      row('downtime (RTO)', outageMs, predicted.maxMs === 0 ? prediction : {}),
+      row('downtime (RTO)', outageMs, predicted.maxMs === 0 ? { ...limit, ...prediction } : limit),
       ...(writes.lost && availability ? [row('without service', availability.unavailableMs)] : []),
     ],
     splitBrain: twoPrimariesMs > 0 ? [row('split brain', twoPrimariesMs, { isBad: true })] : [],
@@ -72,7 +75,6 @@ export const formatAppFigures = (app: AppDrillResult) => ({
   requests: formatCount(app.requests),
   failed: formatCount(app.failed),
   slowest: formatDrillDuration(app.slowestMs),
-  downtime: formatOpenDowntime(app) ?? formatDrillDuration(app.outageMs),
-  recovered: formatAppRecovery(app),
+  downtime: formatOpenDowntime(app) ?? formatDrillDuration(app.unproven === undefined ? app.outageMs : null),
   appDelay: formatDrillDuration(app.ownMs),
 });

@@ -3,7 +3,13 @@
  * Service or an application), followed by labelled lines of detail, called facts.
  */
 
-import { appFailures, describeAppResult, formatOpenDowntime, isAppFailing } from '../../application/app-result.ts';
+import {
+  appFailures,
+  describeAppResult,
+  describeOwnDelay,
+  formatOpenDowntime,
+  isAppFailing,
+} from '../../application/app-result.ts';
 import { formatCount, formatList, missingValue, plural } from '../../base/format.ts';
 import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
 import {
@@ -52,13 +58,14 @@ export function summarizeEntryPoints(report: DrillReport): readonly EntryPointSu
   ];
 }
 
-function summarizeSystem({ system, outageMs, writes, failures, targetMs, predicted, availability }: SystemDrillResult) {
+function summarizeSystem(result: SystemDrillResult): EntryPointSummary {
+  const { system, outageMs, writes, failures, targetMs, maxOutageMs, predicted, availability } = result;
   return {
     name: systemTitle(system),
     mark: chooseMark(failures, outageMs === null || writes.lost === null),
     downtime: outageMs === null ? 'unknown' : formatBounds(availability?.ownTrouble?.minOutageMs, outageMs),
     dataLoss: formatDataLoss(writes),
-    target: formatTimeLimit(targetMs),
+    target: formatTarget(maxOutageMs ?? targetMs),
     predicted: formatPredictedRange(predicted),
   };
 }
@@ -71,7 +78,7 @@ function summarizeService(result: ServiceDrillResult, { systems }: DrillReport):
     mark: chooseMark(failures, outageMs === null || lost === null),
     downtime: formatDowntime(outageMs),
     dataLoss: formatDataLoss(result),
-    target: backend === undefined ? missingValue : formatTimeLimit(backend.targetMs),
+    target: formatTarget(result.maxOutageMs ?? backend?.targetMs),
     predicted: missingValue,
   };
 }
@@ -79,12 +86,14 @@ function summarizeService(result: ServiceDrillResult, { systems }: DrillReport):
 function summarizeApp(app: AppDrillResult, report: DrillReport): EntryPointSummary {
   const failures = [...appFailures(app), ...findAppWriteFailures(app)];
   const openDowntime = formatOpenDowntime(app);
+  // Checks that prove nothing have measured no downtime.
+  const outageMs = app.unproven === undefined ? app.outageMs : null;
   return {
     name: nameClient(app.app, report),
     mark: chooseMark(failures, isAppFailing(app) || findAppWriteDoubts(app).length > 0),
-    downtime: openDowntime === null ? formatDowntime(app.outageMs) : `${openDowntime}; did not recover`,
+    downtime: openDowntime === null ? formatDowntime(outageMs) : `${openDowntime}; did not recover`,
     dataLoss: formatAppDataLoss(app),
-    target: missingValue,
+    target: formatTarget(app.maxOutageMs),
     predicted: missingValue,
   };
 }
@@ -101,6 +110,8 @@ function chooseMark(failures: readonly unknown[], isUnknown: boolean): Mark {
   if (failures.length > 0) return 'failed';
   return isUnknown ? 'inconclusive' : 'passed';
 }
+
+const formatTarget = (ms: number | undefined): string => (ms === undefined ? missingValue : formatTimeLimit(ms));
 
 const formatDowntime = (ms: number | null): string => (ms === null ? 'unknown' : formatDrillDuration(ms));
 
@@ -119,6 +130,11 @@ export function nameClient(name: string, { apps = [], services = [] }: DrillRepo
 /** Matches the end of a sentence from `describePass`, such as ", no data loss." */
 const passEnding = /, (no data loss|no test write lost|[^,]+ acknowledged writes lost \(.*\))\.$/;
 
+function removeSentence(text: string, beginning: string): string {
+  const start = text.indexOf(beginning);
+  return start < 0 ? text : text.slice(0, start) + text.slice(start + beginning.length).replace(/.*?\.( |$)/, '');
+}
+
 /** Returns the verdict's reason without the sentences that the rows and facts repeat. Empty if nothing is left. */
 export function explainVerdict(report: DrillReport): string {
   const { systems, services = [], apps = [] } = report;
@@ -127,7 +143,7 @@ export function explainVerdict(report: DrillReport): string {
     subjects.some((subject) => sentence.startsWith(subject)) && passEnding.test(sentence);
 
   let why = report.why;
-  for (const app of apps) if (!isAppFailing(app)) why = why.replace(describeAppResult(app), '');
+  if (report.verdict === 'passed') for (const { app } of apps) why = removeSentence(why, `${app} `);
 
   const sentences = why.trim().split(/(?<=\.) +/); // at the spaces after each period
   // The rows only mark a failure, so add the text of each one that the reason does not contain.
@@ -148,14 +164,18 @@ export function withSystemTitle(text: string): string {
   return system === undefined ? text : `${systemTitle(system)}${text.slice(system.length)}`;
 }
 
+/** The application's row has its downtime, and the verdict's reason says if it did not recover or proved nothing. */
+function introduceApp(app: AppDrillResult): string {
+  if (isAppFailing(app) || app.unproven !== undefined) return `${app.app}:`;
+  return app.backMs === 0 ? describeAppResult(app) : `${app.app} ${describeOwnDelay(app) ?? 'recovered'}.`;
+}
+
 export function listAppFacts(report: DrillReport): readonly ResultFact[] {
   return (report.apps ?? []).map((app) => {
     const { failed, requests, slowest } = formatAppFigures(app);
-    // If the application did not recover, the verdict's reason already says so, and only the figures are added.
-    const result = isAppFailing(app) ? `${app.app}:` : describeAppResult(app);
     return {
       label: nameClient(app.app, report),
-      text: `${result} ${failed} of ${requests} requests did not succeed; the slowest took ${slowest}.`,
+      text: `${introduceApp(app)} ${failed} of ${requests} requests did not succeed; the slowest took ${slowest}.`,
       mark: chooseMark(appFailures(app), isAppFailing(app) || app.unproven !== undefined),
     };
   });
@@ -232,18 +252,12 @@ function describePhases({ phases }: SystemDrillResult): string {
     .join(', ');
 }
 
-/** Downtime and recovery time count as equal within this margin, since downtime starts one write before the fault. */
-const sameTimeMs = 250;
-
-/** Says when writes resumed, which is what targets and predictions refer to. Empty if that equals the downtime. */
+/** Says what the downtime does not: that writes never resumed, or how soon they followed the healing. */
 function describeResumption(result: SystemDrillResult, healedMs: number | null): string {
-  const { phases, outageMs, predicted } = result;
-  const { writableMs } = phases;
+  const { writableMs } = result.phases;
   if (writableMs === null) return describeWritable(result);
-  if (predicted.untilHealed && healedMs !== null && writableMs > healedMs)
-    return `${formatDrillDuration(writableMs - healedMs)} after healing began`;
-  if (outageMs !== null && Math.abs(outageMs - writableMs) <= sameTimeMs) return '';
-  return `${formatDrillDuration(writableMs)} after the fault`;
+  const hasNeededHealing = result.predicted.untilHealed && healedMs !== null && writableMs > healedMs;
+  return hasNeededHealing ? `${formatDrillDuration(writableMs - healedMs)} after healing began` : '';
 }
 
 function describeOldPrimaryWrites({ writes }: SystemDrillResult): string {

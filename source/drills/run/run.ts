@@ -21,7 +21,8 @@ import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { startProbeFor } from '../imitation/await-recovery.ts';
 import { observeConnectionHabits } from '../imitation/connection-habits.ts';
 import { checkFaults } from '../inject/inject-faults.ts';
-import { joinSentences, reasonIf } from '../judge/reasons.ts';
+import type { PlannedCheck } from '../judge/evidence.ts';
+import { reasonIf } from '../judge/reasons.ts';
 import { openFailoverWatches } from '../observe/failover-watches.ts';
 import { startHostLoadSampling } from '../observe/host-load.ts';
 import { createDrillRecorder } from '../observe/recorder.ts';
@@ -41,6 +42,8 @@ import { buildUnusedWorkloadReport } from './unused-workload.ts';
 /** The timeout for one write attempt. It is similar to that of a typical client. */
 const attemptTimeoutMs = 1_000;
 
+const leaveOutProxy = 'leave the proxy out with "services: {NAME: none}" in .paws-top.yaml';
+
 /**
  * Runs one drill: starts writes, injects the faults, measures, heals and reads the writes back. Faults are always
  * undone before this resolves. Never rejects; errors go into the report. Progress is emitted from the moment of the
@@ -50,14 +53,15 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   const recorder = createDrillRecorder(options.plan, options.onProgress);
   recorder.enter('preparing', 'the preconditions to be checked');
   const closers: (() => unknown)[] = [];
-  const unmeasured: string[] = [];
+  const unmeasured: PlannedCheck[] = [];
   const session: DrillSession = {
     ...options,
     recorder,
     onClose: (close) => void closers.push(close),
-    onUnmeasured(text) {
-      recorder.note('paws-top', text);
-      unmeasured.push(text);
+    unmeasured,
+    onUnmeasured(check) {
+      recorder.note('paws-top', `${check.subject} is not measured: ${check.obstacle.text}`);
+      unmeasured.push(check);
     },
   };
 
@@ -73,7 +77,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   }
 
   // All outputs, live and stored, get this same report.
-  const final = { ...report, why: joinSentences([report.why, ...unmeasured]), timeline: recorder.timeline() };
+  const final = { ...report, timeline: recorder.timeline() };
   recorder.end(final);
   return final;
 }
@@ -105,7 +109,9 @@ async function performDrill(session: DrillSession): Promise<DrillReport> {
   const access = await context.discoverMembers();
   const timeoutMs = Math.round(attemptTimeoutMs * latencyMultiplier());
   const ledgerOptions = { access, run, perSecond, timeoutMs, maxAttempts };
-  const ledgers = await openLedgers(plan, { ...ledgerOptions, platform }, onClose, session.onUnmeasured);
+  const ledgers = await openLedgers(plan, { ...ledgerOptions, platform }, onClose, (subject, text) =>
+    session.onUnmeasured({ subject, obstacle: { text, alternative: leaveOutProxy } }),
+  );
   const monitor = await context.openMonitor();
   onClose(() => monitor.stop());
   await monitor.refresh();

@@ -15,6 +15,7 @@ import type {
   DrillProgress,
 } from '../../systems/contract/drills/types.ts';
 import type { ConnectionHabits } from '../imitation/connection-habits.ts';
+import type { PlannedCheck } from '../judge/evidence.ts';
 import type { DrillRecorder } from '../observe/recorder.ts';
 import type { DrillSafetyNet } from './safety-net.ts';
 
@@ -44,8 +45,9 @@ export type DrillSession = DrillRunOptions & {
   readonly recorder: DrillRecorder;
   /** Registers something to release when the drill ends, in reverse order. */
   onClose(close: () => unknown): void;
-  /** Notes a proxy or a Service that cannot be measured, and why. */
-  onUnmeasured(text: string): void;
+  /** The proxies and Services that cannot be measured. */
+  readonly unmeasured: readonly PlannedCheck[];
+  onUnmeasured(check: Required<PlannedCheck>): void;
 };
 
 /**

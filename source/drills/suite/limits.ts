@@ -1,16 +1,16 @@
 /** Computes a suite's limits, from the user's targets (`--max-downtime`, `--max-lost`) and from earlier runs. */
 
 import { median } from '../../base/median.ts';
-import { findBackendSystem, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import { findBackendSystem } from '../../ledger/measured-systems.ts';
 import type { DrillLimits, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 
-/** `system` is null for a target that applies to every database. `text` is the target as typed, with its flag. */
+/** `system` is null for a target that applies to every entry point. `text` is the target as typed, with its flag. */
 export type SuiteTarget = { readonly system: string | null; readonly limits: DrillLimits; readonly text: string };
 
 /** A drill as it is defined, and as it was adapted to the stack. */
-export type SuiteDrill = { readonly defined: Drill; readonly adapted: Drill };
+export type SuiteDrill = { readonly defined: Drill; readonly adapted: Drill; readonly hasApps?: boolean };
 
 /**
  * Whether the drill is designed to cause an outage, as `etcd-quorum-loss` is. An outage that is expected only because the
@@ -21,21 +21,28 @@ function isOutageDeliberate({ defined, adapted }: SuiteDrill, system: string): b
   return defined.expects[backend]?.outage === 'until-healed' && adapted.expects[system]?.outage === 'until-healed';
 }
 
-const isDatabase = (system: string): boolean => proxyWriteSupportOf(system) === null;
-
-/** Returns the systems of a drill that a target covers. */
-export function findSystemsOfTarget(target: SuiteTarget, drill: SuiteDrill): readonly string[] {
-  return Object.keys(drill.adapted.expects)
-    .filter((system) => (target.system === null ? isDatabase(system) : target.system === system))
-    .filter((system) => target.limits.outageMs === undefined || !isOutageDeliberate(drill, system));
+/** Returns what a target covers among these systems and the applications. Any write that an application loses is a failure. */
+export function listCoveredSubjects(target: SuiteTarget, systems: readonly string[], hasApps: boolean): string[] {
+  const subjects = hasApps && target.limits.outageMs !== undefined ? [...systems, 'app'] : systems;
+  return subjects.filter((subject) => target.system === null || target.system === subject);
 }
 
-/** Returns a drill's limits by system. A target that names a system overrides one for all databases. */
-export function computeTargetLimits(drill: SuiteDrill, targets: readonly SuiteTarget[]): LimitsBySystem {
+/** Returns what a target covers in one drill of a suite. An application shares any deliberate outage. */
+export function findSystemsOfTarget(target: SuiteTarget, drill: SuiteDrill): readonly string[] {
+  const all = Object.keys(drill.adapted.expects);
+  const systems = all.filter((system) => target.limits.outageMs === undefined || !isOutageDeliberate(drill, system));
+  return listCoveredSubjects(target, systems, drill.hasApps === true && systems.length === all.length);
+}
+
+/** Returns the limits of each subject that the targets cover. A target with a name overrides one without. */
+export function resolveTargets(
+  targets: readonly SuiteTarget[],
+  listSubjects: (target: SuiteTarget) => readonly string[],
+): LimitsBySystem {
   const generalFirst = targets.toSorted((a, b) => Number(a.system !== null) - Number(b.system !== null));
   const limits: Record<string, DrillLimits> = {};
   for (const target of generalFirst) {
-    for (const system of findSystemsOfTarget(target, drill)) limits[system] = { ...limits[system], ...target.limits };
+    for (const subject of listSubjects(target)) limits[subject] = { ...limits[subject], ...target.limits };
   }
   return limits;
 }

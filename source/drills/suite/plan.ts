@@ -1,23 +1,24 @@
 /** Plans a suite, which runs every drill that applies to the stack. The baseline is the reports of an earlier run. */
 import { StackError } from '../../base/errors.ts';
 import { harmCodes } from '../../guard/guard.ts';
-import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { drillProblemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
 import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import type { DrillSequenceStep } from '../file/drill-file.ts';
 import { judgeCoverage } from '../judge/coverage.ts';
+import type { Judgement } from '../judge/judgement.ts';
 import { applicableDrills } from '../plan/choose.ts';
 import { type PlanningSession, readyTimeoutMs } from '../plan/when-ready.ts';
-import { computeBaselineLimits, computeTargetLimits, type SuiteTarget } from './limits.ts';
+import { computeBaselineLimits, findSystemsOfTarget, resolveTargets, type SuiteTarget } from './limits.ts';
 import type { SuiteSetup } from './scorecard.ts';
 
 export type SuiteResult = {
   readonly runs: readonly DrillReport[];
   readonly suite: SuiteSetup;
-  /** The targets and baseline drills that the user asked for, but that no drill can check. */
-  readonly gaps: readonly DrillReason[];
+  /** What the suite leaves out. */
+  readonly coverage: Judgement;
 };
 
 type SuiteLimits = {
@@ -25,6 +26,7 @@ type SuiteLimits = {
   readonly baseline: readonly DrillReport[];
   /** Test writes per second. */
   readonly rate: number;
+  readonly hasApps: boolean;
 };
 
 export type PlannedSuite = {
@@ -61,7 +63,7 @@ const notReadyError = (why: string): StackError =>
 export async function planSuite(
   { runner, monitor, stderr, signal }: PlanningSession,
   firstState: StackState,
-  { targets, baseline, rate }: SuiteLimits,
+  { targets, baseline, rate, hasApps }: SuiteLimits,
 ): Promise<PlannedSuite> {
   // The argument says whether to check that the kernel can delay packets. That is done below, if a drill needs it.
   await runner.refresh(false);
@@ -77,7 +79,7 @@ export async function planSuite(
   const ready = plans.filter(({ plan }) => plan.missing.length === 0);
   const skipped = plans
     .filter(({ plan }) => plan.missing.length > 0)
-    .map(({ drill, plan }) => ({ drill: drill.id, why: plan.missing.join('; ') }));
+    .map(({ drill, plan }) => ({ drill: drill.id, why: plan.missing.join('; '), codes: plan.missingCodes ?? [] }));
 
   // Refuse an unhealthy stack. Otherwise the suite could pass with only the few drills that can still run.
   const [problem] = drillProblemsOf(state.report.verdict);
@@ -86,9 +88,9 @@ export async function planSuite(
 
   // Planning adapts a drill's definition to this stack. The suite runs the definitions, with limits added, and the
   // scorecard shows the adapted drills.
-  const selected = ready.map(({ drill, plan }) => ({ defined: drill, adapted: plan.drill }));
+  const selected = ready.map(({ drill, plan }) => ({ defined: drill, adapted: plan.drill, hasApps }));
   const drillsToRun = selected.map((drill): Drill => {
-    const limits = computeTargetLimits(drill, targets);
+    const limits = resolveTargets(targets, (target) => findSystemsOfTarget(target, drill));
     const allowed = computeBaselineLimits(baseline, drill.defined.id, rate);
     return { ...drill.defined, ...(!isEmpty(limits) && { limits }), ...(!isEmpty(allowed) && { baseline: allowed }) };
   });
@@ -97,14 +99,14 @@ export async function planSuite(
   function conclude(allRuns: readonly DrillReport[]): SuiteResult {
     const refusedRuns = findRunsOfRefusedDrills(allRuns);
     const runs = allRuns.filter((run) => !refusedRuns.includes(run));
-    const refused = new Map(refusedRuns.map(({ drill, why }) => [drill, { drill, why }]));
+    const refused = new Map(refusedRuns.map(({ drill, why, codes }) => [drill, { drill, why, codes }]));
     const allSkipped = [...skipped, ...refused.values()];
     const coveringDrills = selected.filter(({ defined }) => !refused.has(defined.id));
 
     return {
       runs,
       suite: { drills: scorecardDrills, baseline, skipped: allSkipped },
-      gaps: judgeCoverage({ targets, baseline, drills: coveringDrills, skipped: allSkipped }),
+      coverage: judgeCoverage({ targets, baseline, drills: coveringDrills, skipped: allSkipped }),
     };
   }
 

@@ -41,12 +41,13 @@ export type AppObservations = {
   readonly unnoticedOutageMs?: number;
   /**
    * Why successful checks do not prove that the application survived.
+   * - `unaffected`: the checks succeeded without the database.
    * - `not-read-back`: it acknowledged writes without its database, and they were not read back.
    * - `redirected`: the checks succeeded without the database, but a redirect led them to another page.
    * - `undone-early`: a fault of fixed length ended before the application worked again.
    * - `attached`: a relay between the application and its server changed the fault's effect.
    */
-  readonly unproven?: 'not-read-back' | 'redirected' | 'undone-early' | 'attached';
+  readonly unproven?: 'unaffected' | 'not-read-back' | 'redirected' | 'undone-early' | 'attached';
   /** It failed for as long as the fault held, although its databases had recovered, and worked again afterwards. */
   readonly neededUndo?: true;
   /** It opens a connection for each request, so a fault finds no open connection to break. */

@@ -37,6 +37,12 @@ export function describeLostWrites(lost: number | null, crashLosses?: readonly s
   return lost === 0 ? 'no data loss' : `${formatLostWrites(lost)} lost`;
 }
 
+const quoteForYaml = (name: string): string => (/^[a-z_][\w.]*$/i.test(name) ? name : JSON.stringify(name));
+
+/** Formats the line for .paws-top.yaml that accepts the differences in these tables, columns or keys. */
+export const formatAcceptLine = (names: readonly string[]): string =>
+  `rehearse: { accept: [${[...new Set(names)].map(quoteForYaml).join(', ')}] }`;
+
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
 
 /** What a report stores for a PostgreSQL server that flushes each commit, but waits for no standby. */

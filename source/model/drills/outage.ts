@@ -16,7 +16,12 @@ export type OwnTrouble = {
  * - `not-replicated`: the new server never receives them, as with large objects under logical replication.
  * - `removed`: something other than a failover deleted them, such as eviction.
  */
-export type LossUnknown = { readonly cause: 'not-stored' | 'not-replicated' | 'removed'; readonly text: string };
+export type LossUnknown = {
+  readonly cause: 'not-stored' | 'not-replicated' | 'removed';
+  readonly text: string;
+  /** How to measure the loss. A stored report may have this within `text`. */
+  readonly remedy?: string;
+};
 
 /** A period in which paws-top made no attempt, because all the connections that it allows itself hung. Monotonic ms. */
 export type HeldBack = { readonly start: number; readonly end: number };

@@ -63,9 +63,9 @@ export type WriteDifference = {
   readonly weight: 'damage' | 'unknown' | 'harmless';
   /**
    * Why the weight is `harmless` or `unknown`, if `kind` does not imply that. A `possible-copy` may be a duplicate. An
-   * `unattributed` write carries no id, so it is unknown which request made it, or failed to. `bookkeeping` records
-   * when something was last used, and a `transient` write is a job or a lock. `accepted`: the user has allowed this
-   * table or key to differ. `opaque`: the write may have an effect that paws-top cannot see.
+   * `unattributed` write carries no id, so it is unknown which request made it, or failed to. A `transient` write is
+   * a job or a lock. `accepted`: the user has allowed this table or key to differ. `opaque`: the write may have an
+   * effect that paws-top cannot see. `cache` and `bookkeeping` are guesses; see `isGuessed`.
    */
   readonly reason?:
     | 'same-result'
@@ -81,10 +81,20 @@ export type WriteDifference = {
   readonly system: string;
   /** The table, function or key. */
   readonly target: string;
+  /** Present if the write only records the time in these columns, which the user can accept without their table. */
+  readonly timeColumns?: readonly string[];
   readonly statement: string;
   /** Present if the rows show it. The amounts are texts such as `+1` or `3 rows`. */
   readonly rows?: { readonly column: string | null; readonly clean: string; readonly trial: string };
 };
+
+/** Whether only a name or an expiry suggests that the difference does no harm. A report never calls it harmless. */
+export const isGuessed = ({ reason }: Pick<WriteDifference, 'reason'>): boolean =>
+  reason === 'cache' || reason === 'bookkeeping';
+
+/** Lists the names that the user must accept for this difference. */
+export const listNamesToAccept = ({ target, timeColumns }: WriteDifference): readonly string[] =>
+  timeColumns?.map((column) => `${target}.${column}`) ?? [target];
 
 /** What the servers committed, compared with a clean request. */
 export type WriteComparison = {

@@ -63,6 +63,8 @@ export type SystemDrillResult = {
   readonly availability?: WriteAvailability;
   /** The verdict on this system. It differs from the drill's if only other systems failed. */
   readonly verdict: DrillVerdict;
+  /** The limit on `outageMs` that the user or a baseline has set; absent if there is none. */
+  readonly maxOutageMs?: number;
   /** Present if writes were lost: the limit on their number, or null if none was set. */
   readonly maxLost?: number | null;
   readonly writes: WriteCounts & {
@@ -115,9 +117,11 @@ export type AppDrillResult = AppObservations & {
   readonly slowestMs: number | null;
   /** The longest time between two successful responses; null if the application did not recover. */
   readonly outageMs: number | null;
+  /** The user's limit on `outageMs`; absent if there is none. */
+  readonly maxOutageMs?: number;
   /** The time from injection until the application last recovered; 0 if it had no downtime; null if it did not recover. */
   readonly backMs: number | null;
-  /** How long it stayed down after its databases were writable again; null if unknown or if there was no outage. */
+  /** How much of that longest outage came after its databases were writable again; null if unknown or if there was no outage. */
   readonly ownMs: number | null;
   /** The application's last error, and its code. */
   readonly why: string | null;
@@ -135,7 +139,7 @@ export type AppDrillResult = AppObservations & {
 
 /** What clients saw: the writes that a pod sent through the Service in front of a system's leader. */
 export type ServiceDrillResult = Pick<SystemDrillResult, 'system' | 'outageMs'> &
-  Partial<Pick<SystemDrillResult, 'failures' | 'failureCodes'>> &
+  Partial<Pick<SystemDrillResult, 'failures' | 'failureCodes' | 'maxOutageMs'>> &
   Pick<SystemDrillResult['writes'], 'acked' | 'lost'> & { readonly service: string };
 
 /** The load of the machine that ran paws-top, in the busiest five seconds of a drill. It never changes the verdict. */
@@ -185,7 +189,7 @@ export type DrillReport = {
   readonly stateLost?: readonly { readonly system: string; readonly what: string }[];
   /** A digest of each system's configuration before the fault; absent if none could be read. */
   readonly configurations?: Readonly<Record<string, string>>;
-  /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
+  /** Known remedies for stranded clients and slow-to-recover applications; absent if there are none, or the drill passed. */
   readonly cures?: readonly ClientRemedy[];
   /** The affected clusters. `during` is the moment at which most was broken; null if nothing was seen to break. */
   readonly topology?: Readonly<{ before: Topology; during: Topology | null; after: Topology | null }>;

@@ -63,7 +63,7 @@ export async function rehearseAttached(
       launcher,
       relays,
       rowSources,
-      areRelaysNamed: false,
+      canBypassRelays: false,
       argv: details.argv,
       env,
       signal,

@@ -9,6 +9,7 @@
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { decideResult, toDifference } from '../trace/compare.ts';
 import { countUsualRuns, type ExpectedWrite } from '../trace/expected.ts';
+import { listOpenGuesses } from '../trace/guesses.ts';
 import { isInDoubt, isStored, listStoredWrites, listWrites, type RequestTrace } from '../trace/stored.ts';
 import { compareRequest } from './judge.ts';
 import type { Profile } from './profile.ts';
@@ -99,16 +100,21 @@ export function compareFailures(profile: Profile, requests: readonly FaultReques
 const damageWorstFirst: readonly WriteComparison['result'][] = ['repeated', 'dropped', 'partial'];
 
 /**
- * Returns the worst damage. Without damage, it merges all findings whose result is `unknown`, because a read may settle
- * some of them but not the others.
+ * Returns the worst damage. Without damage, it merges all findings that are `unknown` or rest on a guess, because a
+ * read may settle some of them but not the others.
  */
 export function selectWorstFinding(findings: readonly FaultFinding[]): FaultFinding | undefined {
   const [damage] = damageWorstFirst.flatMap((result) => findings.filter(({ data }) => data.result === result));
   if (damage !== undefined) return damage;
   const doubts = findings.filter(({ data }) => data.result === 'unknown');
-  const [first] = doubts;
+  const withGuesses = findings.filter(({ data }) => listOpenGuesses(data).length > 0);
+  const first = doubts[0] ?? withGuesses[0];
   if (first === undefined) return undefined;
-  const differences = doubts.flatMap(({ data }) => data.differences);
+  const differences = [
+    ...doubts.flatMap(({ data }) => data.differences),
+    ...withGuesses.flatMap(({ data }) => listOpenGuesses(data)),
+  ];
   const distinct = new Map(differences.map((difference) => [JSON.stringify(difference), difference]));
-  return { ...first, data: { ...first.data, differences: [...distinct.values()] } };
+  const result = doubts.length > 0 ? 'unknown' : 'all';
+  return { ...first, data: { ...first.data, result, differences: [...distinct.values()] } };
 }

@@ -20,8 +20,14 @@
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
 import { keyValueColumn } from '../../systems/contract/relay/rows.ts';
-import { decideResult, listFindings, maxStatementColumns, type StatementFinding } from '../trace/compare.ts';
-import type { ExpectedWrite } from '../trace/expected.ts';
+import {
+  decideResult,
+  listFindings,
+  maxStatementColumns,
+  type StatementFinding,
+  toDifference,
+} from '../trace/compare.ts';
+import { type ExpectedWrite, hasGuessedPurpose, recordsActivity } from '../trace/expected.ts';
 import { type Matching, matchWrites } from '../trace/match.ts';
 import { countsAttempts, isActivityColumn, isErrorLog, type WritePurpose } from '../trace/purpose.ts';
 import { outrunsClock } from '../trace/rewrites.ts';
@@ -78,7 +84,7 @@ export class NetChange {
     return hasRead(this.#request, tableId) && this.#profile.samples.some((sample) => hasRead(sample, tableId));
   }
 
-  /** Returns why a difference in this table is only a note, or null. */
+  /** Returns why a difference in this table is no damage, or null. */
   findExcuse(tableId: string): Exclude<WritePurpose, 'data'> | null {
     const { tables, writes } = this.#profile;
     const change = this.#request.rows?.changes.find((candidate) => toTableId(candidate) === tableId);
@@ -203,7 +209,9 @@ class Comparison {
     // The usual statements may find other values than usual, as when they repair the damage of an earlier trial.
     if (findings.length === 0 && writers.length > 0 && deviation.quantity !== 'added') return null;
     const isLog = deviation.quantity === 'added' && writers.length === 0 && isErrorLog(deviation.table);
-    return { kind: 'unexpected', weight: isLog ? 'harmless' : 'unknown' };
+    return isLog
+      ? { kind: 'unexpected', weight: 'harmless', reason: 'bookkeeping' }
+      : { kind: 'unexpected', weight: 'unknown' };
   }
 
   /**
@@ -390,6 +398,17 @@ function excuseFailure(
     : { ...difference, weight: 'unknown', reason: 'opaque' };
 }
 
+/** Lists what a request without its data has stored all the same. The time of its attempt is true, whatever followed. */
+function listGuessedRemains(stored: readonly ExpectedWrite[]): WriteDifference[] {
+  const remains = stored.filter(
+    (write) => hasGuessedPurpose(write) && !write.isJudged && !recordsActivity(write.example),
+  );
+  const byTarget = new Map(remains.map((write) => [write.example.target, write]));
+  return [...byTarget.values()].map(({ example, purpose }) =>
+    toDifference(example, 'unexpected', { weight: 'harmless', reason: purpose === 'cache' ? purpose : 'bookkeeping' }),
+  );
+}
+
 /** Judges one request by its net change. Unless it is known to be acknowledged, it may store nothing. */
 export function compareRequest(profile: Profile, request: ObservedRequest, isAcknowledged = false): WriteComparison {
   const comparison = new Comparison(profile, request, isAcknowledged);
@@ -401,6 +420,6 @@ export function compareRequest(profile: Profile, request: ObservedRequest, isAck
   return {
     result: decideResult(differences, { isAcknowledged, isEmpty }),
     committed: [...new Set(committed)],
-    differences,
+    differences: isEmpty ? [...differences, ...listGuessedRemains(comparison.listStored())] : differences,
   };
 }

@@ -5,7 +5,7 @@
  * A write that adds or adjusts (`INSERT`, `SET n = n + 1`) does damage when it is repeated. One that sets values may do
  * none, and a *call* of a function or a script (the action `opaque`) has an unknown effect, so these two only raise a doubt.
  */
-import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
+import { isGuessed, type WriteComparison, type WriteDifference } from '../../model/drills/rehearsal.ts';
 import { compareTotals, decideResult, toDifference } from '../trace/compare.ts';
 import { countUsualRuns, type ExpectedWrite } from '../trace/expected.ts';
 import { judgeRewrite } from '../trace/rewrites.ts';
@@ -50,7 +50,7 @@ function findUnprovenRepeat(
  * Whether the write may be a queue's own, which it repeats in each attempt: a Redis script or key on the server that
  * delivers the jobs, or a call that reaches no other tables than the delivery does.
  */
-function mayBelongToQueue({ writes }: Profile, write: Write): boolean {
+export function mayBelongToQueue({ writes }: Profile, write: Write): boolean {
   const deliveries = writes
     .map(({ example }) => example)
     .filter(({ statement }) => statement.deliversJob && statement.server === write.statement.server);
@@ -91,7 +91,9 @@ function listSurplus(profile: Profile, requests: readonly FaultRequest[]): Write
 
   // A surplus that shows only in the sum of the other requests is a doubt: it may be the late work of a failed request.
   const others = requests.filter((request) => !repeating.includes(request));
-  const onlyInSum = findSurplus(others).map((difference) => ({ ...difference, ...unattributed }));
+  const onlyInSum = findSurplus(others).map((difference) =>
+    isGuessed(difference) ? difference : { ...difference, ...unattributed },
+  );
   return [...provenById, ...onlyInSum];
 }
 

@@ -6,7 +6,7 @@
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
-import { countUsualRuns, type ExpectedWrite, recordsActivity } from './expected.ts';
+import { countUsualRuns, type ExpectedWrite, hasGuessedPurpose, recordsActivity } from './expected.ts';
 import { judgeLoop } from './loops.ts';
 import { hasUsualValues, type Matching, matchWrites } from './match.ts';
 import { findPurposeByName, isErrorLog } from './purpose.ts';
@@ -27,8 +27,16 @@ export type StatementFinding = {
 type Kind = WriteDifference['kind'];
 type Weight = Pick<WriteDifference, 'weight' | 'reason'>;
 
-export function toDifference({ statement, target }: Write, kind: Kind, weight: Weight): WriteDifference {
-  return { kind, ...weight, system: statement.system, target, statement: clip(statement.summary, maxStatementColumns) };
+export function toDifference(write: Write, kind: Kind, weight: Weight): WriteDifference {
+  const { statement, target, columns } = write;
+  return {
+    kind,
+    ...weight,
+    system: statement.system,
+    target,
+    ...(weight.reason === 'bookkeeping' && recordsActivity(write) && { timeColumns: columns }),
+    statement: clip(statement.summary, maxStatementColumns),
+  };
 }
 
 /** A difference in a write that is not judged, such as one to a cache, is harmless. */
@@ -105,15 +113,15 @@ function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: 
 
 /** A write that no clean request makes may be a wrong compensation. */
 function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accepted: readonly string[]): Weight {
-  if (recordsActivity(write)) return { weight: 'harmless' };
   const related = expected.filter(({ example }) => example.target === write.target);
-  if (related.length > 0) return { weight: related.some(({ isJudged }) => isJudged) ? 'unknown' : 'harmless' };
-
-  // No clean request writes to this target, so only its name can tell what it is for.
-  if (isErrorLog(write.target)) return { weight: 'harmless' };
   const traits = { isExpiringCopy: write.expires === true, isCounter: false };
-  const purpose = findPurposeByName({ ...write, name: write.target }, accepted, traits);
-  return { weight: purpose === 'data' ? 'unknown' : 'harmless' };
+  // If no clean request writes to this target, only its name can tell what it is for.
+  const purpose = related[0]?.purpose ?? findPurposeByName({ ...write, name: write.target }, accepted, traits);
+  if (purpose === 'accepted') return { weight: 'harmless', reason: purpose };
+  if (recordsActivity(write) || (related.length === 0 && isErrorLog(write.target)))
+    return { weight: 'harmless', reason: 'bookkeeping' };
+  if (purpose === 'data' || related.some(({ isJudged }) => isJudged)) return { weight: 'unknown' };
+  return { weight: 'harmless', reason: purpose };
 }
 
 /** The verb is checked too, because a DELETE within WITH has the action `opaque`. */
@@ -206,7 +214,7 @@ export function compareTotals(
   // The writes are only counted. Matching them would make one request's DELETE seem to undo an earlier one's INSERT.
   const sent = traces.flatMap(listWrites).filter((write) => isStored(write) || isInDoubt(write));
   const expectedKeys = new Set(expected.map(({ example }) => example.key));
-  const comparable = expected.filter(({ isJudged, isRegular }) => isJudged && isRegular);
+  const comparable = expected.filter((write) => (write.isJudged || hasGuessedPurpose(write)) && write.isRegular);
   const differences: WriteDifference[] = [];
   for (const [key, writes] of Map.groupBy(comparable, ({ example }) => example.key)) {
     const [first] = writes;

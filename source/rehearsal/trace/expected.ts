@@ -46,6 +46,9 @@ export type ExpectedWrite = {
 export const countUsualRuns = (writes: readonly ExpectedWrite[], key: string): number =>
   writes.filter(({ example }) => example.key === key).length;
 
+export const hasGuessedPurpose = ({ purpose }: ExpectedWrite): boolean =>
+  purpose === 'cache' || purpose === 'bookkeeping';
+
 /** Whether the write sets nothing but times such as `last_seen`. */
 export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   action === 'set' &&

@@ -1,9 +1,9 @@
-/** Tells from its name what a table, a key or a column is for. Neither a statement nor a row can say that. */
+/** Guesses from its name what a table, a key or a column is for. guesses.ts keeps a guess from excusing a difference. */
 import { removeSchema } from '../../systems/contract/relay/rows.ts';
 
 /**
  * Only a difference in `data` fails a trial. `accepted` is a table or key whose differences the user has accepted.
- * `bookkeeping` records when something was last used, or hands out ids. A `transient` write is removed by the same
+ * `bookkeeping` logs, records when something was last used, or hands out ids. A `transient` write is removed by the same
  * request, as a job or a lock is, and is judged by the data that it leads to.
  */
 export type WritePurpose = 'data' | 'accepted' | 'bookkeeping' | 'cache' | 'transient';
@@ -29,7 +29,7 @@ const cacheName = /[cC]ache[ds]?(?![a-z])|CACHE/;
 const bookkeepingKey = /(^|[^a-z]|next)(id|seq|sequence)$|^bull:.*:(events|marker)$/;
 
 /** In a pattern, `*` stands for any text. A table also matches without its schema. */
-function isAccepted({ name, exactKey }: NamedObject, patterns: readonly string[]): boolean {
+export function isAccepted({ name, exactKey }: NamedObject, patterns: readonly string[]): boolean {
   const names = [name, exactKey ?? removeSchema(name)];
   return patterns.some((pattern) => {
     const source = pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*');

@@ -7,7 +7,7 @@ import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { haproxyPane } from './pane.ts';
-import { assessHaproxy, type HaproxyReport, type HaproxyRow, listHaproxyServers } from './rules.ts';
+import { assessHaproxy, type HaproxyReport, type HaproxyRow, leadsPastPostgres, listHaproxyServers } from './rules.ts';
 import type { HaproxyStatus } from './stats.ts';
 
 export const haproxyDiscovery: DiscoveryRules = {
@@ -89,6 +89,7 @@ export const haproxy: System<Haproxy> = {
   writes: {
     backends: postgresSystemNames,
     serversOf: listHaproxyServers,
+    leadsElsewhere: leadsPastPostgres,
     connections: async (proxies, direct) =>
       (await import('./write-connections.ts')).connectionsThroughHaproxy(proxies, direct),
     predict: async () => (await import('./predict.ts')).predictHaproxyDowntime,

@@ -238,3 +238,13 @@ export function listHaproxyServers({ haproxy }: Snapshot, proxy: string): readon
   const servers = backends.flatMap((backend) => backend.servers);
   return servers.flatMap(({ address, name }) => [address, name]).filter((text) => text != null);
 }
+
+/** Whether no backend of any proxy has a PostgreSQL server or a pooler, or selects a primary that is not Redis's. */
+export function leadsPastPostgres(snapshot: Snapshot): boolean {
+  const hasAny = ({ servers }: HaproxyBackend, members: readonly Addressed[]): boolean =>
+    servers.some(({ address, name }) => findMemberByAddress(members, address) ?? findMemberByAddress(members, name));
+  const isForOthers = (backend: HaproxyBackend): boolean =>
+    !hasAny(backend, [...postgresServersIn(snapshot), ...(snapshot.pgbouncer ?? [])]) &&
+    (backend.wants === null || hasAny(backend, snapshot.redis ?? []));
+  return (snapshot.haproxy ?? []).every(({ reading }) => reading.value?.routes.every(isForOthers));
+}

@@ -50,9 +50,13 @@ export function drawResultLanes(
   clientLanes: DrillProgress['clientLanes'],
   columns: number,
 ): Spans[] {
+  const { apps = [], services = [] } = report;
+  const inResult = [...apps.map(({ app }) => app), ...services.map(({ service }) => service)];
   const lanes = [
     ...report.systems.map(({ system, lane }) => ({ name: systemTitle(system), lane })),
-    ...(clientLanes ?? []).map(({ name, lane }) => ({ name: sanitizeText(nameClient(name, report)), lane })),
+    ...(clientLanes ?? [])
+      .filter(({ name }) => inResult.includes(name))
+      .map(({ name, lane }) => ({ name: sanitizeText(nameClient(name, report)), lane })),
   ];
   if (report.systems.length === 0) return [];
 

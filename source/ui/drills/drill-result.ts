@@ -28,7 +28,7 @@ const marks: Readonly<Record<NonNullable<ResultFact['mark']>, TextSpan>> = {
 /** Draws the verdict, a row for each entry point and the verdict's reason, with a warning if a fault is still not healed. */
 export function drawDrillVerdict(report: DrillReport, columns: number): readonly Spans[] {
   const { verdict, healed, fault, target } = report;
-  const subject = sanitizeText([...listVerdictCaveats(report), `${fault} of ${target}`].join(' · '));
+  const subject = sanitizeText([...listVerdictCaveats([report]), `${fault} of ${target}`].join(' · '));
   const why = explainVerdict(report);
   const hasFaultsLeft = !healed && verdict !== 'not-run';
   const healWarning = [span('✖', 'bad'), span(' some faults remain: press H to heal them', 'strong')];

@@ -96,7 +96,7 @@ type ComparisonProps = Readonly<{ experiment: CutExperiment; client: string; top
 
 export function ComparisonPage({ experiment, client, top }: ComparisonProps) {
   const { columns } = useFrameInside();
-  const caveat = `These are the writes until ${formatSeconds(retryWaitMs)} after the cut. The trace does not show what ${client} answered its user.`;
+  const caveat = `A later retry updates this result while the trace runs. The trace does not show what ${client} answered its user.`;
   const lines = [...drawOutcome(experiment, client, columns), [], ...drawSides(experiment, columns)];
   if (experiment.stage === 'done') lines.push([], ...hangingIndentSpans([], caveat, columns, 'faint'));
 

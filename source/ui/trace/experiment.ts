@@ -16,6 +16,7 @@ import {
   isSameShape,
   listBackgroundWrites,
   listTransaction,
+  repeatsOwnValues,
   requestMs,
   retryWaitMs,
   selectCleanRequest,
@@ -32,6 +33,7 @@ const doubts = {
   incomplete: 'some statements of that time are missing from the trace. Cut again with less traffic',
   newValues:
     'the statement ran again later with other values, which may be a retry or the next request. Check the data',
+  lateRun: 'the statement ran again later, which may be a retry or the next request. Check the data',
   open: 'a transaction is still open. The trace will show how it ends',
   interrupted: 'the trace ended too soon after the cut',
 } as const;
@@ -51,7 +53,8 @@ export type AddRows = NonNullable<LiveTrace['addRows']>;
 export class CutExperiment {
   readonly statement: LiveStatement;
   readonly cut: ArmedCut;
-  /** While `armed`, the relay waits for the statement. After the cut, the experiment is `watching` for retries. */
+  /** While `armed`, the relay waits for the statement. After the cut, the experiment is `watching` for retries.
+   * Once it is `done`, a late run of the statement makes it watch again. */
   stage: 'arming' | 'armed' | 'watching' | 'done' | 'cancelled' = 'arming';
   cleanRun: readonly LiveStatement[];
   cutRun: readonly LiveStatement[] = [];
@@ -74,6 +77,8 @@ export class CutExperiment {
   #doubt: keyof typeof doubts | null = null;
   /** When the wait for retries ends, by the UI's clock, which may differ from the relay's. */
   #dueAt = Infinity;
+  /** The latest retry that came after a result was shown, and the cut run before it. */
+  #late: { readonly retry: LiveStatement; readonly earlier: readonly LiveStatement[] } | null = null;
 
   constructor(
     kind: CutKind,
@@ -107,6 +112,7 @@ export class CutExperiment {
 
   /** Handles new statements, after they have been added to the buffer. `skipped` counts the missed ones. */
   observe(statements: readonly LiveStatement[], skipped: number, now: number): void {
+    if (this.stage === 'done') this.#resumeAtLateRun(statements, skipped, now);
     if (this.stage === 'done' || this.stage === 'cancelled') return;
     const isAfterArming = ({ number }: LiveStatement): boolean => number > this.#lastNumberBeforeArming;
     const cut = this.cutStatement ?? statements.find((statement) => statement.cut !== null && isAfterArming(statement));
@@ -122,7 +128,29 @@ export class CutExperiment {
     const watched = [...this.#watched.values()].sort((a, b) => a.number - b.number);
     this.cutStatement = this.#watched.get(cut.number) ?? cut;
     const select = this.#hasOtherTraffic ? selectRetries : selectCutRequest;
-    this.cutRun = this.#doubt === null ? select(watched, this.#anchor, cut) : listTransaction(watched, cut);
+    const { retry = cut, earlier = [] } = this.#late ?? {};
+    const selected = this.#doubt === null ? select(watched, this.#anchor, retry) : listTransaction(watched, cut);
+    this.cutRun = [...new Map([...earlier, ...selected].map((statement) => [statement.number, statement])).values()];
+  }
+
+  /** A retry can come at any time, so no result but a duplicate is final while the trace runs. */
+  #resumeAtLateRun(statements: readonly LiveStatement[], skipped: number, now: number): void {
+    const cut = this.cutStatement;
+    if (cut === null || this.#doubt !== null || this.findings[0]?.label === 'APPLIED TWICE') return;
+    const lastNumber = this.cutRun.at(-1)?.number ?? cut.number;
+    const runs = statements.filter((run) => run.number > lastNumber && isSameShape(run, this.#anchor));
+    const retry = runs.find((run) => repeatsOwnValues(run, this.cutRun, this.cleanRun));
+    if (skipped > 0) this.#doubt = 'incomplete';
+    // Amid other traffic, every request is known to have its own values.
+    else if (retry === undefined && runs.length > 0 && !this.#hasOtherTraffic) this.#doubt = 'lateRun';
+    if (this.#doubt !== null) this.#finish();
+    if (this.#doubt !== null || retry === undefined) return;
+
+    this.stage = 'watching';
+    this.#dueAt = now + retryWaitMs;
+    this.#late = { retry, earlier: this.cutRun };
+    const recent = this.#buffer.recent().filter(({ number }) => number > lastNumber);
+    for (const statement of recent) this.#watched.set(statement.number, statement);
   }
 
   finishIfDue(now: number): void {

@@ -5,6 +5,7 @@ import type { WriteComparison, WriteDifference } from '../../model/drills/rehear
 import { compareRequest } from '../../rehearsal/rows/judge.ts';
 import { learnProfile } from '../../rehearsal/rows/profile.ts';
 import type { ObservedRequest } from '../../rehearsal/rows/types.ts';
+import { doubtGuesses } from '../../rehearsal/trace/guesses.ts';
 
 export type CutFinding = {
   readonly level: 'differs' | 'unknown' | 'same' | 'note';
@@ -27,8 +28,8 @@ const kindLabels: Readonly<Record<WriteDifference['kind'], string>> = {
 
 const reasonTexts: Readonly<Record<NonNullable<WriteDifference['reason']>, string>> = {
   'same-result': 'with the same result',
-  bookkeeping: 'it only records a time or draws an id',
-  cache: 'a cache entry',
+  bookkeeping: 'it may only keep a log, a time or an id; check the data',
+  cache: 'it may only be a cache entry; check the data',
   transient: 'the request removes it again',
   accepted: 'accepted',
   opaque: 'the trace cannot show the whole effect; check the data',
@@ -49,7 +50,7 @@ function describeDifference(difference: WriteDifference): CutFinding {
 
 /** Summarizes a request that was stored once, partly or not at all. Other results are explained by the differences. */
 function describeResult({ result, committed }: WriteComparison): readonly CutFinding[] {
-  if (result === 'all') return [{ level: 'same', label: 'STORED ONCE', text: formatList(committed) }];
+  if (result === 'all') return [{ level: 'same', label: 'STORED ONCE SO FAR', text: formatList(committed) }];
   if (result === 'partial')
     return [{ level: 'differs', label: 'PARTLY STORED', text: `only ${formatList(committed)}` }];
   if (result !== 'nothing') return [];
@@ -62,7 +63,7 @@ export function listCutFindings(clean: ObservedRequest, cut: ObservedRequest): r
   if (profile.writes.length === 0)
     return [{ level: 'note', label: 'NO WRITES', text: 'the clean run stored nothing to compare' }];
 
-  const comparison = compareRequest(profile, cut);
+  const comparison = doubtGuesses(compareRequest(profile, cut), []);
   const differences = comparison.differences.map(describeDifference);
   const distinct = new Map(differences.map((finding) => [`${finding.label} ${finding.text}`, finding]));
   const findings = [...describeResult(comparison), ...distinct.values()];

@@ -93,6 +93,12 @@ export function hasUniqueValues(earlier: Statements, anchor: LiveStatement): boo
   return anchor.role === 'write' && new Set(runs.map(toValuesKey)).size === runs.length;
 }
 
+/** Whether `run` has values that the cut run wrote and the clean run did not, so that it can only be a retry. */
+export function repeatsOwnValues(run: LiveStatement, cutRun: Statements, cleanRun: Statements): boolean {
+  const isEqual = (other: LiveStatement): boolean => isSameShape(other, run) && toValuesKey(other) === toValuesKey(run);
+  return cutRun.some(isEqual) && !cleanRun.some(isEqual);
+}
+
 /** Returns the transaction that was cut, and those that run `anchor` with the same values. */
 export function selectRetries(all: Statements, anchor: LiveStatement, cut: LiveStatement): Statements {
   const runs = all.filter((run) => isSameShape(run, anchor));

@@ -41,7 +41,6 @@ test('data loss is shown with its count, the lost ids, the durability and the sp
 test('data loss that could not be verified is shown as unknown, not as 0', () => {
   const shown = text(inconclusiveReport);
   expect(shown).toMatch(/^ {2}Patroni +unknown +unknown /m);
-  expect(shown).toMatch(/^ {2}writable +21\.3 s/m);
   expect(shown).toMatch(/^ {2}leader +patroni1 → unknown$/m);
   expect(shown).toMatch(/^ {2}read back .*unknown$/m);
 });

@@ -15,6 +15,7 @@ import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { rejudge } from '../../helpers/judge.ts';
+import { proxySnapshot } from '../../helpers/proxies.ts';
 import { healthySnapshot, stopped, withChanges, withMemberStatus } from '../../helpers/snapshots.ts';
 import { primary, snapshotOf, standby } from '../../systems/postgres/servers.ts';
 
@@ -117,16 +118,16 @@ test("a system's own target overrides the general one, and neither applies to a 
   expect(failed).toEqual([...['kill', 'pause', 'partition'].map((fault) => `redis-master-${fault}`), 'cascade']);
 });
 
-test('a drill that cannot run on the healthy stack is listed as skipped', async () => {
+test('a drill whose target the healthy stack lacks is skipped without a doubt', async () => {
   const { code, text } = await runSuite({}, healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
   expect(code).toBe(0);
-  expect(JSON.parse(text).scorecard.skipped).toContainEqual({ drill: 'patroni-standby-kill', why: expect.any(String) });
+  expect(JSON.parse(text).scorecard.skipped).toContainEqual(expect.objectContaining({ drill: 'patroni-standby-kill' }));
 });
 
-test("a drill that the cluster's policy refuses is skipped, unless the user relies on it or nothing else runs", async () => {
+test("a drill that the cluster's policy refuses is a doubt, and a failure if the baseline has it", async () => {
   const refused = { refused: /^redis-master-kill$/ };
   const { code, text } = await runSuite({}, healthySnapshot(), refused);
-  expect(code).toBe(0);
+  expect(code).toBe(3);
   expect(JSON.parse(text).scorecard.skipped).toMatchObject([{ drill: 'redis-master-kill' }]);
 
   const baseline = fileWith((await runSuite({})).text);
@@ -140,7 +141,7 @@ test("a drill that the cluster's policy refuses is skipped, unless the user reli
 test('a drill that the guard refuses only after a failover is skipped too', async () => {
   const outcome = { refused: /^redis-master-kill$/, codes: ['precondition.volatile-data'] } as const;
   const { code, text } = await runSuite({}, healthySnapshot(), outcome);
-  expect(code).toBe(0);
+  expect(code).toBe(3);
   expect(JSON.parse(text).scorecard.skipped).toMatchObject([{ drill: 'redis-master-kill' }]);
 });
 
@@ -163,10 +164,26 @@ test('a failed baseline does not raise the target', async () => {
 
 const minimal = healthySnapshot({ profile: 'minimal' });
 
+test('a suite that skips its leader drills is inconclusive, and says what would change that', async () => {
+  const { code, text } = await runSuite({}, minimal);
+  const { doubts, doubtCodes } = JSON.parse(text);
+  expect({ code, doubtCode: doubtCodes[0] }).toEqual({ code: 3, doubtCode: 'drill.skipped' });
+  expect(doubts[0]).toMatch(/skipped patroni-leader-kill.*add members/);
+});
+
+test('a limit without a name covers the proxies and the application, except in a deliberate outage', async () => {
+  const flags = { maxDowntime: '30s', app: ['http://127.0.0.1/'], dryRun: true };
+  const { text } = await runSuite(flags, proxySnapshot());
+  const plans: DrillPlan[] = JSON.parse(`[${text.replaceAll('}\n{', '},{')}]`);
+  const limitsOf = (id: string) => plans.find(({ drill }) => drill.id === id)?.drill.limits;
+  const limit = { outageMs: 30_000 };
+  expect(limitsOf('patroni-leader-kill')).toEqual({ patroni: limit, haproxy: limit, pgbouncer: limit, app: limit });
+  expect(limitsOf('etcd-quorum-loss')).toBeUndefined();
+});
+
 test.each([{ maxDowntime: 'redis=1ms' }, { maxLost: 'redis=0' }])(
   '%j fails if it applies to no drill',
   async (flags) => {
-    expect(await runSuite({}, minimal)).toMatchObject({ code: 0, gaps: [] });
     expect(await runSuite(flags, minimal)).toMatchObject({ code: 1, failed: [], gaps: ['drill.limit-not-measured'] });
     expect((await runSuite({ ...flags, dryRun: true }, minimal)).code).toBe(2);
   },

@@ -219,12 +219,13 @@ describe('the limits of a step', () => {
     });
   });
 
-  test('are violated by a missing measurement', () => {
+  test('are not met by a missing measurement', () => {
     const unknown = { ...patroniLeaderKill, systems: [{ ...result, outageMs: null }] };
-    expect(rejudge(unknown, { limits: { patroni: { outageMs: 1 }, redis: { lost: 0 } } })).toMatchObject({
-      codes: ['drill.limit-downtime', 'drill.limit-not-measured'],
-      why: expect.stringMatching(/^patroni.* unknown.* redis/),
+    expect(rejudge(unknown, { limits: { patroni: { outageMs: 1 } } })).toMatchObject({
+      verdict: 'inconclusive',
+      codes: ['drill.not-measured'],
     });
+    expect(rejudge(patroniLeaderKill, { limits: { redis: { lost: 0 } } }).codes).toEqual(['drill.limit-not-measured']);
   });
 
   test.each([

@@ -11,7 +11,7 @@ function toSuiteDrill(id: string, system = 'patroni'): SuiteDrill {
 }
 
 const listCodes = (coverage: Partial<SuiteCoverage>): string[] =>
-  judgeCoverage({ targets: [], baseline: [], drills: [], skipped: [], ...coverage }).map(({ code }) => code);
+  judgeCoverage({ targets: [], baseline: [], drills: [], skipped: [], ...coverage }).failures.map(({ code }) => code);
 
 test('a target must apply to one of the drills', () => {
   const targets = [{ system: 'redis', limits: { lost: 0 }, text: '--rpo redis=0' }];
@@ -37,7 +37,7 @@ test.each<[string, DrillReport['verdict'], string[], string[], boolean]>([
     const codes = listCodes({
       baseline: [{ drill, verdict } as DrillReport],
       drills: running.map((id) => toSuiteDrill(id)),
-      skipped: skipped.map((id) => ({ drill: id, why: 'it has no replica' })),
+      skipped: skipped.map((id) => ({ drill: id, why: 'it has no replica', codes: ['precondition.no-target'] })),
     });
     expect(codes).toEqual(isMissed ? ['drill.baseline-skipped'] : []);
   },

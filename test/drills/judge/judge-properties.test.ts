@@ -1,8 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { DrillEvidence, LedgerMeasurement } from '../../../source/drills/judge/evidence.ts';
+import {
+  type DrillEvidence,
+  formatLedgerSubject,
+  type LedgerMeasurement,
+  type WriteMeasurement,
+  workloadSubject,
+} from '../../../source/drills/judge/evidence.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { AppWrites, WorkloadResult } from '../../../source/model/drills/app.ts';
+import type { ClientResult } from '../../../source/model/drills/client.ts';
 import type { AppDrillResult, LimitsBySystem } from '../../../source/model/drills/report.ts';
 
 // Values lean towards a healthy drill, or nearly every case would fail for several reasons at once.
@@ -97,6 +104,7 @@ const evidence: fc.Arbitrary<DrillEvidence> = fc
   .tuple(direct, fc.array(measurement, { maxLength: 2 }))
   .chain(([first, others]) =>
     fc.record({
+      planned: fc.constant([]),
       stopped: rarely,
       fault: fc.record({ kind: fc.constant('injected'), healingMs: time, wasHealedExternally: rarely }),
       wasConnectionLost: rarely,
@@ -166,6 +174,103 @@ test('a workload removes no failure, and passes only if it met the fault without
     if (verdictOf({ ...input, limits: {} }) === 'failed') expect(verdict).toBe('failed');
     if (connected && ending === 'after-fault') expect(verdict).toBe(exitCode === 0 ? verdictOf(input) : 'failed');
     if (!connected || ending === 'before-fault' || ending === 'unfinished') expect(verdict).not.toBe('passed');
+  });
+  fc.assert(property, runs);
+});
+
+const faults: fc.Arbitrary<DrillEvidence['fault']> = fc.oneof(
+  fc.record({ kind: fc.constant('injected'), healingMs: time, wasHealedExternally: rarely }),
+  fc.record({
+    kind: fc.constant('imitated'),
+    healingMs: time,
+    wasHealedExternally: rarely,
+    heldMs: fc.nat(9_000),
+    hasReconnected: fc.boolean(),
+  }),
+  fc.record({
+    kind: fc.constant('user'),
+    command: fc.constant(null),
+    hasSettled: fc.boolean(),
+    expectsFailover: fc.boolean(),
+  }),
+);
+
+function toClient(measured: WriteMeasurement): WriteMeasurement {
+  const client = { endpoint: 'db:5432', outages: [], server: 'changed' } as unknown as ClientResult;
+  return { ...measured, kind: 'client', client, guaranteesNoLoss: true };
+}
+
+/** A drill, an imitation or a measurement, whose plan names everything that it has measured. */
+const plannedRun: fc.Arbitrary<DrillEvidence> = fc
+  .tuple(evidence, faults, fc.option(workload, { freq: 2 }))
+  .map(([input, fault, added]) => {
+    const all = fault.kind === 'user' ? input.measurements.map(toClient) : input.measurements;
+    const bySubject = new Map(all.map((measured) => [formatLedgerSubject(measured), measured]));
+    const subjects = [
+      ...bySubject.keys(),
+      ...input.apps.map((checked) => checked.app),
+      ...(added ? [workloadSubject] : []),
+    ];
+    const planned = subjects.map((subject) => ({ subject }));
+    return { ...input, fault, planned, measurements: [...bySubject.values()], workload: added ?? undefined };
+  });
+
+/** Lists the list with each of its items removed, and with each of them replaced by each of its `reductions`. */
+function reduceEach<T>(items: readonly T[], reductions: (item: T) => readonly T[]): T[][] {
+  return items.flatMap((item, index) => [
+    items.toSpliced(index, 1),
+    ...reductions(item).map((reduced) => items.with(index, reduced)),
+  ]);
+}
+
+function reduceMeasurement(measured: WriteMeasurement): WriteMeasurement[] {
+  const { writes, phases } = measured;
+  const lossUnknown = { cause: 'removed', text: 'they were evicted' } as const;
+  const ofKind: WriteMeasurement[] =
+    measured.kind === 'client'
+      ? [{ ...measured, client: { ...measured.client, server: 'unknown' } }]
+      : [
+          { ...measured, leaderBefore: null },
+          { ...measured, leaderAfter: null },
+          { ...measured, survivedMs: [] },
+        ];
+  return [
+    ...ofKind,
+    { ...measured, outageMs: null },
+    ...Object.keys(phases).map((phase) => ({ ...measured, phases: { ...phases, [phase]: null } })),
+    { ...measured, writes: { ...writes, lost: null } },
+    { ...measured, writes: { ...writes, lost: null, lossUnknown } },
+    { ...measured, writes: { ...writes, unexpected: null } },
+  ];
+}
+
+function reduceApp(checked: AppDrillResult): AppDrillResult[] {
+  const { writes } = checked;
+  const unread = { lost: null, duplicated: null, staleReads: 0, reads: 0, unread: 100 };
+  return [
+    { ...checked, outageMs: null },
+    { ...checked, backMs: null },
+    { ...checked, requests: 0, failed: 0 },
+    ...(writes?.readBack ? [{ ...checked, writes: { ...writes, readBack: { ...writes.readBack, ...unread } } }] : []),
+  ];
+}
+
+/** Lists every way in which the evidence can lack one of its pieces. */
+function listReductions(input: DrillEvidence): DrillEvidence[] {
+  const { healed: _, ...withoutHealing } = input;
+  const { fault } = input;
+  return [
+    ...reduceEach(input.measurements, reduceMeasurement).map((measurements) => ({ ...input, measurements })),
+    ...reduceEach(input.apps, reduceApp).map((apps) => ({ ...input, apps })),
+    { ...input, workload: undefined },
+    ...('healingMs' in fault ? [withoutHealing, { ...input, fault: { ...fault, healingMs: null } }] : []),
+  ];
+}
+
+test('removing a piece of evidence never turns another verdict into a pass', () => {
+  const property = fc.property(plannedRun, (input) => {
+    fc.pre(verdictOf(input) !== 'passed');
+    expect(listReductions(input).filter((reduced) => verdictOf(reduced) === 'passed')).toEqual([]);
   });
   fc.assert(property, runs);
 });

@@ -81,14 +81,14 @@ test.each<[string, Ledger, Run, string]>([
   ['a relapse', { hasRelapsed: true }, {}, 'inconclusive writes-stalled'],
   ['a full ledger', { hasRelapsed: true, isLedgerFull: true }, {}, 'inconclusive too-many-writes'],
   ['a loss that cannot be measured', { writes: notStored }, {}, 'inconclusive loss-unknown'],
-  ["the same in a user's fault", { writes: notStored }, { fault: userFault }, 'passed'],
+  ["the same in a user's fault", { writes: notStored }, { fault: userFault }, 'inconclusive loss-unknown'],
   [
     'the same with a limit',
     { writes: notStored },
     { fault: userFault, ...limit({ lost: 0 }) },
     'inconclusive loss-unknown',
   ],
-  ['the same for a client', {}, { measurements: [client({ writes: notStored })] }, 'passed'],
+  ['the same for a client', {}, { measurements: [client({ writes: notStored })] }, 'inconclusive loss-unknown'],
   ['a fault without an undo', {}, undoneAt(null), 'passed'],
   [
     'a blocking fault without an undo',
@@ -131,9 +131,16 @@ test.each<[string, Ledger, Run, string]>([
     { ...limit({ outageMs: 1_999 }), baseline: { patroni: { outageMs: 5_000 } } },
     'failed limit-downtime',
   ],
-  ['a limit on an unknown time', { outageMs: null }, limit({ outageMs: 5_000 }), 'failed limit-downtime'],
+  ['a limit on an unknown time', { outageMs: null }, limit({ outageMs: 5_000 }), 'inconclusive not-measured'],
   [
-    'the same in a stopped drill',
+    'a proxy without a route',
+    {},
+    { planned: [{ subject: 'haproxy', obstacle: { text: 'no route', alternative: 'leave it out' } }] },
+    'inconclusive not-measured',
+  ],
+  ['an unverified healing', {}, { healed: false, isHealingUnknown: true }, 'inconclusive not-healed'],
+  [
+    'a limit on an unknown time in a stopped drill',
     { outageMs: null },
     { ...limit({ outageMs: 5_000 }), stopped: true },
     'inconclusive stopped',
@@ -239,13 +246,8 @@ test.each<[string, Partial<AppDrillResult>, Run, string]>([
     'inconclusive app-inconclusive',
   ],
   ['fails more often in a stopped drill', {}, { ...maxFailed(4.9), stopped: true }, 'inconclusive stopped'],
-  ['gets no request', { requests: 0, failed: 0 }, maxFailed(100), 'passed'],
-  [
-    'gets no request, and must not always fail',
-    { requests: 0, failed: 0 },
-    maxFailed(99),
-    'failed limit-failed-requests',
-  ],
+  ['gets no request', { requests: 0, failed: 0 }, maxFailed(100), 'inconclusive not-measured'],
+  ['gets no request, and must not always fail', { requests: 0, failed: 0 }, maxFailed(99), 'inconclusive not-measured'],
 ])('an application that %s', (_, changes, run, expected) => {
   expect(summarize({}, { ...run, apps: [app(changes)] })).toBe(expected);
 });

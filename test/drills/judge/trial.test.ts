@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
@@ -10,7 +11,12 @@ import {
   listTrialTables,
 } from '../../../source/drills/report/rehearsal-view.ts';
 import { formatAdvice } from '../../../source/model/drills/client-libraries.ts';
-import type { Trial, WriteComparison } from '../../../source/model/drills/rehearsal.ts';
+import {
+  isDamaged,
+  type Trial,
+  type TrialCheck,
+  type WriteComparison,
+} from '../../../source/model/drills/rehearsal.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { listFixes } from '../../../source/rehearsal/fixes.ts';
 
@@ -33,6 +39,7 @@ const trial: Trial = {
 const fault: RehearsedFault = {
   kind: 'rehearsed',
   trials: [trial],
+  plannedTrials: 1,
   idPrefix: null,
   requests: 5,
   hasWrite: true,
@@ -54,7 +61,6 @@ const fault: RehearsedFault = {
   hasRaces: false,
   negligibleTrials: 0,
   unusedServers: [],
-  expectsAllServers: true,
   unmatched: [],
   limitMs: 1_000,
   settleMs: null,
@@ -64,6 +70,7 @@ function judge(changes: Partial<RehearsedFault>) {
   const { verdict, codes, rehearsal } = judgeDrill({
     fault: { ...fault, ...changes },
     stopped: false,
+    planned: [],
     measurements: [],
     apps: [],
     limits: {},
@@ -113,6 +120,10 @@ test.each<[Partial<RehearsedFault>, string]>([
   [{ endedWrites: ['INSERT'] }, 'drill.app-loss-unknown'],
   [{ hasTwoPhaseCommit: true }, 'drill.write-not-cut'],
   [{ unmatched: ['writes'] }, 'drill.not-reached'],
+  [{ plannedTrials: 2 }, 'drill.not-reached'],
+  [{ unfedQueues: ['jobs'] }, 'drill.write-not-cut'],
+  [{ sharedTargets: ['stock'] }, 'drill.app-loss-unknown'],
+  [{ backgroundTargets: ['stats'] }, 'drill.app-loss-unknown'],
 ])('trials that pass prove nothing with %j', (changes, code) => {
   const { verdict, codes, rehearsal } = judge(changes);
   expect({ verdict, codes }).toEqual({ verdict: 'inconclusive', codes: [code] });
@@ -130,6 +141,61 @@ test.each<[Partial<Trial>, string, string]>([
   expect(codes[1]).toBe(outcome === 'suspected' ? 'drill.not-confirmed' : 'drill.app-loss-unknown');
   expect(rehearsal.remarks[0]).toContain('several trials');
   expect(listHeadlines(rehearsal).join()).toContain('inconclusive');
+});
+
+test('no note of a rehearsal that passes says that something is unknown or untested', () => {
+  const traits = { hasWrite: false, hasServer: false, negligibleTrials: 1, unreadTables: ['a'], doubledTables: ['b'] };
+  const { verdict, rehearsal } = judge({ ...traits, requests: 0, trials: [{ ...trial, isRestarted: true }] });
+  expect(verdict).toBe('passed');
+  expect([...rehearsal.remarks, ...listHeadlines(rehearsal)].join()).not.toMatch(
+    /unknown|never cut|not (judged|tested)/,
+  );
+});
+
+const rarely = <T>(usual: T, ...others: T[]) =>
+  fc.oneof({ arbitrary: fc.constant(usual), weight: 6 }, fc.constantFrom(usual, ...others));
+const anyTrial: fc.Arbitrary<Trial> = fc
+  .record({
+    contact: rarely<Trial['contact']>('met', 'missed', 'no-connection'),
+    health: rarely<Trial['health']>('working', 'exited', 'hanging', 'failing', 'stalled'),
+    lostIds: rarely<string[]>([], ['a']),
+    duplicatedIds: rarely<string[]>([], ['a']),
+    result: rarely<WriteComparison['result']>('all', 'nothing', 'partial', 'dropped', 'repeated', 'unknown'),
+    isConfirmed: rarely(true, false),
+    check: rarely<TrialCheck | null>(null, { result: 'failed' }, { result: 'skipped' }),
+  })
+  .map(({ result, isConfirmed, check, ...observed }) => ({
+    ...trial,
+    ...observed,
+    ...data(result),
+    ...(isDamaged(data(result).data) && { isConfirmed }),
+    ...(check && { check }),
+  }));
+
+/** Each way in which a trial can lack a piece of its evidence. Null stands for the whole trial. */
+const removals: readonly ((known: Trial) => Trial | null)[] = [
+  () => null,
+  (known) => ({ ...known, contact: 'missed' }),
+  (known) => ({ ...known, lostIds: [], duplicatedIds: [], unread: 1 }),
+  (known) => ({ ...known, ...data('unknown') }),
+  (known) => ({ ...known, check: { result: 'unknown' } }),
+  (known) => ({ ...known, isConfirmed: false }),
+];
+
+test('removing a piece of evidence never makes a rehearsal pass', () => {
+  const property = fc.property(fc.array(anyTrial, { minLength: 1, maxLength: 3 }), (trials) => {
+    const plannedTrials = trials.length;
+    fc.pre(judge({ trials, plannedTrials }).verdict !== 'passed');
+    for (const reduced of trials) {
+      for (const remove of removals) {
+        const remaining = trials.map((known) => (known === reduced ? remove(known) : known));
+        expect(judge({ trials: remaining.filter((known) => known !== null), plannedTrials }).verdict).not.toBe(
+          'passed',
+        );
+      }
+    }
+  });
+  fc.assert(property, { numRuns: 300 });
 });
 
 test('the suspicion of an exit hides no damage', () => {
@@ -160,7 +226,8 @@ test('the table groups transactions, and folds the reads that passed', () => {
 
 test('one hanging trial among passed ones is enough for the note on --timeout', () => {
   const explain = (...trials: Trial[]) =>
-    judgeDrill({ fault: { ...fault, trials }, stopped: false, measurements: [], apps: [], limits: {} }).why;
+    judgeDrill({ fault: { ...fault, trials }, stopped: false, planned: [], measurements: [], apps: [], limits: {} })
+      .why;
   expect(explain(trial, { ...trial, health: 'hanging' })).toContain('--timeout');
   expect(explain(trial)).not.toContain('--timeout');
 });
@@ -303,7 +370,7 @@ test.each<Partial<Trial>>([{ isCoveredByRead: true }, { check: { result: 'passed
 );
 
 test('a rehearsal is complete unless it ends early or misses writes', () => {
-  const evidence = { fault, measurements: [], apps: [], limits: {} };
+  const evidence = { fault, planned: [], measurements: [], apps: [], limits: {} };
   const whole = judgeDrill({ ...evidence, stopped: false });
   const stopped = judgeDrill({ ...evidence, stopped: true });
   expect(whole.rehearsal?.isComplete).toBe(true);

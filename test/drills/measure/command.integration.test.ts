@@ -61,7 +61,7 @@ test('test writes that a running server evicts are neither downtime nor a proven
   const { code, result } = await run.report();
   expect(result?.writes).toMatchObject({ lost: null, lossUnknown: { cause: 'removed' } });
   expect(result?.outageMs).toBe(result?.availability?.unavailableMs);
-  expect(code).toBe(0);
+  expect(code).toBe(3);
 });
 
 test('two unrelated servers are not measured as one', async () => {
@@ -167,7 +167,7 @@ if (runsLongScenarios()) {
     );
     const { code, stdout } = await run.finished;
     expect(code).toBe(0);
-    expect(stdout.match(/^### Measurement: passed$/gm)).toHaveLength(2);
+    expect(stdout.match(/^### Measurement: passed · no failover seen$/gm)).toHaveLength(2);
     expect(stdout).toContain('true stayed available');
     expect(stdout).not.toContain('noise');
 

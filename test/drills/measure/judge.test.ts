@@ -60,6 +60,14 @@ test.each<[string, Case, string, string[]]>([
   ],
 ])('%s', (_, changes, verdict, codes) => {
   const fault: UserFault = { kind: 'user', command, hasSettled: true, expectsFailover: false, ...changes };
-  const evidence = { stopped: false, apps: [], limits: {}, measurements: [measurementOf('stayed')], ...changes, fault };
+  const evidence = {
+    planned: [],
+    stopped: false,
+    apps: [],
+    limits: {},
+    measurements: [measurementOf('stayed')],
+    ...changes,
+    fault,
+  };
   expect(judgeDrill(evidence)).toMatchObject({ verdict, codes });
 });

@@ -60,7 +60,7 @@ test('where a blue/green deployment may be running, no test write touches a larg
   expect(await writeTest.write().finally(writeTest.close)).toMatchObject({ outcome: 'acked' });
 
   const { code, report, result } = await finish();
-  expect(code, report.why).toBe(0);
+  expect(code, report.why).toBe(3);
   expect(result?.writes).toMatchObject({ lost: null, lossUnknown: { cause: 'not-stored' } });
   // Even a deleted object would have left a page, which is why this test comes first.
   const sizeSql = "select pg_relation_size('pg_largeobject_metadata')::int as size";
@@ -73,7 +73,7 @@ test('after a logical switchover, the loss is unknown, and the report says how t
   endpoint.forwardTo(green.port);
 
   const { code, report, result } = await finish();
-  expect(code, report.why).toBe(0);
+  expect(code, report.why).toBe(3);
   expect(result?.writes).toMatchObject({ lost: null, lossUnknown: { cause: 'not-replicated' } });
   expect(result?.outageMs).toBe(result?.availability?.unavailableMs);
   expect(await listTestWrites(blue)).not.toEqual([]);
@@ -157,7 +157,7 @@ test('vacuumlo causes neither downtime nor a proven loss', async () => {
 
   const { code, result } = await finish();
   expect(result?.writes).toMatchObject({ lost: null, lossUnknown: { cause: 'removed' } });
-  expect({ code, outageMs: result?.outageMs }).toEqual({ code: 0, outageMs: result?.availability?.unavailableMs });
+  expect({ code, outageMs: result?.outageMs }).toEqual({ code: 3, outageMs: result?.availability?.unavailableMs });
 });
 
 test('each interrupted auth_query of PgBouncer fails at most one write', async () => {

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type AppProbe, isAppSteady } from '../../../source/application/probe.ts';
+import { addRemediesToReport } from '../../../source/application/remedies.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import type { MeasuredClient } from '../../../source/drills/measure/client.ts';
 import { buildMeasurementReport } from '../../../source/drills/measure/report.ts';
@@ -11,7 +12,7 @@ import { buildDrillReport, type DrillRunData } from '../../../source/drills/obse
 import { buildScorecard, scorecardNotes, summarizeScorecard } from '../../../source/drills/suite/scorecard.ts';
 import type { Ledger, WriteAttempt } from '../../../source/model/drills/ledger.ts';
 import type { LossUnknown } from '../../../source/model/drills/outage.ts';
-import type { LimitsBySystem } from '../../../source/model/drills/report.ts';
+import type { DrillReport, LimitsBySystem } from '../../../source/model/drills/report.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
 
@@ -50,9 +51,18 @@ function toProbe(attempts: readonly WriteAttempt[]): AppProbe {
   return { name: 'shop', samples: () => samples, findings: {}, writer: null } as unknown as AppProbe;
 }
 
-type Options = { limits?: LimitsBySystem; lossUnknown?: LossUnknown; hasApp?: boolean };
+type Options = {
+  limits?: LimitsBySystem;
+  lossUnknown?: LossUnknown;
+  hasApp?: boolean;
+  probe?: AppProbe;
+  hasFailover?: boolean;
+};
 
-function buildReports(steps: readonly Step[], { limits = {}, lossUnknown, hasApp }: Options = {}) {
+function buildReports(
+  steps: readonly Step[],
+  { limits = {}, lossUnknown, hasApp, probe, hasFailover = true }: Options = {},
+) {
   const attempts = toAttempts(steps);
   const ids = new Set(attempts.map(({ id }) => id).filter((id) => id.startsWith('ok')));
   const expects = {
@@ -68,7 +78,7 @@ function buildReports(steps: readonly Step[], { limits = {}, lossUnknown, hasApp
   };
   const recorder = { ...createDrillRecorder(plan, () => {}), begunAt: 0 };
   recorder.injected(faultAt);
-  const probes = hasApp ? [toProbe(attempts)] : [];
+  const probes = hasApp ? [probe ?? toProbe(attempts)] : [];
   const writtenUntil = (attempts.at(-1)?.sentAt ?? 0) + 1;
   const shared = { plan, stack: 'shop', recorder, probes, perSecond: 20, stopped: false, writtenUntil };
 
@@ -92,7 +102,7 @@ function buildReports(steps: readonly Step[], { limits = {}, lossUnknown, hasApp
     writer: { log: { attempts, isFull: () => false }, writes: lane, reads: lane },
     open: { states: () => [{ fate: 'closed', at: faultAt, why: null }], lane },
     sightings: () => [
-      { server: { ...server, name: 'old' }, aliveAt: 0 },
+      ...(hasFailover ? [{ server: { ...server, name: 'old' }, aliveAt: 0 }] : []),
       { server, firstAt: faultAt },
     ],
     nameChanges: [],
@@ -222,11 +232,62 @@ test('writes that could not survive are no downtime, and meet no limit on loss',
   const steps: Step[] = [['lost', 8_000], ['silent', 1_050], ok];
   const lossUnknown = { cause: 'not-replicated', text: 'large objects are not replicated' } as const;
   expect(buildReports(steps, { lossUnknown, ...maxDowntime(2_000) }).measure).toMatchObject({
-    verdict: 'passed',
+    verdict: 'inconclusive',
     systems: [{ outageMs: 1_100, writes: { lost: null, lossUnknown } }],
   });
   const limited = buildReports(steps, { lossUnknown, limits: { redis: { lost: 0 } } });
   expect(limited.measure.codes).toEqual(['drill.loss-unknown']);
+});
+
+const textOf = (report: DrillReport): string => formatDrillReport(report, { color: false, width: 200 });
+const outage: Step[] = [
+  ['refused', 5_000],
+  ['ok', 20_000],
+];
+const alwaysAnswers = toProbe(toAttempts([['ok', 25_000]]));
+
+test('a check that answers without its database is inconclusive, and meets no limit', () => {
+  const { drill, measure } = buildReports(outage, {
+    hasApp: true,
+    probe: alwaysAnswers,
+    limits: { app: { outageMs: 1_000 } },
+  });
+  for (const report of [drill, measure]) {
+    expect(report).toMatchObject({ verdict: 'inconclusive', codes: ['drill.app-unproven'] });
+    expect(textOf(report)).toMatch(/App +unknown +\S+ +1 s.*check a URL that fails/s);
+  }
+});
+
+test('a check that paws-top found by itself is left out if it proves nothing, and only then', () => {
+  const judge = (probe: AppProbe) =>
+    buildReports(outage, { hasApp: true, probe: { ...probe, isDiscovered: true } }).drill;
+  const idle = judge(alwaysAnswers);
+  expect([idle.verdict, idle.apps]).toEqual(['passed', undefined]);
+  expect(judge(toProbe(toAttempts(outage)))).toMatchObject({ verdict: 'passed', apps: [{ outageMs: 5_050 }] });
+  expect(judge(toProbe(toAttempts([['refused', 25_000]]))).verdict).toBe('failed');
+});
+
+test("a row has one downtime beside the user's limit, and a pass gives no fixes", async () => {
+  const probe = toProbe(
+    toAttempts([
+      ['refused', 8_000],
+      ['ok', 10_000],
+      ['silent', 1_500],
+      ['ok', 5_500],
+    ]),
+  );
+  const limits = { redis: { outageMs: 7_000 }, app: { outageMs: 9_000 } };
+  const { drill } = buildReports(outage, { hasApp: true, probe, limits });
+  expect(drill).toMatchObject({ verdict: 'passed', apps: [{ outageMs: 8_050, backMs: 19_501, ownMs: 3_000 }] });
+  expect(textOf(drill)).toMatch(/Redis +5\.0 s .* 7 s .*\n +App +8\.1 s .* 9 s /);
+  expect(textOf(drill)).not.toContain('19.5 s');
+  expect((await addRemediesToReport(drill)).cures).toBeUndefined();
+  expect((await addRemediesToReport({ ...drill, verdict: 'failed' })).cures).not.toHaveLength(0);
+});
+
+test.each([true, false])('the headline of a measurement says if it saw no failover (failover: %s)', (hasFailover) => {
+  const [headline] = textOf(buildReports(outage, { hasFailover }).measure).split('\n');
+  expect(headline?.includes('no failover seen')).toBe(!hasFailover);
 });
 
 test('a pass with lost writes says so first, with two figures and two marks', () => {

@@ -14,6 +14,8 @@ import type {
   JournalEntry,
   TargetSelector,
 } from '../../../source/systems/contract/drills/types.ts';
+import type { HaproxyBackend } from '../../../source/systems/haproxy/stats.ts';
+import { haproxyMember } from '../../helpers/proxies.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from '../stack-state.ts';
 
@@ -335,4 +337,24 @@ test.each([
 ])('%s names the systems that the stack lacks, and gives no other advice', (id, absent, text) => {
   const plan = planOf(id, stackStateOf(h.healthySnapshot(absent)));
   expect(plan).toMatchObject({ missing: [expect.stringMatching(text)], missingCodes: ['precondition.no-target'] });
+});
+
+test.each([
+  ['patroni-switchover', 'none'],
+  ['patroni-replica-kill', 'none'],
+  ['patroni-leader-kill', 'as-configured'],
+])('without synchronous mode, %s expects the loss %s', (id, loss) => {
+  const state = stackStateWith(...withPatroniSettings({ synchronousMode: 'off' }));
+  expect(planOf(id, state).drill.expects.patroni?.loss).toBe(loss);
+});
+
+test('a proxy is an entry point, unless it is known to serve something else', () => {
+  function isMeasured(backend: Partial<HaproxyBackend>): boolean {
+    const state = stackStateOf(h.healthySnapshot({ haproxy: [haproxyMember('patroni2', backend)] }));
+    return 'haproxy' in planOf('patroni-leader-kill', state).drill.expects;
+  }
+  const servers = [{ name: 'web1', address: null, status: 'UP', sessions: 0, backup: false, check: null }];
+  expect(isMeasured({ wants: null })).toBe(true);
+  expect(isMeasured({ servers })).toBe(true);
+  expect(isMeasured({ servers, wants: null })).toBe(false);
 });

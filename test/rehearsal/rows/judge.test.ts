@@ -35,7 +35,7 @@ test.each<Case>([
   [
     'a logged error',
     { clean: placeOrder, cut: request(...order(), insert('errors'), added('errors')) },
-    'all; harmless unexpected errors.*',
+    'all; harmless unexpected errors.* bookkeeping',
   ],
   [
     'a removed log',

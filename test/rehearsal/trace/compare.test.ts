@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { listNamesToAccept } from '../../../source/model/drills/rehearsal.ts';
 import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
 import { compareRace } from '../../../source/rehearsal/rows/race-judge.ts';
 import { compareTotals } from '../../../source/rehearsal/trace/compare.ts';
+import { doubtGuesses } from '../../../source/rehearsal/trace/guesses.ts';
 import { normalizeValues } from '../../../source/rehearsal/trace/values.ts';
 import { transaction } from '../../ui/trace/statements.ts';
 import { cases, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
@@ -31,6 +33,20 @@ test.each([
   ['ma.l', 'partial; missing mail'],
 ])('accepting %s', (pattern, expected) => {
   expect(judgeRecording(load('a row lacks its message'), [pattern])).toBe(expected);
+});
+
+test.each([
+  ['a cache entry is dropped', 'order:?'],
+  ['a cache with a capital is skipped', 'productCache::?'],
+  ['an id is skipped', 'order:next_id'],
+  ['only a cache table is written', 'objectcache'],
+  ['"last seen" is dropped', 'accounts.seen_at'],
+])('if %s, only accepting %s excuses that', (name, expected) => {
+  const recording = load(name);
+  const comparison = compareRequest(learnProfile(recording.clean), recording.cut, recording.isAcknowledged);
+  const doubts = doubtGuesses(comparison, []).differences.filter(({ weight }) => weight === 'unknown');
+  expect(doubts.flatMap(listNamesToAccept)).toEqual([expected]);
+  expect(judgeRecording(recording, [expected])).toMatch(/^(all|nothing)/);
 });
 
 test('a write whose answer the relay never saw is unknown', () => {

@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
 import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
+import { doubtGuesses } from '../../../source/rehearsal/trace/guesses.ts';
 import { postgresBin } from '../../helpers/postgres-server.ts';
 import type { Clients, Program } from './tracer.ts';
 
@@ -12,7 +13,10 @@ export type Recording = { name: string; clean: ObservedRequest[]; cut: ObservedR
 
 /** Returns the result, and then each difference. */
 export function judgeRecording({ clean, cut, isAcknowledged }: Recording, accepted: string[] = []): string {
-  const { result, differences } = compareRequest(learnProfile(clean, accepted), cut, isAcknowledged);
+  const { result, differences } = doubtGuesses(
+    compareRequest(learnProfile(clean, accepted), cut, isAcknowledged),
+    accepted,
+  );
   const described = differences.map(({ kind, target, reason }) => [kind, target, reason].filter(Boolean).join(' '));
   return [result, ...described].join('; ');
 }
@@ -226,7 +230,7 @@ export const cases: readonly Case[] = [
     'nothing; missing orders; missing accounts',
   ],
   ['only "last seen" is stored', inOrder(touch, order), 'before INSERT', 'nothing; missing orders'],
-  ['"last seen" is dropped', inOrder(ignored(touch), order), 'before UPDATE', 'all; missing accounts bookkeeping'],
+  ['"last seen" is dropped', inOrder(ignored(touch), order), 'before UPDATE', 'unknown; missing accounts bookkeeping'],
   ['the only write is constant', ignored(touch), 'before UPDATE', 'dropped; missing accounts'],
   [
     'a savepoint undoes a write',
@@ -304,7 +308,7 @@ export const cases: readonly Case[] = [
       order,
     ),
     'after INCR',
-    'all; repeated order:next_id bookkeeping',
+    'unknown; repeated order:next_id bookkeeping',
   ],
   [
     'a row is replaced twice',
@@ -319,7 +323,7 @@ export const cases: readonly Case[] = [
       ignored(({ redis, id }) => redis().set('order:7', id, 'EX', 60)),
     ),
     'before SET',
-    'all; missing order:? cache',
+    'unknown; missing order:? cache',
   ],
   [
     'a row lacks its message',
@@ -422,12 +426,17 @@ export const cases: readonly Case[] = [
     'after INSERT',
     'repeated; repeated sales',
   ],
-  ['a rate limit counts a failed request', inOrder(limitRate, order), 'before INSERT', 'nothing; missing orders'],
+  [
+    'a rate limit counts a failed request',
+    inOrder(limitRate, order),
+    'before INSERT',
+    'unknown; missing orders; unexpected hits cache',
+  ],
   [
     "a script's rate limit counts a failed request",
     inOrder(({ redis }) => redis().eval(limitScript, 1, 'calls'), order),
     'before INSERT',
-    'nothing; missing orders',
+    'unknown; missing orders; unexpected calls cache',
   ],
   [
     'a cache with a long prefix is skipped',
@@ -436,7 +445,7 @@ export const cases: readonly Case[] = [
       ignored(({ redis, id }) => redis().set('laravel-database-laravel-cache-top', id)),
     ),
     'before SET',
-    'all; missing laravel-database-laravel-cache-top cache',
+    'unknown; missing laravel-database-laravel-cache-top cache',
   ],
   [
     'a cache with a capital is skipped',
@@ -445,13 +454,13 @@ export const cases: readonly Case[] = [
       ignored(({ redis, id }) => redis().set('productCache::1', id)),
     ),
     'before SET',
-    'all; missing productCache::? cache',
+    'unknown; missing productCache::? cache',
   ],
   [
     'only a cache table is written',
     inOrder(run('INSERT INTO objectcache VALUES ($1)'), order),
     'before INSERT',
-    'nothing; missing orders',
+    'unknown; missing orders; unexpected objectcache cache',
   ],
   [
     'a row is saved twice under its version',

@@ -52,8 +52,9 @@ const clientLanes = [{ name: app, lane: lane(`${'a'.repeat(8)}${'f'.repeat(89)}$
 /** Checks what the screen and the command have in common. */
 function expectSaidOnce(text: string): void {
   const failedGlyph = '✖';
-  for (const part of ['21.9 s', '22.2 s', '22.6 s', '22.3 s', 'patroni2 → patroni1', 'synchronous_commit'])
+  for (const part of ['21.9 s', '22.2 s', '22.6 s', '22.4 s', 'patroni2 → patroni1', 'synchronous_commit'])
     expect([part, count(text, part)]).toEqual([part, 1]);
+  expect(text).not.toContain('22.3 s');
   expect(text).not.toMatch(/PgBounc[^e]|(patroni|haproxy|pgbouncer):/);
 
   const lanes = text.split('\n').filter((line) => line.includes(failedGlyph.repeat(9)));

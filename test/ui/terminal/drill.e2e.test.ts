@@ -16,7 +16,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   await terminal.waitFor(new RegExp(`Type ${master} and press Enter`));
   expect(terminal.screen()).toMatch(/Predicted Redis downtime/);
   // The stack's own backend is health-checked without being configured.
-  await terminal.waitFor(/Health-checks http:\S+\/health/);
+  await terminal.waitFor(/Health-checks http:\S+\/ready/);
 
   // Typing the wrong name does not start the drill.
   terminal.press('redis9');
@@ -39,7 +39,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
 
   await terminal.waitFor(/ PASSED · /, 60_000);
   const resultScreen = terminal.screen();
-  expect(resultScreen).toMatch(/App +● http:\S+\/health (stayed available|recovered)/);
+  expect(resultScreen).toMatch(/App +● http:\S+\/ready (stayed available|recovered)/);
   expect(resultScreen).toMatch(/Split brain +✖ .* for \d+(\.\d)? s/);
   expect(resultScreen).toMatch(/\(RPO\).*\n.*● Redis +[\d.]+ m?s +[\d ]+ of [\d ]+ /);
   expect(resultScreen).toMatch(/Durability +· asynchronous/);

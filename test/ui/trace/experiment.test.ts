@@ -12,8 +12,7 @@ const tick = 'insert into ticks values (1)';
 const play = (script: Script) => script.flatMap(([atMs, ...steps]) => transaction(atMs, ...steps));
 
 /** Selects the last statement of `before`. */
-function watch(before: Script, after: Script, skipped = 0): CutExperiment {
-  const buffer = new TraceBuffer();
+function watch(before: Script, after: Script, skipped = 0, buffer = new TraceBuffer()): CutExperiment {
   buffer.add(play(before));
   const experiment = new CutExperiment('answer-lost', buffer.listed().at(-1) as LiveStatement, buffer);
   const later = play(after);
@@ -30,17 +29,17 @@ const cases: readonly (readonly [name: string, label: string, before: Script, af
     [[0, count], [600, count]], [[900, answerLost(count)], [910, count]]],
   ['a retried transaction', 'APPLIED TWICE',
     [[0, 'begin', order(1), 'commit']], [[5_000, 'begin', order(2), answerLost('commit')], [7_000, 'begin', order(2), 'commit']]],
-  ['a retry of what never arrived', 'STORED ONCE',
+  ['a retry of what never arrived', 'STORED ONCE SO FAR',
     [[0, order(1)]], [[5_000, cutBefore(order(2))], [5_010, order(2)]]],
   ['a request that stops halfway', 'PARTLY STORED',
     [[0, order(1)], [5, count]], [[5_000, order(2)], [5_005, cutBefore(count)]]],
   ['a rolled-back transaction', 'NOTHING STORED',
     [[0, 'begin', order(1), 'commit']], [[5_000, 'begin', order(2), cutBefore('commit')]]],
-  ["a timer's writes beside the request", 'STORED ONCE',
+  ["a timer's writes beside the request", 'STORED ONCE SO FAR',
     [[0, tick], [5, count]], [[2_000, tick], [4_000, tick], [8_000, tick], [8_500, answerLost(count)], [10_000, tick]]],
   ['a second cut, chosen on the retry of the first', 'APPLIED TWICE',
     [[0, count], [5_000, answerLost(count)], [5_010, count]], [[9_000, answerLost(count)], [9_010, count]]],
-  ['steady traffic with its own values', 'STORED ONCE',
+  ['steady traffic with its own values', 'STORED ONCE SO FAR',
     [[0, order(1)], [500, order(2)], [1_000, order(3)]], [[1_500, answerLost(order(4))], [2_000, order(5)]]],
   ['a retry within steady traffic', 'APPLIED TWICE',
     [[0, order(1)], [500, order(2)], [1_000, order(3)]], [[1_500, answerLost(order(4))], [2_000, order(5)], [2_100, order(4)]]],
@@ -59,6 +58,31 @@ test.each(cases)('%s: %s', (_, label, before, after) => {
   experiment.finishIfDue(2_999);
   expect(experiment.findings).toEqual([]);
   experiment.finishIfDue(3_000);
+  expect(experiment.findings[0]?.label).toBe(label);
+});
+
+// biome-ignore format: one case in two lines
+test.each<[name: string, label: string, before: Script, cut: Script, late: Script]>([
+  ['a retry', 'APPLIED TWICE',
+    [[0, order(1)]], [[5_000, answerLost(order(2))]], [[35_000, order(2)]]],
+  ['a retry of what never arrived', 'STORED ONCE SO FAR',
+    [[0, order(1)]], [[5_000, cutBefore(order(2))]], [[35_000, order(2)]]],
+  ['a run with the usual values', 'NOT COMPARED',
+    [[0, count]], [[5_000, answerLost(count)]], [[35_000, count]]],
+  ['a run with new values', 'NOT COMPARED',
+    [[0, order(1)]], [[5_000, answerLost(order(2))]], [[35_000, order(3)]]],
+  ['a retry within steady traffic', 'APPLIED TWICE',
+    [[0, order(1)], [500, order(2)], [1_000, order(3)]], [[1_500, answerLost(order(4))]], [[9_000, order(5)], [9_500, order(4)]]],
+  ['only steady traffic', 'STORED ONCE SO FAR',
+    [[0, order(1)], [500, order(2)], [1_000, order(3)]], [[1_500, answerLost(order(4))]], [[9_000, order(5)]]],
+])('%s after the first result: %s', (_, label, before, cut, late) => {
+  const buffer = new TraceBuffer();
+  const experiment = watch(before, cut, 0, buffer);
+  experiment.finishIfDue(3_000);
+  const statements = play(late);
+  buffer.add(statements);
+  experiment.observe(statements, 0, 30_000);
+  experiment.finishIfDue(33_000);
   expect(experiment.findings[0]?.label).toBe(label);
 });
 

@@ -21,8 +21,13 @@ export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillF
 
 function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: StackState): DrillExpectation {
   const settings = effectivePatroniSettings(state);
-  // Without synchronous replication, an acknowledged write may exist only on the leader.
-  const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
+  // Without synchronous replication, an acknowledged write may exist only on the leader. It is safe while that keeps
+  // running, and in a switchover, whose clean shutdown first sends all WAL to the connected standbys
+  // (postgresql.org/docs/current/warm-standby.html, "Synchronous Replication").
+  const keepsLeader = expectation.change === 'same-leader' && expectation.outage === 'none';
+  const isSwitchover = drill.breaks.every(({ fault }) => fault.kind === 'patroni-switchover');
+  const mayLoseWrites = settings.synchronousMode === 'off' && !keepsLeader && !isSwitchover;
+  const loss = mayLoseWrites ? 'as-configured' : expectation.loss;
 
   // A drill that breaks etcd's quorum expects writes to stop until the fault is undone. But writes continue if Patroni
   // uses another store, or if failsafe mode lets the leader keep its role without etcd.

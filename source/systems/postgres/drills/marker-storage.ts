@@ -24,23 +24,25 @@ async function describeServer(client: PostgresClient): Promise<Server | undefine
   return server && { ...server, lineage: control?.lineage ?? null };
 }
 
-const tableHint = 'To measure it, use paws-top measure --table NAME';
+const remedy = 'to measure the loss, use paws-top measure --table NAME';
 
 /** This and the next two explain missing test writes that the failover has not lost. */
 const notStored: LossUnknown = {
   cause: 'not-stored',
-  text: `the test writes store nothing here, because large objects could break the provider's logical upgrade. ${tableHint}`,
+  text: "the test writes store nothing here, because large objects could break the provider's logical upgrade",
+  remedy,
 };
 
 const removed: LossUnknown = {
   cause: 'removed',
-  text: `the server kept running, but the test writes' large objects were deleted, as vacuumlo does. ${tableHint}`,
+  text: "the server kept running, but the test writes' large objects were deleted, as vacuumlo does",
+  remedy,
 };
 
 function describeNotReplicated(prefix: string): LossUnknown {
   const why = "the new server is no physical copy, and logical replication skips the test writes' large objects";
   const removal = `To remove them from the old server, run there: ${formatMarkerRemoval(prefix)};`;
-  return { cause: 'not-replicated', text: `${why}. ${tableHint}. ${removal} this changes nothing else` };
+  return { cause: 'not-replicated', text: `${why}. ${removal} this changes nothing else`, remedy };
 }
 
 /** Stores each test write as a marker: a small large object with the text `RUN:ID` (see markers.ts). */

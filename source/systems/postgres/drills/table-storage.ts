@@ -86,8 +86,8 @@ export function createTableStorage(run: string, name: string): TestWriteStorage 
     async explainMissing(_, isOldestMissing) {
       // An unpublished table gets none of the writes, so it cannot explain a loss that has spared the oldest one.
       if (!isUnpublished || !isOldestMissing) return null;
-      const text = `no publication includes the table ${sanitizeLine(table)}; add it, and measure again`;
-      return { cause: 'not-replicated', text };
+      const text = `no publication includes the table ${sanitizeLine(table)}`;
+      return { cause: 'not-replicated', text, remedy: 'add it, and measure again' };
     },
     async remove(client) {
       await client.query(`delete from ${ownRows}`, [prefix]);

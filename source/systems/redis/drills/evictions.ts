@@ -18,6 +18,6 @@ export function explainEviction(before: readonly unknown[], after: readonly unkn
   const hasEvicted = Number(last.get('evicted_keys')) > Number(first.get('evicted_keys'));
   if (!hasEvicted || first.get('run_id') !== last.get('run_id')) return null;
 
-  const text = 'Redis reached maxmemory and evicted keys, and the test writes are gone; measure with more free memory';
-  return { cause: 'removed', text };
+  const text = 'Redis reached maxmemory and evicted keys, and the test writes are gone';
+  return { cause: 'removed', text, remedy: 'measure with more free memory' };
 }
