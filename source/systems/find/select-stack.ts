@@ -1,12 +1,14 @@
 /** Decides which stack the user means, for the screen and every command. manual/discovery.md states the rule. */
 
+import { existsSync } from 'node:fs';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { includedStackName } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { readComposeFlags, startupEnvVarNames } from '../../config/startup.ts';
-import { listAncestors } from '../../platform/compose/project/folders.ts';
+import { isWithin, listAncestors } from '../../platform/compose/project/folders.ts';
 import type { Selection } from '../../platform/compose/project/select.ts';
 import { isFromShippedFolder } from '../../platform/compose/shipped.ts';
 import type { ListedContainer } from '../../platform/container.ts';
@@ -57,7 +59,7 @@ async function selectInFolder(all: readonly ListedContainer[], query: StackQuery
   const { selectProject } = await import('../../platform/compose/project/select.ts');
   const selection = await selectProject({ ...query, containers: all });
 
-  const named = query.folder ? null : await findGivenName(selection, query);
+  const named = query.folder ? null : await findGivenName(all, selection, query);
   if (named !== null) return { name: named, folder: null };
 
   if (selection === null) {
@@ -81,20 +83,48 @@ async function selectInFolder(all: readonly ListedContainer[], query: StackQuery
 }
 
 /** Returns the name that `--compose-file`, `COMPOSE_PROJECT_NAME` or the nearest project file gives, or null. */
-async function findGivenName(selection: Selection | null, query: StackQuery): Promise<string | null> {
+async function findGivenName(
+  all: readonly ListedContainer[],
+  selection: Selection | null,
+  query: StackQuery,
+): Promise<string | null> {
   const { env, composeFile, cwd = process.cwd() } = query;
   if (selection !== null && (composeFile || readComposeFlags(env).composeFile || env.COMPOSE_PROJECT_NAME))
     return selection.name;
 
   for (const parent of listAncestors(cwd, selection?.start?.folder ?? selection?.files?.folder)) {
     const name = (await readProjectFileIn(parent, env))?.project;
-    if (name) return name;
+    if (name) return checkFoundName(all, { name, folder: parent }, query);
   }
   return null;
 }
 
-function selectOutsideProject(all: readonly ListedContainer[], { purpose, env }: StackQuery): SelectedStack {
-  if (env.PAWS_PROJECT) return { name: includedStackName(env), folder: null };
+/**
+ * A file that paws-top has found may come from anyone, so its word is not enough to change another folder's project, or to
+ * print its passwords. `folder` is the file's. @throws StackError `precondition`
+ */
+function checkFoundName(
+  all: readonly ListedContainer[],
+  { name, folder }: { readonly name: string; readonly folder: string | null },
+  { purpose, env }: StackQuery,
+): string {
+  // The user has named the file with `--config`, or trusted it with its hosts.
+  if (purpose === 'watch' || env[startupEnvVarNames.configFile] || env[startupEnvVarNames.hostsFile]) return name;
+  const isElsewhere = (start: string): boolean => existsSync(start) && (folder === null || !isWithin(start, folder));
+  const foreign = all
+    .filter((listed) => listed.container.project === name && !isFromShippedFolder(listed))
+    .flatMap(({ origin }) => origin.folder ?? [])
+    .find(isElsewhere);
+  if (foreign === undefined) return name;
+  const message = `the project "${name}" was started from ${foreign}; if you mean it, add ${shell`--project ${name}`}`;
+  throw new StackError('precondition.foreign-project', sanitizeLine(message));
+}
+
+function selectOutsideProject(all: readonly ListedContainer[], query: StackQuery): SelectedStack {
+  const { purpose, env } = query;
+  // The variable may come from `./.env`.
+  if (env.PAWS_PROJECT)
+    return { name: checkFoundName(all, { name: includedStackName(env), folder: null }, query), folder: null };
 
   const names = purpose === 'start' ? [] : listStackNames(all);
   if (names.length > 1) throw createAmbiguityError('this folder has no project, and there are several stacks', names);

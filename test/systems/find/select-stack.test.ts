@@ -166,6 +166,21 @@ test.each<[string, Situation, string]>([
   ['PAWS_PROJECT outside any project', { projects: ['big big', included], env: { PAWS_PROJECT: 'second' } }, 'second'],
   ['PAWS_PROJECT in a project', { projects: two, env: { PAWS_PROJECT: 'big' } }, 'small'],
   [
+    "a change of another folder's project that a found file names",
+    { projects: two, files: { ...namesBig, 'big/compose.yaml': services }, purpose: 'change' },
+    foreign,
+  ],
+  [
+    'the same for PAWS_PROJECT, which .env can set',
+    { projects: ['big big'], files: { 'big/compose.yaml': services }, env: { PAWS_PROJECT: 'big' }, purpose: 'delete' },
+    foreign,
+  ],
+  [
+    'a found file may name a project below its folder',
+    { projects: ['big shop/api'], files: namesBig, purpose: 'change' },
+    'big',
+  ],
+  [
     'a change of a file that is yet to be chosen',
     { projects: [included], files: { 'shop/compose.dev.yaml': services }, purpose: 'change' },
     'usage.no-compose-file',
