@@ -308,6 +308,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   record: withCommandDependencies(async () => (await import('./commands/recording/record.ts')).recordCommand),
   metrics: withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metricsCommand),
   backup: withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backupCommand),
+  snapshot: withCommandDependencies(async () => (await import('./commands/stack/snapshot.ts')).snapshotCommand),
   restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restoreCommand),
 };
 

@@ -10,6 +10,7 @@ import type { WipeCheck } from '../guard/wipe.ts';
 import type { GuardAnswer, Harm, StackChange } from '../model/guard.ts';
 import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/contract/actions/types.ts';
+import { offerSnapshot } from './snapshots/offer.ts';
 
 const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dangers.map(({ harm }) => harm))].sort();
 
@@ -20,7 +21,9 @@ const formatChoiceId = (choice: string, harms: readonly Harm[]): string =>
 const isEmpty = ({ containers, dangers = [], doubts = [] }: StackChange): boolean =>
   containers.length + dangers.length + doubts.length === 0;
 
-export function guardAction(action: Action): Action {
+export const guardAction = (action: Action): Action => offerSnapshot(addGuard(action));
+
+function addGuard(action: Action): Action {
   const { changes } = action;
   if (changes === undefined) return action;
 

@@ -7,14 +7,18 @@ import { describeStoredMember } from '../guard/start-order.ts';
 import type { StackChange } from '../model/guard.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
-import { anyOrder, type StartOrder } from '../systems/contract/actions/start-order.ts';
+import { anyOrder, type StartContext, type StartOrder } from '../systems/contract/actions/start-order.ts';
 import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { openStartJournal } from './start-journal.ts';
 
 export type ResumingVerb = 'start' | 'unpause';
 
 /** Finds the order in which the named containers must be started or unpaused. @throws StackError */
-export async function orderContainers(dependencies: ActionDependencies, names: readonly string[]): Promise<StartOrder> {
+export async function orderContainers(
+  dependencies: ActionDependencies,
+  names: readonly string[],
+  leader: string | null = null,
+): Promise<StartOrder> {
   if (dependencies.platform.openFiles === undefined) return anyOrder;
   const containers = assignReplicaNames(await dependencies.containers()).filter(({ origin }) => !origin.isOneOff);
   const project =
@@ -26,7 +30,7 @@ export async function orderContainers(dependencies: ActionDependencies, names: r
       describeStoredMember(source, details, names.includes(details.container.name)),
     );
     return members.filter((member) => member !== null);
-  }, null);
+  }, leader);
 }
 
 /** Describes to the guard which data a start or an unpause of these containers would put at risk. */
@@ -44,19 +48,29 @@ export async function describeResumeToGuard(
 
 /**
  * Starts or unpauses the containers stage by stage. It does not wait for each container, because an etcd or Patroni member
- * cannot become healthy without its peers. @throws StackError
+ * cannot become healthy without its peers. `leaders` are known to have every write, should the order ask. @throws StackError
  */
 export async function startInOrder(
-  context: ActionRunContext,
+  context: StartContext & Pick<ActionRunContext, 'acceptedDangers'>,
   verb: ResumingVerb,
   names: readonly string[],
+  leaders: readonly string[] = [],
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
-  const { stages, dangers, journal } = await orderContainers(dependencies, names);
+  const proven = await orderContainers(dependencies, names);
+  const leader = leaders.find((name) => proven.candidates.includes(name));
+  const { stages, dangers, overwritten, journal } =
+    leader === undefined ? proven : await orderContainers(dependencies, names, leader);
   // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
   // yields a danger and no stages, and going on would start all members at once.
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
+
+  // `leaders` come from a snapshot, which has that data already.
+  if (overwritten.length > 0 && leaders.length === 0) {
+    const { saveBeforeStart } = await import('./snapshots/before-start.ts');
+    await saveBeforeStart(context, overwritten);
+  }
 
   const rows = dependencies.stackState()?.report.containers ?? [];
   async function resume(containers: readonly string[]): Promise<void> {

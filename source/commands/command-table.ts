@@ -416,6 +416,23 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top init'],
   },
+  snapshot: {
+    argsUsage: '[ACTION] [NAME]',
+    maxArgs: 2,
+    completion: ['list', 'save', 'restore', 'delete'],
+    flags: ['yes', 'yesRemote', 'dryRun', 'json'],
+    flagOverrides: { json: { description: 'print the list, or the saved snapshot, as JSON' } },
+    description: "save the project's volumes at one instant, and restore them",
+    details: [
+      'ACTION is list (the default), save, restore or delete. Without a NAME, save uses the git branch and the time. A restore first saves the present state, so it can be undone. See "paws-top help snapshots".',
+    ],
+    exitCodes: mutatingExitCodes,
+    examples: [
+      'paws-top snapshot save before-migration',
+      'paws-top snapshot restore before-migration',
+      'paws-top snapshot',
+    ],
+  },
   backup: {
     argsUsage: 'FILE',
     maxArgs: 1,
@@ -426,7 +443,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       database: { description: 'dump only this database, without roles' },
     },
     description: 'dump the PostgreSQL databases from the primary to a file',
-    synonyms: ['snapshot', 'dump'],
+    synonyms: ['dump'],
     details: [
       'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file. To go back to it, run "paws-top restore FILE", which needs a server in a container.',
     ],
@@ -507,7 +524,7 @@ export const commandGroups: readonly CommandGroup[] = [
     names: ['status', 'doctor', 'logs', 'trace', 'events', 'record', 'replay', 'metrics'],
   },
   { title: 'Test a failover', names: ['drill', 'measure', 'break', 'rehearse', 'relay', 'heal'] },
-  { title: 'Run a stack', names: ['up', 'down', 'profile', 'env', 'backup', 'restore'] },
+  { title: 'Run a stack', names: ['up', 'down', 'profile', 'env', 'snapshot', 'backup', 'restore'] },
   { title: 'Set up and learn', names: ['init', 'trust', 'completion', 'keys', 'help'] },
 ];
 

@@ -20,6 +20,8 @@ type ConsentRequest = {
   readonly summary?: string;
   /** What a person must type on this machine. By default, `y` is enough. */
   readonly word?: string;
+  /** Saves a snapshot. Set it if the change loses data, so that a person is offered one first. */
+  readonly saveSnapshot?: (() => Promise<void>) | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly prompt?: TerminalPrompt;
 };
@@ -30,7 +32,14 @@ export const isConfirmedByFlag = ({ yes, yesRemote }: ConsentFlags, remote: stri
 
 /** @throws StackError `usage` in a script that lacks the flag, `precondition` if the person does not agree */
 export async function requireConsent(flags: ConsentFlags, request: ConsentRequest): Promise<void> {
-  const { remote, subject = 'this plan', summary, signal, prompt = createTerminalPrompt(signal) } = request;
+  const {
+    remote,
+    subject = 'this plan',
+    summary,
+    saveSnapshot,
+    signal,
+    prompt = createTerminalPrompt(signal),
+  } = request;
   if (isConfirmedByFlag(flags, remote)) return;
   if (prompt === null) {
     const [where, flag] = remote === null ? ['', '--yes'] : [` on ${remote}`, '--yes-remote'];
@@ -40,7 +49,12 @@ export async function requireConsent(flags: ConsentFlags, request: ConsentReques
 
   const word = remote ?? request.word;
   const question = word === undefined ? 'Apply this plan? [y/N] ' : `Type ${word} to confirm: `;
-  const typed = (await prompt(summary === undefined ? question : `${summary}\n${question}`)).trim();
+  const offer = saveSnapshot && 'Type s to save a snapshot first.';
+  const typed = (await prompt([summary, offer, question].filter((line) => line !== undefined).join('\n'))).trim();
+  if (saveSnapshot !== undefined && typed === 's') {
+    await saveSnapshot();
+    return requireConsent(flags, { ...request, saveSnapshot: undefined });
+  }
   if (!signal?.aborted && (word === undefined ? isYes(typed) : typed === word)) return;
   const why = word === undefined ? 'cancelled' : `the input did not match "${word}"`;
   throw new StackError('precondition.not-confirmed', `${why}; nothing was changed`);

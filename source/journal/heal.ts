@@ -184,6 +184,8 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<Ent
     } catch (error) {
       if (undo.op === 'clean-ledger' && error instanceof StackError && mayBeRecovering(options)) return 'recovering';
       failure = collectError(error, `cannot undo "${entry.what}" in project "${entry.project}"`);
+      // The later steps would start the servers on mixed data.
+      if (undo.op === 'revert-restore') break;
     }
   }
   if (failure === null) return isPending ? 'pending' : 'undone';
@@ -209,7 +211,7 @@ async function undoCommand(
 }
 
 /** Whether the fault can take effect after its owner has died. An engine operation can, but a request to a system cannot. */
-const canOutliveOwner = (undo: UndoStep): boolean => !isSystemUndoStep(undo);
+const canOutliveOwner = (undo: UndoStep): boolean => !isSystemUndoStep(undo) && undo.op !== 'revert-restore';
 
 const pollIntervalMs = 2_000;
 /**

@@ -19,6 +19,7 @@ const undoValidators: Readonly<Record<UndoStep['op'], Validator>> = {
   ...platformUndoValidators,
   'redis-settle': objectWith({ name: text, priorities: listOf(objectWith({ member: text, priority: number })) }),
   'patroni-settle': objectWith({ name: text, patch: objectWith({ synchronous_node_count: numberOrNull }) }),
+  'revert-restore': objectWith({ name: text, images: listOf(text) }),
   system: objectWith({ system: text, action: text, name: text, data: isJsonObject }),
   'clean-ledger': objectWith({
     name: text,

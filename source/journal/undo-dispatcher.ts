@@ -21,6 +21,8 @@ export function createUndoHandler(
     if (undo.op === 'clean-ledger') return cleanLedger(undo, await discover(project));
     if (isSystemUndoStep(undo)) return undoSystemStep(toSystemUndo(undo), platform, project, await discover(project));
     if (undo.op === 'remove-container') return removeContainer(undo, platform);
+    if (undo.op === 'revert-restore')
+      return (await import('../actions/snapshots/revert.ts')).revertRestore(undo, platform, project);
     if (undo.op === 'end-console') {
       const { endTerminalSession } = await import('../platform/terminal-session.ts');
       return endTerminalSession(platform, undo);

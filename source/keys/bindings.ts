@@ -64,6 +64,8 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'apply changes', help: 'Apply the changes of the Compose files (asks for confirmation)', hint: { priority: 6, label: 'apply' } },
   { id: 'list.watch', chords: ['W'], scope: 'list', intent: { ui: 'act', actions: ['stack.watch', 'stack.unwatch'] }, changesStack: true, yieldsKey: true, needs: 'lifecycle',
     label: 'watch files', help: 'Start or stop watching the files, if the project declares develop.watch (asks for confirmation)', hint: { priority: 5, label: 'watch' } },
+  { id: 'list.snapshots', chords: ['V'], scope: 'list', intent: { ui: 'act', actions: ['stack.snapshots'] }, changesStack: true, yieldsKey: true, needs: 'lifecycle',
+    label: 'snapshots', help: "List the snapshots of the project's volumes, to save, restore or delete one", hint: { priority: 4 } },
   { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true, needs: 'exec',
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
   { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,

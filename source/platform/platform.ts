@@ -24,6 +24,7 @@ import type { NetworkAttachment } from './faults/undo-steps.ts';
 import type { FileInspector } from './files.ts';
 import type { OrchestratorStatus, ServiceRelay } from './orchestrator.ts';
 import type { ContainerStorage } from './storage.ts';
+import type { VolumeAccess } from './volumes.ts';
 
 /** The address for reaching a member's port from this machine. For `exec` and `port-forward`, it is a local tunnel. */
 export type Endpoint = {
@@ -271,6 +272,8 @@ export type Platform = Partial<Capabilities> & {
   configuration?(id: string): Promise<ContainerConfiguration | null>;
   /** Present only on a single engine. */
   openFiles?(): Promise<FileInspector>;
+  /** Present only on a single engine, outside a swarm. */
+  readonly openVolumes?: (() => Promise<VolumeAccess>) | undefined;
   /** Whether a stack has any volume here. Absent on a platform of several hosts. */
   hasVolumes?(project: string): Promise<boolean>;
   close(): void;

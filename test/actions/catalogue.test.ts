@@ -104,6 +104,7 @@ const testedElsewhere = new Set([
   'container.run-again',
   'stack.apply',
   'stack.reset-variables',
+  'stack.snapshots',
   'patroni.end-session',
   'postgres.end-session',
   'redis.end-session',

@@ -30,6 +30,9 @@ const destructive = new RegExp([...commands, ...instructions].map(({ source }) =
 const notAdvice: Readonly<Record<string, readonly string[]>> = {
   'actions/project/calls.ts': ['--renew-anon-volumes'],
   'actions/project/remove-services.ts': ['docker rm'],
+  'actions/snapshots/copy.ts': ['rm -r'],
+  'actions/snapshots/mirror.ts': ['rm -r'],
+  'actions/snapshots/store.ts': ['rm -r'],
   'commands/stack/arguments.ts': ['--renew-anon-volumes'],
   'platform/docker/swarm/remove.ts': ['remove the volumes'],
   'platform/kubernetes/kubernetes.ts': ['DELETE the pod'],

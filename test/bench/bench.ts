@@ -35,6 +35,7 @@ const names = [
   'rows',
   'backup',
   'restore',
+  'snapshot',
   'gitea',
   'trace',
 ];

@@ -89,8 +89,8 @@ test("help flags describes the screen's flags and the global ones", () => {
     expect(text).toContain(`\n  ${formatFlagName(flag, null)} `);
 });
 
-test('help snapshot leads to backup', () => {
-  expect(formatHelpTopic('snapshot')).toContain(commandHelp('backup'));
+test('help dump leads to backup', () => {
+  expect(formatHelpTopic('dump')).toContain(commandHelp('backup'));
 });
 
 test('help wraps to a terminal of 80 columns, except for examples, which must stay whole', ({ onTestFinished }) => {
@@ -126,7 +126,7 @@ test.each([
   [['help', 'statsu'], 'unknown-topic', /"statsu".* up,/],
   [['help', 'up', 'now'], 'unexpected-argument', /"now".*help .*\[TOPIC/],
   [['statsu'], 'unknown-command', /"statsu".* up, down, profile, status/],
-  [['snapshot', 'before.sql'], 'unknown-command', /paws-top backup/],
+  [['dump', 'before.sql'], 'unknown-command', /paws-top backup/],
   [['constructor'], 'unknown-command', /"constructor"/],
   [['--jsno'], 'unknown-flag', /--jsno.*--project/],
   [['up', '--json'], 'unknown-flag', /--json.*--install/],

@@ -56,6 +56,7 @@ test('every key that changes the stack is flagged and can be filtered out', () =
     'u',
     'U',
     'W',
+    'V',
     'e',
     'E',
     'x',

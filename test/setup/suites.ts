@@ -121,6 +121,8 @@ export const filesOutsideGate = [
   'actions/project/recovery/sentinel-starts.integration.test.ts',
   'actions/project/recovery/sentinel.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
+  'actions/snapshots/cases.integration.test.ts',
+  'actions/snapshots/included.e2e.test.ts',
   'compose-watch/command.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
   'application/app.e2e.test.ts',

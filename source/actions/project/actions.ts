@@ -126,6 +126,17 @@ export const projectActions: readonly Action[] = [
   },
   {
     ...onStack,
+    id: 'stack.snapshots',
+    label: 'Snapshots',
+    description: "Saves the project's volumes at one instant, or restores them.",
+    danger: 'safe',
+    ignoresClusters: true,
+    unavailable: () => null,
+    preview: async (context) => (await import('../snapshots/action.ts')).previewSnapshots(context),
+    run: async (running) => (await import('../snapshots/action.ts')).runSnapshots(running),
+  },
+  {
+    ...onStack,
     id: 'stack.down',
     label: 'Take down',
     description: 'Stops and removes every container of the stack. Named volumes are kept.',

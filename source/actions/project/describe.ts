@@ -44,6 +44,9 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...newResources.map((resource) => `Creates the ${resource}.`),
     ...describeReconnections(draft),
     ...(facts.order?.effects ?? []),
+    ...(facts.order?.overwritten.length
+      ? ['Saves the data that it may overwrite as an automatic snapshot first.']
+      : []),
     ...tabulated,
     ...describeExceptions(draft),
     ...describeJobs(draft),

@@ -1,4 +1,4 @@
-/** The one way in which a confirmed plan is carried out: lock, images, recheck, guard, switchover, apply and wait. */
+/** The one way in which a confirmed plan is carried out: lock, images, recheck, guard, snapshot, switchover, apply and wait. */
 
 import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
@@ -75,6 +75,7 @@ export async function executeChanges(
     for (const change of confirmed) await makeImages(change, progress);
     for (const [index, planned] of confirmed.entries()) {
       const change = hasWork ? await recheck(planned, execution) : planned;
+      await saveOverwritten(change, execution);
       if (mover !== undefined) await moveLeadersAway(change, mover, progress);
       await execution.makeWay?.(change);
 
@@ -95,6 +96,18 @@ export async function executeChanges(
   } finally {
     await release?.();
   }
+}
+
+async function saveOverwritten(
+  { facts, plan }: PreparedChange,
+  { progress, openDependencies, isAccepted }: Execution,
+): Promise<void> {
+  const containers = facts.order?.overwritten ?? [];
+  if (containers.length === 0) return;
+  const { saveBeforeStart } = await import('../snapshots/before-start.ts');
+  const { dependencies, close } = await openDependencies(plan.project);
+  const { signal = new AbortController().signal, report = progress.note } = progress;
+  await saveBeforeStart({ dependencies, log: report, signal, isAccepted }, containers).finally(close);
 }
 
 export const createOutdatedError = (): StackError =>

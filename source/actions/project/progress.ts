@@ -3,7 +3,11 @@ import { type ErrorCode, StackError } from '../../base/errors.ts';
 import type { StepProgress } from '../../platform/deployment.ts';
 import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
 
-export type ChangeProgress = Pick<StepProgress, 'note' | 'detail'> & { readonly signal?: AbortSignal | undefined };
+export type ChangeProgress = Pick<StepProgress, 'note' | 'detail'> & {
+  readonly signal?: AbortSignal | undefined;
+  /** For what must stay on the terminal, if `note` is set to show only a passing line. */
+  readonly report?: StepProgress['note'];
+};
 
 /** A failure with the last lines of a build or a log. The screen shows these apart from the summary. */
 export class OutputError extends StackError {

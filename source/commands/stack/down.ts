@@ -22,6 +22,7 @@ import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
 import { listForSelection } from '../target/select.ts';
 import { runStackCommand } from '../until-aborted.ts';
+import { offerSnapshot } from './offer-snapshot.ts';
 import type { StackCommandOptions } from './options.ts';
 import { printPlan } from './print-plan.ts';
 import { createProgressReporter } from './progress.ts';
@@ -85,7 +86,8 @@ async function remove(context: Context, platform: Platform): Promise<void> {
 
   const remote = findRemoteName(platform);
   const asks = changesAnything && !isConfirmedByFlag(context, remote);
-  if (asks) await requireConsent(context, { remote, signal: context.signal });
+  const saveSnapshot = volumes || context.allowDataLoss ? offerSnapshot(context, platform, name) : undefined;
+  if (asks) await requireConsent(context, { remote, saveSnapshot, signal: context.signal });
   await withStackLock(env, name, async () => {
     // Another change may have ended since the plan was made.
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();

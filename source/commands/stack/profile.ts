@@ -12,6 +12,7 @@ import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { hasTerminal, isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import { offerOpenSnapshot } from './offer-snapshot.ts';
 import { askPlanQuestions } from './plan-questions.ts';
 import { parseProfileRequest } from './profile-request.ts';
 import { createProgressReporter } from './progress.ts';
@@ -109,7 +110,8 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   const remote = findRemoteName(context.dependencies.platform);
   const isConfirmed = isConfirmedByFlag(flags, remote);
   if (!isConfirmed && !context.isExpected && plan.steps.length > 0) {
-    const refusal = await requireConsent(flags, { remote, signal }).catch(toRefusal);
+    const saveSnapshot = flags.allowDataLoss ? offerOpenSnapshot(context, context.dependencies) : undefined;
+    const refusal = await requireConsent(flags, { remote, saveSnapshot, signal }).catch(toRefusal);
     if (refusal) return fail(refusal.code, refusal.message, signal.aborted ? shellExitCodes.interrupted : 1);
     // The stack may have changed while the prompt was open.
     const { plan: latest } = await context.makePlan(context.start?.request);

@@ -7,6 +7,7 @@ import type { Action, ActionContext, ActionDependencies, ActionPreview } from '.
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import { offerOpenSnapshot } from './offer-snapshot.ts';
 import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
@@ -117,7 +118,9 @@ async function confirmAndRestore(
     throw new StackError('precondition.in-place-required', message);
   }
   const summary = isInPlace ? { summary: `This will ${inPlaceChoice.label}.` } : {};
-  await requireConsent(flags, { remote, subject: 'restoring', ...summary, word: dependencies.project, signal });
+  const saveSnapshot = offerOpenSnapshot({ stderr, signal }, dependencies);
+  const word = dependencies.project;
+  await requireConsent(flags, { remote, subject: 'restoring', ...summary, word, saveSnapshot, signal });
 
   const progress = createProgressReporter({ output: stderr, env, color });
   progress.step('restore');

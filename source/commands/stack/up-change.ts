@@ -33,6 +33,7 @@ import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findRemoteName } from '../../platform/platform.ts';
 import { hasTerminal, isConfirmedByFlag, requireConsent } from '../consent.ts';
+import { offerSnapshot } from './offer-snapshot.ts';
 import type { UpOptions } from './options.ts';
 import { askPlanQuestions } from './plan-questions.ts';
 import { printPlan } from './print-plan.ts';
@@ -75,7 +76,7 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  await assertChangeIsSafe(change, context);
+  const { dangers } = await assertChangeIsSafe(change, context);
   if (!mayAsk(context)) return change;
 
   const needsConsent =
@@ -84,7 +85,10 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
   // new image, so they are left out of the confirmed plan.
   if (!needsConsent) return { ...change, plan: { ...plan, possibleChanges: [] } };
 
-  await requireConsent(context, { remote: findRemoteName(context.setup.platform), signal: context.signal });
+  const { platform } = context.setup;
+  const losesData = dangers.length + plan.losses.length > 0;
+  const saveSnapshot = losesData ? offerSnapshot(context, platform, plan.project) : undefined;
+  await requireConsent(context, { remote: findRemoteName(platform), saveSnapshot, signal: context.signal });
   return change;
 }
 

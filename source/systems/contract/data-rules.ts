@@ -56,6 +56,10 @@ export type DataRules<Report = never> = {
    * discards none. @throws StackError
    */
   describeCrashLoss?(access: MemberAccess): Promise<string | null>;
+  /** Writes what the member has only in memory to its files. It changes no file if there is nothing. @throws StackError */
+  saveMemory?(access: MemberAccess): Promise<void>;
+  /** Shortens the recovery that a start from a copy of the member's files would need. @throws StackError */
+  checkpoint?(access: MemberAccess): Promise<void>;
   /**
    * Does the job of `locate` for a member without a container, in a system that may keep its data only in memory. Null
    * if the server does not tell.

@@ -35,6 +35,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
   },
   loadStartOrder: async (findStoredData) => (await import('./start-order/order.ts')).createPatroniOrder(findStoredData),
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
+  checkpoint: async (access) => (await loadPostgresData()).checkpoint(access),
   // Patroni refills an empty data directory from the leader, except in maintenance mode.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),
   async checkCopy(replica, leader) {

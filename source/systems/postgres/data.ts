@@ -1,18 +1,26 @@
 /** Finds where a PostgreSQL server keeps its data, so that the guard can tell whether a change would destroy it. */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { DataLocation, DataRules, DataSetup, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
 import { extractCommands } from '../find/command.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import { expandIncludes } from '../find/includes.ts';
 import { mayOverrideDirectory } from '../find/start-script.ts';
-import { queryPostgresOnce } from './query-once.ts';
+import { queryPostgresOnce, withMonitoringClient } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
 import { describeUnloggedTables } from './unlogged-tables.ts';
 
 /** Selects the data and tablespace directories. It checks the privilege first, because a refusal would be logged. */
 const directoriesQuery = `select array(select pg_tablespace_location(oid) from pg_tablespace) as tablespaces,
   case when pg_has_role('pg_read_all_settings', 'usage') then current_setting('data_directory') end as data`;
+
+/** It checks the privilege first, because a refusal would be logged. */
+export const checkpoint = (access: MemberAccess): Promise<void> =>
+  withMonitoringClient(access, 60_000, async (client) => {
+    const [row] = await client.query<{ is_superuser: string }>('show is_superuser', []);
+    if (row?.is_superuser === 'on') await client.query('checkpoint', []);
+  });
 
 /**
  * Lists the directories with the server's data, because the WAL and the tables may each be a mount or a link of their own.
@@ -81,6 +89,7 @@ export const postgresDataRules: DataRules<PostgresReport> = {
   findDeclaredDirectory: findConfiguredDataDirectory,
   readSetup: readPostgresSetup,
   describeCrashLoss: describeUnloggedTables,
+  checkpoint,
   // Whether an empty server gets its data back is up to its entry point, which may clone the primary or run initdb.
   refills: () => 'unknown',
   // A server that has never answered is listed in the first cluster, but may be an unrelated database.

@@ -1,5 +1,6 @@
-import { fallbackOnStackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { arrayOrEmpty } from '../../base/fields.ts';
+import { waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
@@ -9,6 +10,7 @@ import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts'
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
+import { openRedisSession } from './probes/session.ts';
 import { findIgnoredSnapshot, findRedisFiles, readRedisShutdown } from './stored-data.ts';
 import type { RedisReport } from './types.ts';
 
@@ -61,6 +63,25 @@ async function isEmpty(access: MemberAccess): Promise<boolean> {
   return isConclusive && !lines.some((line) => /^(db\d+:|number_of_libraries:[1-9])/.test(line));
 }
 
+/** Long enough to write tens of gigabytes. */
+const saveTimeoutMs = 600_000;
+
+/** An append-only file has every write before its reply is sent (redis src/server.c, beforeSleep). */
+async function saveMemory(access: MemberAccess): Promise<void> {
+  const session = openRedisSession(access, saveTimeoutMs);
+  async function trySaving(): Promise<boolean> {
+    const [info] = await withRedisSession(access, (quick) => quick.send(['info', 'persistence']));
+    const has = (line: string): boolean => String(info).split(/\r?\n/).includes(line);
+    if (has('aof_enabled:1') || has('rdb_changes_since_last_save:0')) return true;
+    // SAVE is refused while a BGSAVE runs (redis.io, "SAVE").
+    if (has('rdb_bgsave_in_progress:1')) return false;
+    await session.send(['save']);
+    return true;
+  }
+  const isSaved = await waitUntil(trySaving, { intervalMs: 100, timeoutMs: saveTimeoutMs }).finally(session.close);
+  if (!isSaved) throw new StackError('timeout.condition', 'its background save does not end');
+}
+
 /**
  * Tells the guard against data loss where a server's data is, whether an empty server gets it back from its peers
  * (`refills`), which members are copied from (`sources`), and which copy from them (`copies`).
@@ -89,6 +110,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   readShutdown: readRedisShutdown,
   loadStartOrder: async () => (await import('./start-order/order.ts')).orderRedisStart,
   isEmpty,
+  saveMemory,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").
   // Only the report of a Redis Cluster has `masters`.

@@ -45,7 +45,8 @@ export const engineUnavailableReason = ({ report }: Pick<StackState, 'report'>):
   report.engine.state === 'connected' ? null : 'the container engine did not answer';
 
 /** Whether the action neither changes nor queries any cluster. */
-const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
+const isClusterIndependent = ({ scope, danger, ignoresClusters }: Action): boolean =>
+  ignoresClusters ?? (scope === 'container' && danger === 'safe');
 
 /** Lists the systems that have a cluster of several members, whose leader an action on the whole stack may move. */
 const listReplicatedSystems = ({ report }: StackState): readonly SystemName[] =>

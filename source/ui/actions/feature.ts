@@ -295,9 +295,12 @@ function accept(context: ActionContext): boolean | KeyIntent {
       else openDialog(context, { action, targets: [...targets], input, skippedMessages: [] });
       return true;
     }
-    case 'action':
-      if (!openVariant(context, top.preview?.choices[top.index]?.id)) startConfirmedAction(context, top);
+    case 'action': {
+      const { id, prompt } = top.preview?.choices[top.index] ?? {};
+      if (prompt !== undefined) setState(openActionPrompt(state(), { ...top.action, prompt }, top.targets));
+      else if (!openVariant(context, id)) startConfirmedAction(context, top);
       return true;
+    }
     default:
       return false;
   }

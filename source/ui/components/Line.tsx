@@ -47,9 +47,19 @@ export const TypedConfirmation = ({ expected, purpose, typed, error }: Confirmat
   </>
 );
 
-export const Choices = ({ labels, selected = 0 }: { readonly labels: readonly string[]; readonly selected?: number }) =>
-  labels.map((label, index) => (
-    <MouseArea key={label} targetAt={() => toLayerTarget(index)}>
-      <Line isSelected={index === selected}>{`${index === selected ? '›' : ' '} ${label}`}</Line>
+/** A list that would fill the dialog scrolls with its selection. An arrow marks an end that has more. */
+export function Choices({ labels, selected = 0 }: { readonly labels: readonly string[]; readonly selected?: number }) {
+  const room = Math.max(5, useArea().lines - 2);
+  const first = Math.max(0, Math.min(selected - Math.floor(room / 2), labels.length - room));
+  const last = Math.min(labels.length, first + room) - 1;
+  function markOf(index: number): string {
+    if (index === selected) return '›';
+    if (index === first && first > 0) return '↑';
+    return index === last && last < labels.length - 1 ? '↓' : ' ';
+  }
+  return [...labels.entries()].slice(first, last + 1).map(([index, label]) => (
+    <MouseArea key={index} targetAt={() => toLayerTarget(index)}>
+      <Line isSelected={index === selected}>{`${markOf(index)} ${label}`}</Line>
     </MouseArea>
   ));
+}

@@ -23,6 +23,7 @@ export const watchingLines: Readonly<Record<string, string>> = {
 export const changingLines: Readonly<Record<string, string>> = {
   env: 'paws-top env',
   backup: 'paws-top backup $tmp/dump.sql',
+  snapshot: 'paws-top snapshot save --dry-run',
   restore: 'paws-top restore /srv/dump.sql',
   down: 'paws-top down --volumes --dry-run',
   profile: 'paws-top profile minimal --dry-run',

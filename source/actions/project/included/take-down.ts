@@ -10,6 +10,7 @@ import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../platform
 import { isObservabilityContainer, observabilityLabel } from '../../../platform/compose/shipped.ts';
 import type { ContainerDetails, ContainerSummary } from '../../../platform/container.ts';
 import { observabilityProjectName } from '../../../systems/find/dashboards.ts';
+import { hasStore } from '../../snapshots/store.ts';
 import { servicesInEveryProfile } from '../core-services.ts';
 import { formatNames, summariseRemoval } from '../take-down-text.ts';
 
@@ -89,6 +90,8 @@ export async function savePasswords(
 
 /** Removes the state that belongs to a stack's data. */
 export async function forgetStack({ engine: { env, platform }, name }: Stack): Promise<void> {
+  // The data in a snapshot needs its passwords and addresses too.
+  if (await hasStore(platform, name)) return;
   await removeSecrets(env, name, platform);
   await removeSavedAddresses({ env, stack: name, engine: platform.address });
 }

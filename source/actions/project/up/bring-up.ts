@@ -142,7 +142,7 @@ async function startServices(context: BringUpContext, services: readonly string[
     }
   }
 
-  const execution = { ...context, progress: { note, detail: progress.detail, signal } };
+  const execution = { ...context, progress: { note, report: progress.note, detail: progress.detail, signal } };
   // A failed start is undone only if a container had to be removed first to free its port or name (`makesWay`), and
   // the change switches no members of a cluster.
   const isReversible = change.plan.departures.some(({ makesWay }) => makesWay) && !switchesClusterMembers(change);

@@ -41,6 +41,8 @@ export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readon
 
   const swarm: ContainerPlatform = {
     ...engine,
+    // Each node has volumes of its own.
+    openVolumes: undefined,
     refusal: (id, operation) => explainRefusal(view.slot(id), operation),
     // A task's overlay address is reachable only from inside the swarm, so use a published port, or else a tunnel.
     async endpoint(details, port) {

@@ -7,7 +7,7 @@ import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { FileChoice } from '../../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import type { CommandUndo, ContainerUndo } from '../../../platform/faults/undo-steps.ts';
+import type { CommandUndo, EngineUndo } from '../../../platform/faults/undo-steps.ts';
 import type { Platform, UserCapability } from '../../../platform/platform.ts';
 
 /** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
@@ -47,6 +47,8 @@ export type ActionChoice = {
   readonly isDestructive?: true;
   /** The choice runs nothing, but opens the action's dialog again with this input. */
   readonly input?: string;
+  /** The choice runs nothing, but asks for the input with which the action's dialog opens again. */
+  readonly prompt?: ActionPrompt;
   /** The commands that this choice sends, without secrets. Set if they are only some of the preview's commands. */
   readonly commands?: readonly string[];
 };
@@ -118,6 +120,8 @@ export type Action = {
   readonly prompt: ActionPrompt | null;
   /** The action is not offered on a platform without this capability. */
   readonly needs?: UserCapability;
+  /** It treats all clusters alike, so none needs to be selected. */
+  readonly ignoresClusters?: true;
   /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
   /** Returns why the action is unavailable, or null if it is available. Must be cheap and pure. */
@@ -132,6 +136,8 @@ export type Action = {
 
 /** A step, stored in the fault journal, that undoes what an interrupted action left behind. */
 export type ActionUndo = RedisSwitchoverUndo | PatroniConfigUndo | SystemUndo;
+/** Puts the earlier data back if the restore of the snapshot `name` has not finished. One of `images` does the copying. */
+export type RestoreUndo = { readonly op: 'revert-restore'; readonly name: string; readonly images: readonly string[] };
 /** An undo step that the journal stores without interpreting it: `System.undo[action]` of that system runs it. */
 export type SystemUndo = {
   readonly op: 'system';
@@ -187,7 +193,7 @@ export type ActionDependencies = {
    */
   readonly journalUndo: (
     description: string,
-    undo: readonly (ActionUndo | ContainerUndo | CommandUndo)[],
+    undo: readonly (ActionUndo | RestoreUndo | EngineUndo | CommandUndo)[],
     /** `maxMs`: after this time the change is undone even if this process is still running. Default: one hour. */
     options?: { readonly maxMs?: number },
   ) => Promise<(options?: { readonly keepEntry: boolean }) => Promise<void>>;

@@ -11,7 +11,7 @@ import type { CommandContext } from '../../../platform/commands/resolve.ts';
 import type { PlatformFault } from '../../../platform/faults/kinds.ts';
 import type { CleanupUndo, PlatformUndo } from '../../../platform/faults/undo-steps.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { ActionUndo } from '../actions/types.ts';
+import type { ActionUndo, RestoreUndo } from '../actions/types.ts';
 
 /**
  * A fault that can be injected into a member: by its platform, or by a request that a system defines. The kind of such
@@ -132,6 +132,7 @@ export type UndoStep =
   | CleanupUndo
   /** Reverts the temporary changes of a planned Redis switchover or a profile change. */
   | ActionUndo
+  | RestoreUndo
   | {
       readonly op: 'clean-ledger';
       readonly name: string;

@@ -1,0 +1,45 @@
+/** Keeps a copy of the data that a start may overwrite. */
+import { StackError } from '../../base/errors.ts';
+import { formatList } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
+import { findSystem } from '../../guard/start-order.ts';
+import type { StartContext } from '../../systems/contract/actions/start-order.ts';
+import { systemByName } from '../../systems/systems.ts';
+import { createName } from './names.ts';
+import { planSave, saveSnapshot } from './save.ts';
+import { type Service, surveyProject } from './survey.ts';
+
+/**
+ * Saves the whole clusters of these containers, with their Sentinels or their etcd. A restore thus brings back the choice,
+ * and not one member that the others would overwrite again. The caller holds the stack's lock. @throws StackError
+ */
+export async function saveBeforeStart(context: StartContext, containers: readonly string[]): Promise<void> {
+  const { dependencies, log, isAccepted } = context;
+  const survey = await surveyProject(dependencies);
+  const nameContainer = ({ name, details, definition }: Service): string =>
+    details?.container.name ?? definition?.resolved.container_name ?? `${dependencies.project}-${name}-1`;
+  const overwritten = survey.services.filter((service) => containers.includes(nameContainer(service)));
+  const own = overwritten.flatMap(({ startup }) => findSystem(startup) ?? []);
+  const systems = [...own, ...own.flatMap((name) => systemByName(name)?.dependsOn ?? [])];
+  const services = survey.services.filter(({ startup }) => systems.some((system) => system === findSystem(startup)));
+  const sources = survey.sources.filter((source) => services.some(({ name }) => source.services.includes(name)));
+
+  const isSaved = (container: string): boolean =>
+    overwritten.some(
+      (service) =>
+        nameContainer(service) === container && sources.some(({ server }) => server?.service === service.name),
+    );
+  const unsaved = containers.filter((container) => !isSaved(container));
+  const text = `the start may overwrite the data of ${formatList(unsaved)}, which is in no volume that a snapshot can hold`;
+  if (unsaved.length > 0 && !isAccepted?.({ harm: 'data-loss', text }))
+    throw new StackError(
+      'precondition.volatile-data',
+      `nothing was changed: ${text}; copy it yourself, and pass --allow-data-loss`,
+    );
+  if (sources.length === 0) return;
+
+  const plan = await planSave(dependencies, { ...survey, services, sources });
+  const { name } = await saveSnapshot(context, plan, { name: createName('before-start'), kind: 'before-start' });
+  const names = formatList(overwritten.map((service) => service.name));
+  log(`saved the data of ${names} first; to get it back: ${shell`paws-top snapshot restore ${name}`}`);
+}

@@ -1,0 +1,154 @@
+/** Finds the containers that write a project's files, and pauses them while those are copied. */
+import { StackError } from '../../base/errors.ts';
+import { formatList } from '../../base/format.ts';
+import { dataRulesBySystem } from '../../guard/rules.ts';
+import { findSystem } from '../../guard/start-order.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import type { StartContext } from '../../systems/contract/actions/start-order.ts';
+import type { ActionDependencies, ActionRunContext } from '../../systems/contract/actions/types.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { type AwaitedContainer, waitForContainers } from '../project/readiness.ts';
+import type { Source } from './store.ts';
+import type { Service } from './survey.ts';
+
+export type SnapshotContext = StartContext & Pick<ActionRunContext, 'showOutput'>;
+
+/** A container that runs or is paused. `writes`: it mounts one of the sources. `access` is set for a member. */
+export type LiveContainer = {
+  readonly name: string;
+  readonly details: ContainerDetails;
+  readonly writes: boolean;
+  readonly access: MemberAccess | undefined;
+};
+
+/** Lists them in the order in which they were started, which follows `depends_on`. @throws StackError */
+export async function listLiveContainers(
+  { platform, project }: ActionDependencies,
+  services: readonly Service[],
+  sources: readonly Source[],
+): Promise<readonly LiveContainer[]> {
+  const live = services.flatMap(({ name, details }) =>
+    details !== null && ['running', 'paused', 'restarting'].includes(details.container.state)
+      ? [{ name, details }]
+      : [],
+  );
+  const hasMembers = live.some(({ details }) => findSystem(details) !== undefined);
+  // `dependencies.access` would leave out the clusters that `--cluster` does not name.
+  const { access } = hasMembers
+    ? await runStackDiscovery(platform, await platform.list(project), { project })
+    : { access: [] };
+  return live
+    .map(({ name, details }) => ({
+      name,
+      details,
+      writes: sources.some((source) => source.services.includes(name)),
+      access: access.find(({ member }) => member.container === details.container.name),
+    }))
+    .filter(({ details, writes }) => writes || !details.origin.isOneOff)
+    .toSorted((a, b) => (a.details.lastStartAt ?? 0) - (b.details.lastStartAt ?? 0));
+}
+
+export const isRunning = ({ details }: LiveContainer): boolean => details.container.state === 'running';
+
+/** Returns the data rules of a member that runs, and whose files are copied. */
+export const findRules = (container: LiveContainer) =>
+  container.access && container.writes && isRunning(container)
+    ? dataRulesBySystem.get(container.access.member.system)
+    : undefined;
+
+/** Lets each server write what it has only in memory. @throws StackError */
+export async function saveMemory(containers: readonly LiveContainer[]): Promise<void> {
+  for (const container of containers) {
+    const { name, access, details } = container;
+    // The included stack's servers log every write, and may be waiting for a leader without listening.
+    if (access === undefined || details.origin.isShipped) continue;
+    await findRules(container)
+      ?.saveMemory?.(access)
+      .catch((error: unknown) => {
+        if (!(error instanceof StackError)) throw error;
+        const message = `cannot make ${name} save its memory: ${error.message}; correct that, or stop ${name} first`;
+        throw new StackError(error.code, message, { cause: error.cause });
+      });
+  }
+}
+
+export const toStep = <Op>(op: Op, { name, details }: LiveContainer) => ({ op, container: details.container.id, name });
+
+/**
+ * Runs `work` after writing `undo` to the journal. If it fails, or this process dies, the steps run. @throws StackError
+ */
+export async function withUndo(
+  { dependencies }: SnapshotContext,
+  what: string,
+  undo: Parameters<ActionDependencies['journalUndo']>[1],
+  work: () => Promise<void>,
+): Promise<void> {
+  const end = await dependencies.journalUndo(what, undo, { maxMs: 24 * 3_600_000 });
+  try {
+    await work();
+  } catch (error) {
+    await end({ keepEntry: true });
+    await dependencies.undoLeftovers();
+    throw error;
+  }
+  await end();
+}
+
+/** Pauses the containers that write, and the members that would react to that. @throws StackError */
+export async function whilePaused(
+  context: SnapshotContext,
+  containers: readonly LiveContainer[],
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const control = requireCapability(context.dependencies.platform, 'control');
+  const paused = containers.filter((container) => isRunning(container) && (container.writes || container.access));
+  const run = async (verb: 'pause' | 'unpause', group: readonly LiveContainer[]): Promise<void> => {
+    const results = await Promise.allSettled(group.map(({ details }) => control[verb](details.container.id)));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  };
+  // Memory is saved once the others are paused, so that it has every write on which their files depend.
+  const inMemory = paused.filter((container) => findRules(container)?.saveMemory !== undefined);
+  const others = paused.filter((container) => !inMemory.includes(container));
+
+  const undo = [...inMemory, ...others].map((container) => toStep('unpause' as const, container));
+  await withUndo(context, 'pause for a snapshot', undo, async () => {
+    const pausedAt = performance.now();
+    await run('pause', others);
+    await saveMemory(inMemory);
+    await run('pause', inMemory);
+    await work();
+    await run('unpause', inMemory);
+    await run('unpause', others);
+    const seconds = ((performance.now() - pausedAt) / 1_000).toFixed(1);
+    context.log(`paused ${formatList(paused.map(({ name }) => name))} for ${seconds} s`);
+  });
+}
+
+/** The engine calls a paused container unhealthy until its next check, and Compose then refuses to start its dependents. */
+export function waitUntilHealthyAgain(context: SnapshotContext, containers: readonly LiveContainer[]): Promise<void> {
+  const healthy = containers.filter(({ details }) => details.container.health === 'healthy');
+  return waitFor(context, healthy, { mayRecover: true });
+}
+
+export const toAwaited = ({ details }: LiveContainer): AwaitedContainer => ({
+  ...details.container,
+  mustComplete: false,
+});
+
+export function waitFor(
+  { dependencies, log, showOutput = () => {}, signal }: SnapshotContext,
+  containers: readonly LiveContainer[],
+  options: Partial<AwaitedContainer> = {},
+): Promise<void> {
+  const awaited = containers.map((container) => ({ ...toAwaited(container), ...options }));
+  const acceptsClosedPorts = async () =>
+    dependencies.stackState()?.snapshot.accepted?.includes('containers.not-serving') === true;
+  return waitForContainers(
+    dependencies.platform,
+    awaited,
+    { note: log, detail: showOutput, signal },
+    acceptsClosedPorts,
+  );
+}

@@ -1,0 +1,182 @@
+/**
+ * Makes one folder equal to another, and copies only what differs. It runs in whichever image the project has, so it uses
+ * only the options that GNU's tools and BusyBox share.
+ */
+import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { VolumeShell } from '../../platform/volumes.ts';
+
+/** `mode` includes the type, as in stat(2). Times are in seconds, because BusyBox prints no fractions. */
+type Entry = Readonly<Record<'mode' | 'user' | 'group' | 'size' | 'modifiedAt' | 'changedAt', number>> & {
+  readonly inode: string;
+};
+
+/** A folder's entries by path, such as `./base/1`, with each folder before its contents. The folder itself is `.`. */
+export type Listing = { readonly listedAt: number; readonly entries: ReadonlyMap<string, Entry> };
+export type Folder = { readonly path: string; readonly listing: Listing };
+
+/** Fails unless the image has every program and option that snapshots use. */
+export const toolCheck = `set -e; for tool in cat chmod chown cmp date ls md5sum mv rm xargs; do command -v $tool; done
+cd /dev/shm; mkdir -p a b; : >a/f; cp -al --parents a/f b; find b -exec stat -c %Z {} + | xargs -0 true`;
+
+/**
+ * A file's times prove nothing until they are this old. They have a limited resolution, and a write through mmap updates
+ * them only once its page has been flushed, which Linux does after 35 s (vm.dirty_expire_centisecs, dirty_writeback_centisecs).
+ */
+const settleSeconds = 60;
+/** Larger files are compared one by one. For smaller ones, starting `cmp` would cost more than a checksum. */
+const smallFileBytes = 256 * 1_024;
+/** No path contains this, so it ends an entry even if a name contains a line break. */
+const entryEnd = '//\n';
+
+const typeOf = ({ mode }: Entry): number => mode & 0o170000;
+const isFolder = (entry: Entry | undefined): boolean => entry !== undefined && typeOf(entry) === 0o040000;
+const isFile = (entry: Entry): boolean => typeOf(entry) === 0o100000;
+const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
+
+/** Keeps every byte as it is, which `quoteForShell` does not, because people read its result. */
+export const quoteBytes = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+/** `printf` is built into the shell, so the number of paths is not limited. */
+const forPaths = (paths: readonly string[], command: string): string =>
+  paths.length === 0 ? ':' : `printf '%s\\0' ${paths.map(quoteBytes).join(' ')} | xargs -0 ${command}`;
+
+export const isDiskFull = (errors: string): boolean => /No space left|quota exceeded/i.test(errors);
+
+export function createCopyError(errors: string): StackError {
+  if (isDiskFull(errors)) {
+    const advice = 'free some space, for example with `paws-top snapshot delete NAME`, and try again';
+    return new StackError('precondition.disk-full', `the engine's disk is full; ${advice}`);
+  }
+  return new StackError('rejected.copy-failed', sanitizeLine(`cannot copy the files: ${errors.split('\n').at(-1)}`));
+}
+
+/** Returns the script's output. @throws StackError if it fails */
+export async function runOrThrow(shell: VolumeShell, script: string): Promise<string> {
+  const { exitCode, output, errors } = await shell.run(script);
+  if (exitCode !== 0) throw createCopyError(errors);
+  return output;
+}
+
+/** The script whose output `parseListing` reads. It fails if a file vanishes meanwhile, but lists the others. */
+export const formatListScript = (folder: string): string =>
+  `date +%s// && cd ${folder} && find . -exec stat -c '%f %u %g %s %Y %Z %i %n//' {} +`;
+
+export function parseListing(text: string): Listing {
+  const [time = '0', ...lines] = text.split(entryEnd).slice(0, -1);
+  const entries = new Map<string, Entry>();
+  for (const line of lines) {
+    const [mode = '', user, group, size, modifiedAt, changedAt, inode = '', ...name] = line.split(' ');
+    entries.set(name.join(' '), {
+      mode: Number.parseInt(mode, 16),
+      user: Number(user),
+      group: Number(group),
+      size: Number(size),
+      modifiedAt: Number(modifiedAt),
+      changedAt: Number(changedAt),
+      inode,
+    });
+  }
+  return { listedAt: Number(time), entries };
+}
+
+export const listFolder = async (shell: VolumeShell, path: string): Promise<Folder> => ({
+  path,
+  listing: parseListing(await runOrThrow(shell, formatListScript(path))),
+});
+
+export function sumSizes({ entries }: Listing): number {
+  let sum = 0;
+  for (const entry of entries.values()) if (isFile(entry)) sum += entry.size;
+  return sum;
+}
+
+/** Whether `cp -a` of one entry could have made the other. BusyBox does not keep the time of a link. */
+function looksAlike(a: Entry, b: Entry | undefined): boolean {
+  if (a.mode !== b?.mode || a.user !== b.user || a.group !== b.group) return false;
+  return !isFile(a) || (a.size === b.size && a.modifiedAt === b.modifiedAt);
+}
+
+/** Returns a path whose entry `copy` lacks, or has in another size or age; undefined if there is none. */
+export const findMismatch = (original: Listing, copy: Listing): string | undefined =>
+  [...original.entries].find(([path, entry]) => isFile(entry) && !looksAlike(entry, copy.entries.get(path)))?.[0];
+
+/**
+ * Finds the paths that are the same in a live folder and in its saved copy. `origin` is the live folder's listing from
+ * when that copy was made. An entry that has provably not changed since is not read; other files are compared.
+ */
+export async function findUnchanged(
+  shell: VolumeShell,
+  { live, saved, origin }: { readonly live: Folder; readonly saved: Folder; readonly origin: Listing },
+): Promise<ReadonlySet<string>> {
+  const unchanged = new Set<string>();
+  const doubtful: Record<'small' | 'large' | 'links', string[]> = { small: [], large: [], links: [] };
+  for (const [path, entry] of live.listing.entries) {
+    if (!looksAlike(entry, saved.listing.entries.get(path))) continue;
+    const earlier = origin.entries.get(path);
+    // Unlike the modification time, the change time cannot be set back (inode(7)).
+    const isUntouched = earlier?.inode === entry.inode && earlier.changedAt === entry.changedAt;
+    if (isUntouched && entry.changedAt < origin.listedAt - settleSeconds) unchanged.add(path);
+    else if (isFile(entry)) doubtful[entry.size > smallFileBytes ? 'large' : 'small'].push(path);
+    else if (typeOf(entry) === 0o120000) doubtful.links.push(path);
+    // A folder, a socket or a pipe has no content.
+    else unchanged.add(path);
+  }
+
+  // A file that cannot be read counts as changed, so the exit codes do not matter.
+  const compare = (paths: readonly string[], test: string): string =>
+    forPaths(paths, `sh -c 'for f; do ${test} && printf "%s//\\n" "$f"; done' sh`);
+  const { output } = await shell.run(`cd ${live.path}
+    ${compare(doubtful.large, `cmp -s "$f" ${saved.path}/"$f"`)}
+    ${compare(doubtful.links, `[ "$(readlink "$f")" = "$(readlink ${saved.path}/"$f")" ]`)}`);
+  for (const path of output.split(entryEnd).slice(0, -1)) unchanged.add(path);
+
+  const liveSums = await readChecksums(shell, live.path, doubtful.small);
+  const savedSums = await readChecksums(shell, saved.path, doubtful.small);
+  for (const path of doubtful.small)
+    if (liveSums.has(path) && liveSums.get(path) === savedSums.get(path)) unchanged.add(path);
+  return unchanged;
+}
+
+/** Leaves out a name that `md5sum` escapes or breaks into lines. Such a file is copied again. */
+async function readChecksums(
+  shell: VolumeShell,
+  folder: string,
+  paths: readonly string[],
+): Promise<Map<string, string>> {
+  if (paths.length === 0) return new Map();
+  const { output } = await shell.run(`cd ${folder} && ${forPaths(paths, 'md5sum')}`);
+  return new Map(output.split('\n').map((line) => [line.slice(34), line.slice(0, 32)]));
+}
+
+export const areEqual = (a: Listing, b: Listing, unchanged: ReadonlySet<string>): boolean =>
+  unchanged.size === a.entries.size && unchanged.size === b.entries.size;
+
+/**
+ * Writes the script that makes `to` equal to `from`. A changed file is removed before it is copied, because other
+ * snapshots may share it. All removals come first, so the folder never needs more space than before or after.
+ */
+export function formatMirrorScript(from: Folder, to: Folder, unchanged: ReadonlySet<string>): string {
+  const [wanted, present] = [from.listing.entries, to.listing.entries];
+  const isSharedFolder = (path: string): boolean => isFolder(wanted.get(path)) && isFolder(present.get(path));
+  // Below a folder that is removed or copied as a whole, nothing needs naming.
+  const needsWork = (path: string): boolean =>
+    !unchanged.has(path) && !isSharedFolder(path) && isSharedFolder(parentOf(path));
+
+  // GNU's cp lets a new folder inherit the set-group-ID bit.
+  const passesOnGroup = [...wanted.values()].some((entry) => isFolder(entry) && (entry.mode & 0o2000) !== 0);
+  const mayDiffer = (path: string, { mode }: Entry): boolean =>
+    isSharedFolder(path) || (passesOnGroup && (mode & 0o2000) === 0);
+  const folderChanges = [...wanted]
+    .filter(([path, entry]) => isFolder(entry) && !unchanged.has(path) && mayDiffer(path, entry))
+    .map(([path, { user, group, mode }]) => {
+      const folder = quoteBytes(path);
+      // GNU's chmod keeps a folder's set-group-ID bit unless the mode has five digits.
+      return `chown ${user}:${group} ${folder}; chmod ${(mode & 0o7777).toString(8).padStart(5, '0')} ${folder}`;
+    });
+  return `set -e; cd ${to.path}
+    ${forPaths([...present.keys()].filter(needsWork), 'rm -rf')}
+    cd ${from.path}
+    ${forPaths([...wanted.keys()].filter(needsWork), `sh -c 'cp -a --parents "$@" "$0"' ${to.path}`)}
+    cd ${to.path}
+    ${folderChanges.join('\n')}`;
+}

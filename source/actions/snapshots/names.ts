@@ -1,0 +1,29 @@
+/** The names of snapshots, and the git branch that they record. */
+import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { createSubprocessRunner } from '../../base/process/run.ts';
+
+const validName = /^[\p{L}\p{N}][\p{L}\p{N}_.+@/-]{0,99}$/u;
+
+/** @throws StackError `usage` */
+export function assertValidName(name: string): void {
+  if (validName.test(name)) return;
+  const rule = 'it must begin with a letter or a digit, and have at most 100 of those and _ . + @ / -';
+  throw new StackError('usage.invalid-value', sanitizeLine(`"${name}" cannot name a snapshot: ${rule}`));
+}
+
+/** Returns a name such as `main-20270105-213007`, in local time. */
+export function createName(prefix: string | null, now = new Date()): string {
+  const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000).toISOString();
+  const time = local.slice(0, 19).replace(/[-:]/g, '').replace('T', '-');
+  const words = (prefix ?? '').match(/[\p{L}\p{N}]+/gu) ?? ['snapshot'];
+  return `${[...words.join('-')].slice(0, 40).join('')}-${time}`;
+}
+
+/** Null outside a repository, without git, or with a detached HEAD. */
+export async function readBranch(env: NodeJS.ProcessEnv, folder: string | undefined): Promise<string | null> {
+  if (folder === undefined) return null;
+  const argv = ['git', '-C', folder, 'symbolic-ref', '--quiet', '--short', 'HEAD'];
+  const { exitCode, stdout } = await createSubprocessRunner(env)(argv, { timeoutMs: 5_000 });
+  return exitCode === 0 ? sanitizeLine(stdout.trim()) : null;
+}
