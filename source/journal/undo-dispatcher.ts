@@ -22,7 +22,7 @@ export function createUndoHandler(
     if (isSystemUndoStep(undo)) return undoSystemStep(toSystemUndo(undo), platform, project, await discover(project));
     if (undo.op === 'remove-container') return removeContainer(undo, platform);
     if (undo.op === 'revert-restore')
-      return (await import('../actions/snapshots/revert.ts')).revertRestore(undo, platform, project);
+      throw new StackError('precondition.restore-unfinished', 'a restore was interrupted; run paws-top heal');
     if (undo.op === 'end-console') {
       const { endTerminalSession } = await import('../platform/terminal-session.ts');
       return endTerminalSession(platform, undo);

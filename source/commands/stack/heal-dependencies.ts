@@ -28,6 +28,9 @@ export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions
  * is applied to the other members, and then fails, so that its entry stays in the journal. @throws StackError
  */
 async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform): Promise<string | null> {
+  if (undo.op === 'revert-restore')
+    return (await import('../../actions/snapshots/revert.ts')).revertRestore(undo, platform, entry.project);
+
   const scope = entry.containers ?? entry.project;
   let uninspected: readonly UninspectedContainer[] = [];
   let untrustedFile: string | undefined;
