@@ -44,9 +44,11 @@ const states = { shutDown: 1, shutDownInRecovery: 2, inArchiveRecovery: 5 };
 /** XLogPageHeaderData (src/include/access/xlog_internal.h). A segment's first page has the long header. */
 const pageHeader = { address: 8, bytes: 24, longBytes: 40 };
 /** XLogRecord (src/include/access/xlogrecord.h). */
-const recordHeader = { info: 16, resourceManager: 17, checksum: 20, bytes: 24 };
+const recordHeader = { previous: 8, info: 16, resourceManager: 17, checksum: 20, bytes: 24 };
 /** This record of the resource manager 0 skips the rest of its segment. */
 const xlogSwitch = 0x40;
+
+const maxHoleBytes = 32 * pageBytes;
 
 const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
@@ -171,7 +173,21 @@ async function skipRecord(cursor: Cursor): Promise<boolean> {
   return true;
 }
 
-/** Returns null if the WAL ends too early for the server to start. @throws StackError */
+/** Whether a valid record follows soon after `end`. Recovery would take the damage before it for the end, and drop it. */
+async function hasLaterRecord({ segment }: Cursor, end: number): Promise<boolean> {
+  if (segment === null) return false;
+  const start = segment.number * segmentBytes;
+  const limit = Math.min(start + segmentBytes - recordHeader.bytes, end + maxHoleBytes);
+  for (let position = Math.max(start, end); position < limit; position += 8) {
+    // The records that a recycled segment still has refer to earlier positions.
+    const previous = readPosition(segment.bytes, position - start + recordHeader.previous);
+    if (previous >= end && previous < position && (await skipRecord({ position, segment, load: async () => null })))
+      return true;
+  }
+  return false;
+}
+
+/** Returns null if the WAL has a hole, or ends too early for the server to start. @throws StackError */
 export async function findWalEnd(read: ReadDataFiles, control: Control): Promise<WalEnd | null> {
   const known = await readTimelines(read, control);
   let timeline = control.timeline;
@@ -184,6 +200,6 @@ export async function findWalEnd(read: ReadDataFiles, control: Control): Promise
   }
 
   const isTruncated = cursor.segment !== null && cursor.segment.bytes.length !== segmentBytes;
-  if (isTruncated || end < control.minimumEnd) return null;
+  if (isTruncated || end < control.minimumEnd || (await hasLaterRecord(cursor, end))) return null;
   return { timelines: known.filter(({ id }) => id <= timeline), end };
 }
