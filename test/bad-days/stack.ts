@@ -80,13 +80,19 @@ export async function readVariable(stack: Stack, service: string, name: string):
   return entry.slice(name.length + 1);
 }
 
+/** Docker 20.10 can miscount a network's endpoints, and then keeps the empty network until it restarts. */
+export function ignoreStuckNetwork(error: unknown): void {
+  if (!String(error).includes('has active endpoints')) throw error;
+  process.stdout.write('Docker cannot remove a network, which stays: it has active endpoints\n');
+}
+
 /** Removes the containers and the data, from any state. */
 export async function eraseStack(stack: Stack): Promise<void> {
   const ids = Object.values(await readContainers(stack)).map(({ id }) => id);
   if (ids.length > 0) await docker('rm', '--force', ...ids);
   await docker('volume', 'rm', '--force', ...allMembers.map((member) => volumeName(stack, member)));
   // paws-top forgets what it knew about the data.
-  await runOrThrow(stack, ['down', '--volumes', '--yes']);
+  await runOrThrow(stack, ['down', '--volumes', '--yes']).catch(ignoreStuckNetwork);
 }
 
 export const startStack = (stack: Stack): Promise<void> => runOrThrow(stack, ['up', 'full', '--yes']);

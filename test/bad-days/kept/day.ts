@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../../helpers/stack.ts';
 import { listMembers, type Store } from '../members.ts';
-import { containerName, docker, readContainers, volumeName } from '../stack.ts';
+import { containerName, docker, ignoreStuckNetwork, readContainers, volumeName } from '../stack.ts';
 import type { Project } from './projects.ts';
 import type { Sequence, Step } from './sequence.ts';
 import { deleteSnapshots, killAll, type Log, recover, searchSnapshots } from './user.ts';
@@ -45,7 +45,7 @@ async function applyStep(
     case 'power-cut':
       return killAll(project);
     case 'down':
-      return docker('compose', '--project-name', project.project, 'down');
+      return docker('compose', '--project-name', project.project, 'down').catch(ignoreStuckNetwork);
     case 'delete-volume':
       await docker('rm', '--force', ...containers);
       return docker('volume', 'rm', ...members.map((member) => volumeName(project, member)));

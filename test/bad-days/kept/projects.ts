@@ -7,7 +7,7 @@ import { eventually } from '../../helpers/stack.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { allServices, listMembers, type Store } from '../members.ts';
 import { readStack } from '../series.ts';
-import { eraseStack, readVariable, runProduct, type Stack, startStack } from '../stack.ts';
+import { eraseStack, ignoreStuckNetwork, readVariable, runProduct, type Stack, startStack } from '../stack.ts';
 import { type Client, createClient } from './client.ts';
 
 export type Project = Stack & {
@@ -96,8 +96,7 @@ export const openSentinelProject: OpenProject = async ({ onTestFinished }) => {
   image ??= resolveImage('redis:7.4');
   const own = createProject({ 'compose.yaml': defineSentinelProject(await image, subnetPrefix, findPort) });
   onTestFinished(async () => {
-    await own.remove();
-    freeBlocks.push(block);
+    await own.remove().then(() => freeBlocks.push(block), ignoreStuckNetwork);
   }, startTimeoutMs);
 
   const client = createClient({ subnetPrefix, findPort });

@@ -4,7 +4,7 @@ import { eventually } from '../../helpers/stack.ts';
 import { restartEngine } from '../faults.ts';
 import type { Store } from '../members.ts';
 import { parseSeeds } from '../series.ts';
-import { containerName, docker } from '../stack.ts';
+import { containerName, docker, ignoreStuckNetwork } from '../stack.ts';
 import { type Outcome, runSequence, waitForWrite } from './day.ts';
 import type { OpenProject, Project } from './projects.ts';
 import { generateSequence } from './sequence.ts';
@@ -42,12 +42,14 @@ async function failOver(project: Project, writer: Writer): Promise<void> {
   for (const store of project.stores) await waitForWrite(writer, store);
 }
 
+const runDown = (project: Project) => runCommand(project, 'down', '--yes').catch(ignoreStuckNetwork);
+
 /** What happens before `up`. */
 const quietEvents: Readonly<Record<string, (project: Project, writer: Writer) => Promise<unknown>>> = {
-  down: (project) => runCommand(project, 'down', '--yes'),
+  down: runDown,
   async 'a failover and down'(project, writer) {
     await failOver(project, writer);
-    await runCommand(project, 'down', '--yes');
+    await runDown(project);
   },
   'compose restart': ({ project }) => docker('compose', '--project-name', project, 'restart'),
   'a restart of the engine': restartEngine,
@@ -64,16 +66,23 @@ export function testQuietDays({ open, concurrent }: Options, without: readonly s
     const numbers = Array.from({ length: runs }, (_, index) => index + 1);
     const options = { timeout, concurrent: concurrent && !isOfEngine };
     test.for(numbers)(`after ${name}, up asks nothing and loses nothing (%i)`, options, async (_, context) => {
-      const project = await open(context);
+      const durations: string[] = [];
+      async function measure<T>(phase: string, work: Promise<T>): Promise<T> {
+        const begun = performance.now();
+        return work.finally(() => durations.push(`${phase} ${Math.round((performance.now() - begun) / 1_000)} s`));
+      }
+
+      const project = await measure('preparation', open(context));
       const writer = await createWriter(project);
       await writer.readStack();
       await writer.writeDuring(async () => {
         await eventually(() => writer.acknowledged.size >= 10 || null, 30_000);
-        await happen(project, writer);
+        await measure(name, happen(project, writer));
         // A question is a refusal, which --yes does not answer.
-        await runCommand(project, ...project.up, '--yes');
+        await measure('up', runCommand(project, ...project.up, '--yes'));
       });
-      const kept = await writer.readStack();
+      const kept = await measure('read', writer.readStack());
+      process.stdout.write(`${writer.acknowledged.size} writes; ${durations.join(', ')}\n`);
       context.expect([...writer.acknowledged].filter((mark) => !kept.has(mark))).toEqual([]);
       await writer.erase();
       await deleteSnapshots(project);
