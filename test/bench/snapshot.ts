@@ -71,7 +71,6 @@ async function withProject<T>(services: object, measure: (project: OwnProject) =
     return await measure(project);
   } finally {
     await project.remove();
-    await execa('docker', ['volume', 'rm', '--force', `paws-top-snapshots-${project.name}`]);
   }
 }
 

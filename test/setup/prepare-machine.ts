@@ -10,6 +10,7 @@ import { checkImageFreshness } from '../../source/platform/docker/deploy/images.
 import { ensureNettoolsImage } from '../../source/platform/docker/faults/nettools.ts';
 import { ensureEngine } from '../../source/platform/docker/setup/setup.ts';
 import type { EngineWithTools } from '../../source/platform/engine-cli.ts';
+import { removeSnapshots } from '../actions/project/own-project.ts';
 import { type AddressBlock, reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 
@@ -44,7 +45,8 @@ async function ensureImages({ platform, cli }: EngineWithTools): Promise<void> {
   const { env } = process;
   const project = await loadComposeProject({ project: 'paws-test', composeFile: null, env });
   const images = await checkImageFreshness({ project, services: project.file.services, cli });
-  if (images.some(({ state }) => state !== 'current')) {
+  const usable = env.PAWS_TEST_KEEP_IMAGES === '1' ? ['current', 'stale'] : ['current'];
+  if (images.some(({ state }) => !usable.includes(state))) {
     log('building the images');
     const stack = await reserveAddresses();
     await runOnStack(stack, 'up', 'proxy', '--install');
@@ -66,6 +68,7 @@ export async function removeStack(stack: AddressBlock): Promise<boolean> {
   ]);
   // The data is discarded, so the seconds that a clean shutdown takes would be wasted.
   await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
+  await removeSnapshots(stack.project);
   try {
     if (networks.length + Volumes.length > 0)
       await runOnStack(stack, 'down', '--volumes', '--yes', '--allow-data-loss');

@@ -154,6 +154,7 @@ export const commandRows: readonly Row[] = [
     finish: unlock,
     afterExit: unlock,
   }),
+  command('snapshot save --yes-remote', { shown: /Saves /, mayDiffer: ['statements', 'messages'] }),
   restore,
   {
     ...restore,

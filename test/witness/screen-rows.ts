@@ -225,6 +225,15 @@ export const screenRows: readonly Row[] = [
     prepare: async ({ project }) => project.edit('compose.yaml', 'EDITION: v', 'EDITION: v1'),
   }),
   action('stack.reset-variables', 'Reset variables', after('up --detach web', { FLAG: 'on' })),
+  {
+    name: 'stack.snapshots',
+    coverage: 'once',
+    async start(user) {
+      await user.openScreen(null);
+      await user.type('V', /save a new snapshot/);
+    },
+    finish: quit,
+  },
   action('stack.down', 'Take down', { mayDiffer: serverRestart }),
   action('postgres.backup', 'Back up database', {
     on: 'db',

@@ -8,6 +8,7 @@ import type { Readable } from 'node:stream';
 import Docker from 'dockerode';
 import { execa } from 'execa';
 import { stringify } from 'yaml';
+import { storeVolumeOf } from '../../../source/actions/snapshots/store.ts';
 import { pollUntilTrue } from '../../../source/base/wait.ts';
 import { runCli } from '../../helpers/cli.ts';
 
@@ -81,12 +82,20 @@ export function createProject(
       for (const { Id } of await docker.listNetworks({ filters })) await docker.getNetwork(Id).remove();
       for (const { Name } of (await docker.listVolumes({ filters })).Volumes ?? [])
         await docker.getVolume(Name).remove();
+      await removeSnapshots(name);
       const images = await docker.listImages({ filters: { reference: [`${name}-*`] } });
       const tags = images.flatMap(({ RepoTags }) => RepoTags ?? []).filter((tag) => tag.startsWith(name));
       for (const tag of tags) await docker.getImage(tag).remove({ force: true });
       rmSync(root, { recursive: true });
     },
   };
+}
+
+/** They outlive their project, and a start may have saved one. */
+export async function removeSnapshots(project: string): Promise<void> {
+  const name = storeVolumeOf(project);
+  await execa('docker', ['rm', '--force', name], { reject: false });
+  await execa('docker', ['volume', 'rm', '--force', name]);
 }
 
 /** Returns the result of `work`, and each container's events in alphabetical order, such as `create destroy kill start`. */

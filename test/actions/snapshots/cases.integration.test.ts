@@ -9,6 +9,7 @@ import { processTree } from '../../helpers/process-tree.ts';
 import { cli, openTerminal, plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { type OwnProject, server } from '../project/own-project.ts';
+import { startSentinelProject } from '../project/recovery/sentinel-project.ts';
 import { database, sql } from '../project/shop.ts';
 import {
   allOf,
@@ -211,4 +212,19 @@ test('a full disk leaves the old data, and the project running', { timeout }, as
   }
   await succeed(project, 'snapshot restore a --yes');
   expect(await redis('get', 'state')).toBe('one');
+});
+
+test('the data that --leader overwrites is saved first, and can be chosen after all', { timeout }, async () => {
+  const stack = await startSentinelProject('plain');
+  await stack.send('redis2', 'replicaof no one');
+  await stack.write('redis2', 'only-second', 0);
+  await stack.write('redis1', 'only-first', 1);
+  await stack.compose('down');
+
+  const output = await stack.expectRecovery('only-first', '--leader redis1');
+  expect(await stack.send('redis2', 'exists only-second')).toBe('0');
+  const [, command] = /to get it back: paws-top (.*)/.exec(output) ?? [];
+  await succeed(stack, `${command} --yes`);
+  expect(await stack.running()).toEqual([]);
+  await stack.expectRecovery('only-second', '--leader redis2');
 });

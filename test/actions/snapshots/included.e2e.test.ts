@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureStack, okReport, project, projectArgs } from '../../helpers/stack.ts';
-import { removeStore } from './shop.ts';
+import { removeSnapshots } from '../project/own-project.ts';
 
 async function paws(line: string): Promise<string> {
   const { code, stdout, stderr } = await runCli([...line.split(' '), ...projectArgs], { timeoutMs: 300_000 });
@@ -26,7 +26,7 @@ const read = () => ask('table saved', 'get saved');
 
 test('the included stack is restored while it runs, and after down --volumes', { timeout: 900_000 }, async () => {
   await ensureStack();
-  onTestFinished(() => removeStore({ name: project }));
+  onTestFinished(() => removeSnapshots(project));
   await write('one');
   const before = await okReport();
   await paws('snapshot save a');

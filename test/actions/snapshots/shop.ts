@@ -1,5 +1,4 @@
 /** A project with PostgreSQL, a Redis that saves only snapshots, and uploaded files. */
-import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createProject, type OwnProject, server } from '../project/own-project.ts';
@@ -7,19 +6,11 @@ import { database, sql } from '../project/shop.ts';
 
 export const storeOf = ({ name }: { readonly name: string }): string => `paws-top-snapshots-${name}`;
 
-export async function removeStore(project: { readonly name: string }): Promise<void> {
-  await execa('docker', ['rm', '--force', storeOf(project)], { reject: false });
-  await execa('docker', ['volume', 'rm', '--force', storeOf(project)]);
-}
-
 export async function startProject(services: object, volumes: readonly string[] = []): Promise<OwnProject> {
   const project = createProject({
     'compose.yaml': { services, volumes: Object.fromEntries(volumes.map((name) => [name, null])) },
   });
-  onTestFinished(async () => {
-    await removeStore(project);
-    await project.remove();
-  });
+  onTestFinished(project.remove, 120_000);
   await project.compose('up --detach --wait');
   return project;
 }
