@@ -110,7 +110,7 @@ x-patroni-env: &patroni-env
 
 x-redis: &redis
   <<: *service
-  image: paws-top/redis:${PAWS_IMAGE_TAG:-latest}
+  image: paws-top/redis:${PAWS_IMAGE_TAG:-latest}-v2
   profiles: [full, proxy]
   labels: { paws-top.system: redis }
   mem_limit: 128m
@@ -127,7 +127,7 @@ x-redis-env: &redis-env
 
 x-sentinel: &sentinel
   <<: *service
-  image: paws-top/redis:${PAWS_IMAGE_TAG:-latest}
+  image: paws-top/redis:${PAWS_IMAGE_TAG:-latest}-v2
   command: [/etc/paws/sentinel/start]
   profiles: [full, proxy]
   labels: { paws-top.system: sentinel }
@@ -232,7 +232,7 @@ services:
   redis1:
     <<: *redis
     pull_policy: missing
-    build: { <<: *build, target: redis }
+    build: { <<: *build, target: redis, tags: ["paws-top/redis:${PAWS_IMAGE_TAG:-latest}"] }
     profiles: [minimal, backend, full, proxy]
     hostname: redis1
     environment:

@@ -46,33 +46,13 @@ describe('Redis', { timeout }, () => {
     return stack;
   }
 
-  /** A node accepts writes before the Sentinels have saved its promotion. */
-  async function waitUntilNamed(stack: PlainCompose, master: string): Promise<void> {
-    const question = ['redis-cli', '-p', '26379', 'sentinel', 'get-master-addr-by-name', 'paws'];
-    const expected = `${addressOf(master)}\n6379`;
-    for (const sentinel of sentinels)
-      await eventually(async () => expect(await stack.exec(sentinel, ...question)).toBe(expected), withinMs);
-  }
-
   async function expectMasterWithNewData(stack: PlainCompose, master: string): Promise<void> {
     await stack.up(...nodes, ...sentinels);
     expect(await waitForMaster(stack)).toBe(master);
     expect(await Promise.all(nodes.map((node) => read(stack, node)))).toEqual(['new', 'new', 'new']);
   }
 
-  test('replicas that missed writes are not promoted ahead of their master', async () => {
-    const stack = await startWithData();
-    await stack.compose('stop', 'redis2', 'redis3');
-    await write(stack, 'redis1', 'new', []);
-    await stack.compose('kill', 'redis1');
-    await stack.up('redis2', 'redis3');
-    for (const node of ['redis2', 'redis3']) {
-      await stack.waitForLog(node, /Ready to accept/);
-      expect(await stack.exec(node, 'redis-cli', 'info', 'replication')).toContain('slave_priority:0');
-    }
-    await expectMasterWithNewData(stack, 'redis1');
-  });
-
+  // redis-start.integration.test.ts has the other cases, without containers.
   test('the newest replica replaces a master that lost its volume', async () => {
     const stack = await startWithData();
     await stack.compose('stop', 'redis2');
@@ -85,185 +65,17 @@ describe('Redis', { timeout }, () => {
     await expectMasterWithNewData(stack, 'redis3');
   });
 
-  async function rewriteFiles(stack: PlainCompose, node: string): Promise<void> {
-    await stack.exec(node, 'redis-cli', 'bgrewriteaof');
-    const isOver = /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/;
-    await eventually(async () => expect(await stack.exec(node, 'redis-cli', 'info')).toMatch(isOver), withinMs);
-  }
-
-  /** Leaves redis2 running with the old value, and redis3 with the new one. */
-  async function startWithOutdatedReplica(): Promise<PlainCompose> {
-    const stack = await startWithData();
-    // The Sentinels would promote a replica that keeps running.
-    await stack.compose('kill', ...sentinels);
-    await stack.exec('redis2', 'redis-cli', 'config', 'set', 'masterauth', 'wrong');
-    await stack.exec('redis2', 'redis-cli', 'client', 'kill', 'type', 'master');
-    await write(stack, 'redis1', 'new', ['redis3']);
-    return stack;
-  }
-
-  /** Expects that no node leads, and then promotes `node` with the logged command. */
-  async function promoteAsLogged(stack: PlainCompose, node: string): Promise<void> {
-    const [, command = ''] = await stack.waitForLog('redis3', /start: waiting.*in its container: (.*)/);
-    await stack.waitForLog('redis1', /start: waiting.*in its container/);
-    expect([await read(stack, 'redis2'), await read(stack, 'redis3')]).toEqual(['old', 'new']);
-    await stack.exec(node, 'sh', '-c', command);
-  }
-
-  test.each([[['redis2']], [['redis3', 'redis2']]])(
-    'an outdated replica does not replace an empty master after a rewrite on %j',
-    async (rewritten) => {
-      const stack = await startWithOutdatedReplica();
-      for (const node of rewritten) await rewriteFiles(stack, node);
-      await stack.compose('kill');
-      await stack.deleteVolumes('redis1');
-      await stack.up(...nodes, ...sentinels);
-      await promoteAsLogged(stack, 'redis3');
-      await expectMasterWithNewData(stack, 'redis3');
-    },
-  );
-
-  test('an outdated replica that kept running replaces an empty master only by the logged command', async () => {
-    const stack = await startWithOutdatedReplica();
-    await stack.compose('kill', 'redis1', 'redis3');
-    await stack.deleteVolumes('redis1');
-    await stack.up(...nodes);
-    await promoteAsLogged(stack, 'redis2');
-    await stack.exec('redis2', 'sh', '-c', 'redis-cli config set masterauth "$REDIS_PASSWORD"');
-    await write(stack, 'redis2', 'new', nodes);
-    await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  test('replicas without a write since their synchronisation replace an empty master by themselves', async () => {
+  test('a master with a damaged file waits for the logged command', async () => {
     const stack = await startWithData();
     await write(stack, 'redis1', 'new', nodes);
-    // The running replicas copy a restarted master in full. The Sentinels would replace it instead.
-    await stack.compose('kill', ...sentinels);
-    await stack.compose('restart', 'redis1');
-    const isRecorded = `cd /data && ! find appendonlydir -name '*.incr.aof' -size +0 | grep . &&
-      test "$(cat copied)" -ge "$(date -r appendonlydir/*.base.rdb +%s%3N)"`;
-    for (const node of ['redis2', 'redis3']) await eventually(() => stack.exec(node, 'sh', '-c', isRecorded), withinMs);
-    await stack.compose('kill');
-    await stack.deleteVolumes('redis1');
-    await stack.up(...nodes, ...sentinels);
-    expect(await waitForMaster(stack)).not.toBe('redis1');
-    expect(await Promise.all(nodes.map((node) => read(stack, node)))).toEqual(['new', 'new', 'new']);
-  });
-
-  test('an empty node that became master alone gives way to the data', async () => {
-    const stack = await startWithData();
-    await stack.compose('stop', 'redis3');
-    await write(stack, 'redis1', 'new', ['redis2']);
-    await stack.compose('kill');
-    await stack.deleteVolumes('redis1', 'redis3', ...sentinels);
-    await stack.up('redis1');
-    await stack.waitForLog('redis1', /Ready to accept/);
+    await stack.exec('redis1', 'sh', '-c', 'echo damage | tee -a /data/appendonlydir/*.incr.aof');
+    await stack.compose('restart', ...nodes, ...sentinels);
+    const [, command = ''] = await stack.waitForLog(
+      'redis2',
+      /start: waiting.*cannot load.* run (\S+) in the container/,
+    );
+    await stack.exec('redis2', command);
     await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  /** Replaces `sleep`, and holds the start script between two of its surveys. */
-  const heldPause = `#!/bin/sh
-    [ "$1" = 0.3 ] || exec /usr/bin/sleep "$@"
-    touch /tmp/held
-    until [ -e /tmp/released ]; do /usr/bin/sleep 0.1; done`;
-
-  test('a node that has copied a former master moves to the current one', async () => {
-    const stack = await startWithData();
-    await write(stack, 'redis1', 'new', nodes);
-    await stack.compose('kill');
-    await stack.deleteVolumes('redis1', 'redis3');
-    await stack.compose('create', 'redis3');
-    await stack.installProgram('redis3', 'sleep', heldPause);
-    await stack.up('redis3');
-    await eventually(() => stack.exec('redis3', 'test', '-e', '/tmp/held'), withinMs);
-    await stack.up('redis1', 'redis2');
-    await eventually(async () => expect(await read(stack, 'redis3')).toBe('new'), withinMs);
-    const readRole = () => stack.exec('redis3', 'redis-cli', 'role');
-    expect(await readRole()).toContain(addressOf('redis1'));
-
-    await stack.exec('redis3', 'touch', '/tmp/released');
-    await eventually(async () => expect(await readRole()).toContain(addressOf('redis2')), withinMs);
-    await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  test('a failover outlives the volumes of all Sentinels', async () => {
-    const stack = await startWithData();
-    await stack.compose('stop', 'redis3');
-    await stack.compose('kill', 'redis1');
-    await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
-    await stack.compose('kill');
-    await stack.deleteVolumes(...sentinels);
-    await stack.up(...sentinels);
-    await stack.up('redis1', 'redis3');
-    await stack.waitForLog('redis1', /start: waiting/);
-    await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  test('a replica takes over from a master that stays away only by the logged command', async () => {
-    const stack = await startWithData();
-    await stack.compose('kill');
-    await stack.up('redis2', ...sentinels);
-    const [, command = ''] = await stack.waitForLog('redis2', /start: waiting.*in this container: (.*)/);
-    expect(await stack.exec('redis2', 'redis-cli', 'role')).toMatch(/^slave/);
-    await stack.exec('redis2', 'sh', '-c', command);
-    await write(stack, 'redis2', 'new', []);
-    await waitUntilNamed(stack, 'redis2');
-    await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  test('a former master that ran alone and its successor keep their writes until the user chooses', async () => {
-    const stack = await startWithData();
-    await stack.compose('stop', 'redis3');
-    await stack.compose('kill', 'redis1');
-    await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
-    await waitUntilNamed(stack, 'redis2');
-    await stack.compose('kill');
-    await stack.up('redis1');
-    await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
-    await stack.up('redis2');
-    await stack.waitForLog('redis2', /start: refusing/);
-
-    // The Sentinels name redis2, so the conflict is found from the other side too.
-    await stack.compose('kill');
-    await stack.up(...sentinels, 'redis2');
-    await eventually(async () => expect(await stack.exec('redis2', 'redis-cli', 'role')).toMatch(/^master/), withinMs);
-    await stack.up('redis1');
-    await stack.waitForLog('redis1', /start: refusing/);
-    expect(await read(stack, 'redis2')).toBe('new');
-    expect(await stack.exec('redis1', 'grep', '-rl', 'alone', '/data/appendonlydir')).not.toBe('');
-
-    await stack.deleteVolumes('redis1');
-    await expectMasterWithNewData(stack, 'redis2');
-  });
-
-  test('a successor that the Sentinels forgot keeps its writes from the copy of a master that ran alone', async () => {
-    const stack = await startWithData();
-    await stack.compose('stop', 'redis3');
-    await stack.compose('kill', 'redis1');
-    await eventually(() => write(stack, 'redis2', 'new', []), withinMs);
-    await stack.compose('kill');
-    await stack.deleteVolumes(...sentinels);
-    await stack.up('redis1');
-    await eventually(() => write(stack, 'redis1', 'alone', []), withinMs);
-    await stack.up('redis3', ...sentinels);
-    await eventually(async () => expect(await read(stack, 'redis3')).toBe('alone'), withinMs);
-    for (const sentinel of sentinels)
-      await eventually(async () => {
-        const view = await stack.exec(sentinel, 'redis-cli', '-p', '26379', '--json', 'sentinel', 'master', 'paws');
-        const ready = { 'num-slaves': '1', 'num-other-sentinels': '2', 'down-after-milliseconds': '2000' };
-        expect(JSON.parse(view)).toMatchObject(ready);
-      }, withinMs);
-    await stack.compose('kill', 'redis1');
-    await waitUntilNamed(stack, 'redis3');
-
-    await stack.up('redis2');
-    await stack.waitForLog('redis2', /start: refusing/);
-    await stack.deleteVolumes('redis1', 'redis3', ...sentinels);
-    await expectMasterWithNewData(stack, 'redis2');
-    for (const node of nodes) {
-      const gaps = () => stack.exec(node, 'redis-cli', 'config', 'get', 'cluster-announce-human-nodename');
-      await eventually(async () => expect(await gaps()).not.toContain('v1'), withinMs);
-    }
   });
 });
 

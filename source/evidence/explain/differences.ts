@@ -26,7 +26,7 @@ type Part = (typeof parts)[number];
 
 /** These differ by design: they hold a member's identity, role or state, or matter only at its first start. */
 const ownSettingPattern =
-  /^(?:(?:patroni_|etcd_)?name|replicaof|slaveof|primary_\w+|pidfile|logfile|bootstrap\..*|acl .*)$|replication_mode|node_(?:id|name)|myid|epoch|known-|sha256|_sha$|download_url/i;
+  /^(?:(?:patroni_|etcd_)?name|replicaof|slaveof|cluster-announce-hostname|primary_\w+|pidfile|logfile|bootstrap\..*|acl .*)$|replication_mode|node_(?:id|name)|myid|epoch|known-|sha256|_sha$|download_url/i;
 /** Commands, connection strings and ACL rules may hold a secret in any form, so only one word or a list of limits is shown. */
 const plainValuePattern = /^(?:[\w.,:/*+-]{1,80}|(?:[\d. ]|[kmg]i?b|normal|slave|pubsub){1,80})$/i;
 

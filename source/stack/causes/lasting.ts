@@ -12,7 +12,7 @@ import { findContainer } from './place.ts';
 const lastingCodes: readonly string[] = `
   patroni.maintenance patroni.data-missing patroni.candidates-empty patroni.duplicate-name patroni.etcd-v2-off
   etcd.not-a-member etcd.clusters etcd.duplicate-id etcd.no-space etcd.corrupt
-  postgres.split-brain postgres.replay-paused sentinel.duplicate-id
+  postgres.split-brain postgres.replay-paused redis.choice-needed sentinel.duplicate-id
   haproxy.server-drained haproxy.server-in-maintenance
   pgbouncer.paused pgbouncer.database-paused pgbouncer.database-disabled`
   .trim()

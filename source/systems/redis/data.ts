@@ -2,12 +2,14 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { arrayOrEmpty } from '../../base/fields.ts';
 import { waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { OrderStart } from '../contract/actions/start-order.ts';
 import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
 import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts';
 import { redisDiscovery } from './discovery.ts';
+import { runsStartScript } from './included/label.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
 import { openRedisSession } from './probes/session.ts';
@@ -82,6 +84,13 @@ async function saveMemory(access: MemberAccess): Promise<void> {
   if (!isSaved) throw new StackError('timeout.condition', 'its background save does not end');
 }
 
+/** The included stack's nodes compare their data themselves. */
+const orderStart: OrderStart = async (members, leader) => {
+  const isIncluded = members.every(({ system, startup }) => system !== 'redis' || runsStartScript(startup));
+  if (isIncluded) return (await import('./included/order.ts')).orderIncludedStart(members, leader);
+  return (await import('./start-order/order.ts')).orderRedisStart(members, leader);
+};
+
 /**
  * Tells the guard against data loss where a server's data is, whether an empty server gets it back from its peers
  * (`refills`), which members are copied from (`sources`), and which copy from them (`copies`).
@@ -108,7 +117,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   findFiles: findRedisFiles,
   findIgnoredData: findIgnoredSnapshot,
   readShutdown: readRedisShutdown,
-  loadStartOrder: async () => (await import('./start-order/order.ts')).orderRedisStart,
+  loadStartOrder: async () => orderStart,
   isEmpty,
   saveMemory,
   ask: askServer,

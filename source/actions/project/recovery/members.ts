@@ -70,7 +70,7 @@ const isAnyMemberDown = (services: readonly ResolvedLaunchService[], changes: re
 
 /**
  * Lists the running containers that may lack their roles: all after an interrupted start, and otherwise the included
- * stack's unhealthy ones, whose start scripts may be waiting for `--leader`.
+ * stack's, whose start scripts may be waiting for `--leader`.
  */
 function listAwaitedContainers(
   services: readonly ResolvedLaunchService[],
@@ -82,7 +82,7 @@ function listAwaitedContainers(
     .filter(({ declared }) => request.services?.includes(declared.name) ?? true)
     .filter(({ project }) => isInterrupted || project.isShipped)
     .flatMap(({ containers }) => containers)
-    .filter(({ container }) => container.state === 'running' && (isInterrupted || container.health !== 'healthy'))
+    .filter(({ container }) => container.state === 'running')
     .map(({ container }) => container.name);
 }
 

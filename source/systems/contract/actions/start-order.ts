@@ -20,7 +20,7 @@ export type StoredMember = {
   readonly state: 'running' | 'suspended' | 'stopped';
   /** The planned change will start, unpause or reconnect it. This does not say whether it runs now; `state` does. */
   readonly isStarted: boolean;
-  /** It runs, but may lack its role: it is not healthy, or the last start was interrupted. */
+  /** It runs, but may lack its role: its start script may be waiting, or the last start was interrupted. */
   readonly isAwaited?: boolean;
   readonly startup: Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin'>;
   /** Its last run, in epoch ms; null if it has no container that has run. */

@@ -74,21 +74,6 @@ export async function readReplicaPriority({ session }: RedisNodeHandle): Promise
 }
 
 /**
- * Whether the included stack's start script is holding the node's priority at 0, as it does until the node has its
- * role. The script writes its phase into cluster-announce-hostname (compose/redis/start, `label`). The hold is
- * `certain` in the phase `waiting`. Later it is only `possible`: the 0 is about to be replaced, or is the configured
- * priority.
- */
-export async function readPriorityHold(node: RedisNodeHandle): Promise<'none' | 'possible' | 'certain'> {
-  if ((await readReplicaPriority(node)) !== 0) return 'none';
-  const [reply] = await node.session.send(['config', 'get', 'cluster-announce-hostname']);
-  const label = stringOrEmpty(redisReplyToObject(reply)['cluster-announce-hostname']);
-  // The script's label contains a time in epoch ms, which tells it from a real host name.
-  if (!/\.\d{13}\./.test(label)) return 'none';
-  return label.startsWith('waiting.') ? 'certain' : 'possible';
-}
-
-/**
  * Sets `replica-priority` and rewrites the node's config file, if it has one. The rewrite is needed because a Sentinel
  * saves a temporary priority to that file when it changes the node's role. @throws StackError
  */

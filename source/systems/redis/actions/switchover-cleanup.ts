@@ -10,6 +10,7 @@ import { pollUntilTrue, retryOnce, waitUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { RedisSwitchoverUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
+import { isWaitingForRole } from '../included/label.ts';
 import {
   demoteToReplica,
   findMonitoredRedisNodes,
@@ -19,7 +20,6 @@ import {
   type RedisNodeHandle,
   type RedisNodeHandles,
   readMonitoredMasterName,
-  readPriorityHold,
   readReplicaPriority,
   readReplicationStatus,
   readSentinelMasterAddress,
@@ -45,10 +45,8 @@ export async function createRedisSwitchoverUndo(access: readonly MemberAccess[])
  * or is still starting
  */
 async function waitForConfiguredPriority(node: RedisNodeHandle): Promise<void> {
-  const readHold = () => retryOnce(() => readPriorityHold(node));
-  const isReleased = await waitUntil(async () => (await readHold()) === 'none', { intervalMs: 200, timeoutMs: 20_000 });
-  // A priority that is still 0 may be the configured one. Fail only if it is certain that the script is holding it.
-  if (isReleased || (await readHold()) !== 'certain') return;
+  const isHeld = async () => (await readReplicaPriority(node)) === 0 && isWaitingForRole(node.session);
+  if (await waitUntil(async () => !(await retryOnce(isHeld)), { intervalMs: 200, timeoutMs: 20_000 })) return;
 
   const message = `cannot switch the Redis master, because ${node.member.name} has not finished its start; read its log, and try again`;
   throw new StackError('precondition.unhealthy', message);

@@ -10,6 +10,7 @@ import { excludedReplicaReasons } from '../rows.ts';
 import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
 import { type RedisFacts, readRedisFacts } from './examine.ts';
 import { savedConflictSearch } from './saved-conflict.ts';
+import { waitingScriptSearch } from './waiting-scripts.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
@@ -187,7 +188,7 @@ function withoutFailingRewrite(check: DoctorCheck): DoctorCheck {
 
 export const redisDoctor: SystemDoctor<RedisFacts> = {
   checks: [...redisChecks.map(withoutFailingRewrite), ...redisReplicationLinkChecks],
-  causeSearches: [changedPasswordSearch, savedConflictSearch],
+  causeSearches: [changedPasswordSearch, savedConflictSearch, waitingScriptSearch],
   verdictCheckId: 'redis.writes',
   brokenReplicas: nonReplicatingRedisNodes,
   read: ({ access }, { readFailures }) =>

@@ -27,8 +27,7 @@ const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb'
 const maxLogBytes = 80 * 2 ** 20;
 
 export async function readNodeFiles(member: StoredMember, setup: DataSetup): Promise<NodeFiles> {
-  // The included stack's settings are unknown only if the volume with their file is empty.
-  if (setup.isCertain || member.startup.origin.isShipped) {
+  if (setup.isCertain) {
     const isVolatile = setup.files?.length === 0;
     return (isVolatile ? null : await readDirectory(member, setup.directory ?? '/data', setup)) ?? noFiles;
   }

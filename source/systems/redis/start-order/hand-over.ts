@@ -4,7 +4,6 @@
  */
 import { ignoreError } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
-import { arrayOrEmpty } from '../../../base/fields.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import { releaseClients } from '../actions/switchover.ts';
@@ -98,16 +97,5 @@ export async function handOver(request: HandOver): Promise<boolean> {
     throw new StackError(error.code, `${problem}; ${outcome}`, { cause: error });
   }
   if (isPaused) await releaseClients(master);
-  return true;
-}
-
-/**
- * Lets the included stack's nodes copy this master although they have other data (compose/redis/survey). Returns false
- * while its own start script has yet to write the same setting.
- */
-export async function announceChoice({ session }: RedisNodeHandle): Promise<boolean> {
-  const [reply] = await session.send(['config', 'get', 'cluster-announce-hostname']);
-  if (String(arrayOrEmpty(reply)[1]).startsWith('waiting.')) return false;
-  await session.send(['config', 'set', 'cluster-announce-hostname', 'chosen']);
   return true;
 }

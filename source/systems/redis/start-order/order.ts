@@ -26,7 +26,6 @@ import { type Basis, mayBePromoted, RoleKeeper } from './roles.ts';
 const isRunning = ({ state }: StoredMember): boolean => state === 'running';
 /** Whether the member runs after the change. */
 const isActive = (member: StoredMember): boolean => member.isStarted || isRunning(member);
-const isIncluded = ({ startup }: StoredMember): boolean => startup.origin.isShipped === true;
 const isRunningMaster = (node: NodeFacts): boolean => isRunning(node) && node.live?.role === 'master';
 const isDeclaredMaster = ({ masterHost }: NodeFacts): boolean => masterHost === null;
 /** Bitnami's script waits for the master that its variables name (bitnami/containers, libredis.sh). */
@@ -40,10 +39,7 @@ export const orderRedisStart: OrderStart = async (members, leader) => {
   const isAffected = ({ isStarted, isAwaited, name }: StoredMember) => isStarted || isAwaited || name === leader;
   // Members that are all unpaused or reconnected together go on with the roles and the data that they had.
   const isResumed = (member: StoredMember) => member.state === 'suspended' && member.isStarted;
-  // If only one member of the included stack will run, last-master.ts decides whether it may run alone.
-  const active = all.filter(isActive);
-  const isAlone = active.length === 1 && active.every((member) => isIncluded(member) && member.missingVolume === null);
-  if (!all.some(isAffected) || isAlone || (leader === null && all.every(isResumed))) return anyOrder;
+  if (!all.some(isAffected) || (leader === null && all.every(isResumed))) return anyOrder;
 
   const groups = (await readGroups(all, leader)).filter(({ nodes, strays }) => nodes.length > 1 || strays.length > 0);
   const affected = groups.filter(({ nodes, sentinels }) => [...nodes, ...sentinels].some(isAffected));
@@ -124,19 +120,13 @@ function describeCandidate(node: NodeFacts): Candidate {
 
 function isRoutine(source: NodeFacts, { nodes, sentinels }: Group, master: LastMaster): boolean {
   const isMaster = source.live === null ? source === master.node : source.live.role === 'master';
-  // A node of the included stack asks the others for its role, but one that runs no server may be waiting for a choice.
   const mayResist = (node: NodeFacts): boolean =>
-    isRunningMaster(node) ||
-    (isIncluded(node)
-      ? node.isAwaited === true && !node.live
-      : node.isStarted && node.state === 'stopped' && isDeclaredMaster(node));
+    isRunningMaster(node) || (node.isStarted && node.state === 'stopped' && isDeclaredMaster(node));
   if (nodes.some((node) => node !== source && mayResist(node))) return false;
   if (!(source.state === 'stopped' ? isDeclaredMaster(source) : isMaster)) return false;
   if (sentinels.length === 0 && source.isAwaited && !isDeclaredMaster(source)) return false;
 
   const voters = sentinels.filter(sentinels.some(isRunning) ? isRunning : isActive);
-  // A start script takes the role only if most of the three Sentinels confirm it (compose/redis/decide).
-  if (isIncluded(source) && source.state === 'stopped' && voters.length < 2) return false;
   return voters.every((voter) => voter.master === source || (voter.master === null && isRunning(voter)));
 }
 
@@ -148,8 +138,7 @@ function orderAfter(source: NodeFacts, group: Group, basis: Basis): StartOrder {
   if (!isActive(source)) {
     if (!started.some((node) => isDeclaredMaster(node) || sentinels.some(isActive))) return anyOrder;
     const problem = `${formatNames(started)} may become the master without the last writes, which only ${source.name} is known to have`;
-    const command = isIncluded(source) ? 'paws-top up full --project NAME' : 'paws-top up .';
-    return refuseStart(`${problem}; start ${source.name} first, or start everything with ${command}`);
+    return refuseStart(`${problem}; start ${source.name} first, or start everything with paws-top up .`);
   }
   const watching = sentinels.filter(isRunning);
   const isRival = (node: NodeFacts): boolean =>
@@ -173,26 +162,26 @@ function orderAfter(source: NodeFacts, group: Group, basis: Basis): StartOrder {
   const effects = [
     `${source.isStarted ? 'Starts' : 'Makes the other nodes copy'} ${source.name} first, because ${reason}.`,
   ];
-  if (basis !== 'routine' && !isIncluded(source))
+  if (basis !== 'routine')
     effects.push('Sets the roles with REPLICAOF. A swap of roles pauses writes briefly, and disconnects clients.');
   return { ...anyOrder, stages: listStages(source, group, basis), effects, losses };
 }
 
 /**
  * The source starts first, then the other nodes, and then the Sentinels, when every node has the data. If some Sentinels
- * run already, the others start with the source, because it may need their votes. The included stack's always do.
+ * run already, the others start with the source, because it may need their votes.
  */
 function listStages(source: NodeFacts, group: Group, basis: Basis): readonly StartStage[] {
   const { nodes, sentinels } = group;
   const others = nodes.filter((node) => node !== source);
   const roles = new RoleKeeper(group, source, basis);
-  const areEarly = isIncluded(source) || sentinels.some(isRunning);
+  const areEarly = sentinels.some(isRunning);
   const early = areEarly ? sentinels.filter(isActive) : [];
   const late = areEarly ? [] : sentinels.filter(isActive);
   const join = basis === 'routine' ? undefined : roles.join(others.filter(isActive));
   return [
     { containers: listStartedContainers([source, ...early]), task: roles.lead(early) },
     { containers: listStartedContainers(others), task: join },
-    { containers: listStartedContainers(late), task: join && !isIncluded(source) ? roles.align(late) : undefined },
+    { containers: listStartedContainers(late), task: join ? roles.align(late) : undefined },
   ];
 }

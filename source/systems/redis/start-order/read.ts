@@ -30,10 +30,8 @@ export type Group = {
 type MonitoredMaster = { readonly host: string; readonly replicas: readonly string[]; readonly epoch: number };
 
 async function addSetup(member: StoredMember): Promise<ConfiguredNode> {
-  const { argv, env, origin } = member.startup;
-  // The included stack's containers show only their start script (compose/redis/start).
-  const command = origin.isShipped ? ['redis-server', '/data/redis.conf'] : argv;
-  const setup = await readRedisSetup({ argv: command, env }, member.readSettings);
+  const { argv, env } = member.startup;
+  const setup = await readRedisSetup({ argv, env }, member.readSettings);
   return { ...member, setup, masterHost: setup.master ?? findBitnamiMaster(env) };
 }
 
@@ -61,8 +59,7 @@ export async function readGroups(members: readonly StoredMember[], leader: strin
   const configured = await Promise.all(members.filter(({ system }) => system === 'redis').map(addSetup));
   const sentinels = members.filter(({ system }) => system === 'sentinel');
   const isUnrelated = ({ masterHost, setup }: ConfiguredNode): boolean => masterHost === null && setup.isCertain;
-  const included = configured.filter(({ startup }) => startup.origin.isShipped).map(({ name }) => name);
-  if (sentinels.length + included.length === 0 && configured.every(isUnrelated)) return [];
+  if (sentinels.length === 0 && configured.every(isUnrelated)) return [];
 
   const [nodes, monitored] = await Promise.all([
     Promise.all(configured.map(addData)),
@@ -76,7 +73,6 @@ export async function readGroups(members: readonly StoredMember[], leader: strin
     masterHost !== null && find(masterHost) === null && !/\.[a-z]/i.test(masterHost);
   const unlinked = nodes.filter((node) => hasUnknownMaster(node) && listPeers(node).every(hasUnknownMaster));
   const links = [
-    included,
     ...nodes.map(({ name, masterHost }) => [name, masterHost]),
     ...nodes
       .filter((node) => hasUnknownMaster(node) || !node.setup.isCertain)

@@ -20,7 +20,7 @@ import { openRedisNodes, type RedisNodeHandle, rewriteConfig } from '../actions/
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import { forgetOwnSuccesses } from '../probes/own-commands.ts';
 import { clearConflict } from './conflicts.ts';
-import { announceChoice, handOver } from './hand-over.ts';
+import { handOver } from './hand-over.ts';
 import type { Group, NodeFacts } from './read.ts';
 import { releaseReturnedMaster } from './returned-master.ts';
 
@@ -108,21 +108,14 @@ export class RoleKeeper {
   /** Returns what the source still waits for. `silence` describes a Sentinel that has yet to answer. */
   async #establishSource(context: StartContext, view: View, silence: string | null): Promise<string | null> {
     const source = this.#source;
-    const isRoutine = this.#basis === 'routine';
-    const { isShipped } = source.startup.origin;
-    const isDisputed = view.opinions.some(
-      ({ named, listed }) => named !== source && (isShipped || listed.includes(source)),
-    );
+    const isDisputed = view.opinions.some(({ named, listed }) => named !== source && listed.includes(source));
     const objection = silence ?? (isDisputed ? `a Sentinel has yet to switch to ${source.name}` : null);
     if (!view.isMaster(source)) {
-      // The Sentinels or the node's start script may be promoting a node already.
+      // The Sentinels may be promoting a node already.
       const mayRace = objection !== null && this.#group.nodes.some((node) => node !== source && mayBePromoted(node));
-      if (!mayRace && !(isRoutine && isShipped))
-        await this.#withNode(context, source, (handle) => this.#setRole(handle, promotion));
+      if (!mayRace) await this.#withNode(context, source, (handle) => this.#setRole(handle, promotion));
       return objection ?? `${source.name} is not the master yet`;
     }
-    if (isShipped && !isRoutine && !(await this.#withNode(context, source, announceChoice)))
-      return `the start script of ${source.name} has not finished`;
     // A Sentinel that takes the master for down promotes the first replica that appears.
     const isDoubted = view.opinions.some(({ master, named }) => named === source && (master.sdown || master.odown));
     return objection ?? (isDoubted ? `the Sentinels still take ${source.name} for down` : null);
@@ -191,7 +184,7 @@ export class RoleKeeper {
     await this.#withNode(context, facts, async (node) => {
       const command = await this.#withNode(context, master, (handle) => prepareToFollow(view, node, handle));
       // The statistics of a node that was only paused have the writes of its whole run, which the plan has judged.
-      if (facts.state !== 'suspended' && !facts.startup.origin.isShipped)
+      if (facts.state !== 'suspended')
         await releaseReturnedMaster(context, { node, facts, leader: master.name, isChosen: this.#basis === 'chosen' });
       await this.#setRole(node, command);
     });
