@@ -37,7 +37,10 @@ async function write(primary: PostgresServer, ...standbys: PostgresServer[]): Pr
   await primary.query('create table if not exists kept (id int); insert into kept select generate_series(1, 1000)');
   const position = await ask(primary, 'pg_current_wal_flush_lsn()');
   for (const standby of standbys)
-    await eventually(async () => (await ask(standby, `pg_last_wal_replay_lsn() >= '${position}'`)) === 'true' || null, 30_000);
+    await eventually(
+      async () => (await ask(standby, `pg_last_wal_replay_lsn() >= '${position}'`)) === 'true' || null,
+      30_000,
+    );
 }
 
 beforeAll(async () => {
@@ -157,6 +160,12 @@ test('beside a running primary, only a member with other writes is overwritten',
   const running = { ...primary, state: 'running', isStarted: false } as StoredMember;
   expect(await summarizeOrder([keptEtcd, running, ...others])).toEqual({ ...unordered, overwritten: ['patroni2'] });
   expect((await summarizeOrder([keptEtcd, running, ...others], 'patroni2')).refusal).toContain('stop patroni1 first');
+
+  const stuck = others.map((member): StoredMember => ({ ...member, state: 'running', isStarted: false }));
+  expect(await summarizeOrder([keptEtcd, running, ...stuck], 'patroni1')).toMatchObject({
+    refusal: '',
+    overwritten: ['patroni2'],
+  });
 });
 
 test.each(stores)('with its keys %s, damaged files and rival timelines need a choice', async (_, etcd) => {

@@ -93,9 +93,12 @@ function orderCluster(nodes: Nodes, hasKeys: boolean, leader: string | null): St
   const holders = nodes.filter(({ data }) => data !== 'empty');
   if (holders.length === 0) return anyOrder;
   const readable = nodes.filter(isReadable);
-  const primary = readable.find(({ data }) => data.isPrimary && !Number.isFinite(data.end));
+  const primaries = readable.filter(({ data }) => data.isPrimary && !Number.isFinite(data.end));
+  const primary = primaries.find((node) =>
+    primaries.every((other) => node === other || succeeds(node.data, other.data)),
+  );
   const chosen = nodes.find(({ name }) => name === leader);
-  if (chosen !== undefined && !(hasKeys && chosen === primary)) return orderByChoice(nodes, chosen);
+  if (chosen !== undefined) return orderByChoice(nodes, chosen, hasKeys && chosen === primary);
   if (hasKeys && isLeftToPatroni(holders)) return describeReturn(nodes, primary);
 
   // After a failover that Patroni remembers, the old timeline's last writes are lost already.
@@ -158,20 +161,23 @@ function orderByProof(nodes: Nodes, first: Nodes, source: ReadableNode, hasKeys:
   return { ...unordered, stages, effects: [effect, ...effects], losses };
 }
 
-function orderByChoice(nodes: Nodes, chosen: StoredNode): StartOrder {
+function orderByChoice(nodes: Nodes, chosen: StoredNode, isLeading: boolean): StartOrder {
   const { name, data } = chosen;
   const others = nodes.filter((node) => node !== chosen);
   if (data === 'empty') return refuseStart(`${name} has no data; name another member with --leader`);
   if (!willRun(chosen)) return refuseStart(`this change does not start ${name}; start it too`);
-  if (others.some(isRunning)) return refuseRivals(others, chosen);
+  if (!isLeading && others.some(isRunning)) return refuseRivals(others, chosen);
 
-  const later = others.filter(({ isStarted }) => isStarted);
+  const later = others.filter(willRun);
   const different = listDifferent(later, chosen);
   return {
     ...anyOrder,
     stages: [
       { containers: listStartedContainers([chosen]), task: promoteChosen(chosen) },
-      { containers: listContainers(later), task: different.length > 0 ? overwriteMembers(different) : undefined },
+      {
+        containers: listStartedContainers(later),
+        task: different.length > 0 ? overwriteMembers(different) : undefined,
+      },
     ],
     effects: [`Patroni starts from ${name}, as you have chosen.`],
     overwritten: listContainers(different),
