@@ -40,7 +40,11 @@ export async function readContainers({ project }: Stack): Promise<Containers> {
   return Object.fromEntries(
     containers.map(({ Id, State, Labels, NetworkSettings }) => [
       Labels['com.docker.compose.service'],
-      { id: Id, state: State, isConnected: project in NetworkSettings.Networks },
+      {
+        id: Id,
+        state: State,
+        isConnected: [project, `${project}_default`].some((name) => name in NetworkSettings.Networks),
+      },
     ]),
   );
 }

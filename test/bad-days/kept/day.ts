@@ -64,7 +64,7 @@ async function recoverAndJudge(day: Day, killAfter: number | null, remarks: stri
   if (destroyed.size === writer.acknowledged.size) throw new Error('no volume has any of the writes');
   const { answers, wasKilled, failure } = await writer.writeDuring(() => recover(project, killAfter, log));
   const questions = answers.length;
-  if (wasKilled) remarks.push(`up killed at container ${killAfter}`);
+  if (killAfter !== null) remarks.push(wasKilled ? `up killed at container ${killAfter}` : 'up ended before the kill');
   remarks.push(...answers.map((answer) => `answered ${Object.values(answer).join(' ')}`));
   if (failure !== null)
     return { problem: `up failed: ${failure.trim().split('\n').at(-1)}`, questions, isRunning: false };

@@ -110,9 +110,5 @@ export async function searchSnapshots(
 }
 
 /** Snapshots outlive their project. */
-export async function deleteSnapshots(project: Project): Promise<void> {
-  const { snapshots }: { snapshots: { name: string }[] } = JSON.parse(
-    await runCommand(project, 'snapshot', 'list', '--json'),
-  );
-  for (const { name } of snapshots) await runCommand(project, 'snapshot', 'delete', name, '--yes');
-}
+export const deleteSnapshots = ({ project }: Project): Promise<string> =>
+  docker('volume', 'rm', '--force', `paws-top-snapshots-${project}`);
