@@ -20,6 +20,8 @@ export const fileTimeErrorMs = 1_000;
 const tailBytes = 4_096;
 /** Each node writes timestamps, SELECT, transactions and the state of consumer groups in its own way (src/aof.c, src/t_stream.c). */
 const localCommand = /^(#|\*\d+\r\n\$\d+\r\n(select|multi|exec|xclaim|xgroup)\r\n)/i;
+/** Before Redis 7, each node turns a relative expiry into a time by its own clock (src/aof.c, feedAppendOnlyFile). */
+const localExpiry = /(\nPXAT\r\n|\nPEXPIREAT\r\n\$\d+\r\n.*\r\n)\$13\r\n\d+/gi;
 
 /** Returns the commands that all nodes log alike; null if the text is cut off or damaged. */
 export function parseCommands(text: string): string | null {
@@ -40,7 +42,7 @@ export function parseCommands(text: string): string | null {
     const command = text.slice(start, header.lastIndex);
     if (!localCommand.test(command)) commands.push(command);
   }
-  return commands.join('');
+  return commands.join('').replaceAll(localExpiry, '$1');
 }
 
 /** Counts the places in `commands` at which `tail` can end, including those at which it began before them. */

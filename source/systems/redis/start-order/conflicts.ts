@@ -17,9 +17,6 @@ function findPath({ project, name }: ContainerKey): string {
   return join(stackDir, 'conflicts', `${encodeURIComponent(name)}.json`);
 }
 
-/** @throws StackError */
-export const hasSavedConflict = (container: ContainerKey): boolean => findConflictTime(container) !== null;
-
 /**
  * Returns when the conflict was recorded, in epoch ms; null if there is none. A record that is damaged or of another
  * version counts too, because to ignore it could lose data.

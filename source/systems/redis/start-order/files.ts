@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import type { FileEntry } from '../../../platform/files.ts';
 import type { StoredMember } from '../../contract/actions/start-order.ts';
-import type { DataSetup } from '../../contract/data-rules.ts';
+import type { DataSetup, ReadDataFiles } from '../../contract/data-rules.ts';
 import { type ReplicationPosition, readPosition, readSavedAt } from '../snapshot-keys.ts';
 import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import { type CommandLog, parseCommands } from './append-only.ts';
@@ -24,30 +24,55 @@ const usualDirectories = ['/data', '/bitnami/redis/data', '/bitnami/valkey/data'
 /** The defaults in redis.conf. */
 const usualFiles = { loads: 'appendonlydir/appendonly.aof', snapshot: 'dump.rdb' };
 /** By default, Redis rewrites a small data set's append-only file at 64 MB (redis.conf, auto-aof-rewrite-min-size). */
-const maxLogBytes = 80 * 2 ** 20;
+const maxFileBytes = 80 * 2 ** 20;
 
 export async function readNodeFiles(member: StoredMember, setup: DataSetup): Promise<NodeFiles> {
-  if (setup.isCertain) {
-    const isVolatile = setup.files?.length === 0;
-    return (isVolatile ? null : await readDirectory(member, setup.directory ?? '/data', setup)) ?? noFiles;
-  }
+  if (setup.isCertain && setup.files?.length === 0) return noFiles;
+  if (setup.isCertain) return (await readDirectory(member, setup.directory ?? '.', setup)) ?? noFiles;
+
   const declared = setup.directory ?? member.startup.env.REDIS_DATA_DIR ?? '.';
+  const likely = setup.loads === setup.snapshot ? { ...setup, loads: usualFiles.loads } : setup;
   for (const directory of new Set([declared, ...usualDirectories])) {
-    const files = await readDirectory(member, directory, { ...setup, ...usualFiles });
+    const files = await readDirectory(member, directory, likely);
     if (files !== null) return files;
   }
   const mayHaveFiles = member.run !== null || (await member.hasMountedFiles?.()) === true;
   return { ...noFiles, kind: mayHaveFiles ? 'unknown' : 'empty' };
 }
 
-/** A snapshot ends with the opcode EOF and a checksum of 8 bytes (src/rdb.c, rdbSaveRio). */
-const isCutOff = ({ head, isWhole }: FileEntry): boolean => isWhole && head.at(-9) !== 0xff;
+/** CRC-64 with the Jones polynomial, reflected (src/crc64.c). Each entry is split into its low and its high half. */
+const crcTable = Array.from({ length: 256 }, (_, byte) => {
+  let crc = BigInt(byte);
+  for (let bit = 0; bit < 8; bit++) crc = (crc >> 1n) ^ (crc & 1n ? 0x95ac9329ac4bc9b5n : 0n);
+  return { low: Number(BigInt.asIntN(32, crc)), high: Number(BigInt.asIntN(32, crc >> 32n)) };
+});
+
+/** A snapshot ends with the opcode EOF and its checksum, which is 0 with `rdbchecksum no` (src/rdb.c, rdbSaveRio). */
+function isDamagedSnapshot({ head, isWhole }: FileEntry): boolean {
+  if (!isWhole) return false;
+  if (head.at(-9) !== 0xff) return true;
+  const end = head.length - 8;
+  let low = 0;
+  let high = 0;
+  for (let index = 0; index < end; index++) {
+    const entry = crcTable[(low ^ (head[index] as number)) & 0xff] as (typeof crcTable)[number];
+    low = ((low >>> 8) | (high << 24)) ^ entry.low;
+    high = (high >>> 8) ^ entry.high;
+  }
+  return head.readBigUInt64LE(end) !== 0n && (head.readInt32LE(end) !== low || head.readInt32LE(end + 4) !== high);
+}
 
 /** Returns null if the directory has no data files. */
 async function readDirectory(member: StoredMember, directory: string, setup: DataSetup): Promise<NodeFiles | null> {
   const { loads = usualFiles.loads, snapshot = usualFiles.snapshot } = setup;
   const toPath = (name: string): string => posix.resolve(member.startup.workingDirectory || '/', directory, name);
-  const read = (names: readonly string[]) => member.readFiles(names.map(toPath), maxLogBytes);
+  async function complete(file: FileEntry | null, name = ''): Promise<FileEntry | null> {
+    if (file === null || file.isWhole || file.size > maxFileBytes) return file;
+    return (await member.readFiles([toPath(name)], 2 * maxFileBytes))[0] ?? null;
+  }
+  const read: ReadDataFiles = async (names) =>
+    Promise.all((await member.readFiles(names.map(toPath))).map((file, index) => complete(file, names[index])));
+
   const [saved = null, ...entries] = await read([snapshot, ...(loads === snapshot ? [] : listLogNames(loads))]);
   const position = saved && readPosition(saved.head);
   if (entries.some(Boolean)) {
@@ -61,7 +86,7 @@ async function readDirectory(member: StoredMember, directory: string, setup: Dat
   // With appendonly on, Redis ignores the snapshot even if the append-only file is gone (src/server.c, loadDataFromDisk).
   const isIgnored = setup.isCertain && loads !== snapshot && hasData(saved);
   const soundKind = hasData(saved) ? 'sound' : 'empty';
-  const kind = isCutOff(saved) || isIgnored ? 'damaged' : soundKind;
+  const kind = isDamagedSnapshot(saved) || isIgnored ? 'damaged' : soundKind;
   const current = position && { ...position, isCurrent: true };
   return { kind, bytes: saved.size, changedAt: saved.modifiedAt, position: current, log: null };
 }
@@ -72,16 +97,19 @@ function describeLog(entries: readonly (FileEntry | null)[], manifest: FileEntry
   const files = { ...noFiles, changedAt, bytes: parts.reduce((sum, { size }) => sum + size, 0) };
   const [first, ...rest] = parts;
   if (first === undefined || entries.includes(null)) return { ...files, kind: 'damaged' };
-  if (parts.some(({ isWhole }) => !isWhole)) return { ...files, kind: 'sound' };
+  const hasBaseFile = manifest?.head.includes('type b') === true;
+  if ((hasBaseFile ? rest : parts).some(({ isWhole }) => !isWhole)) return { ...files, kind: 'sound' };
 
-  // Before Redis 7 there is no manifest, and the commands follow the base in one file. The first selects a database.
-  const selectAt = first.head.indexOf('*2\r\n$6\r\nSELECT\r\n');
-  const baseBytes = selectAt < 0 || manifest?.head.includes('type b') ? first.size : selectAt;
+  // A file from before Redis 7 has commands after its snapshot, and the first of them selects a database.
+  const isSnapshot = first.head.toString('latin1', 0, 5) === 'REDIS';
+  const selectAt = first.isWhole && (isSnapshot || !hasBaseFile) ? first.head.indexOf('*2\r\n$6\r\nSELECT\r\n') : -1;
+  const baseBytes = selectAt < 0 ? first.size : selectAt;
   const base = { ...first, head: first.head.subarray(0, baseBytes) };
-  const isSnapshot = base.head.toString('latin1', 0, 5) === 'REDIS';
   const text = Buffer.concat([first.head.subarray(baseBytes), ...rest.map(({ head }) => head)]).toString('latin1');
   const commands = parseCommands(text);
-  const isBaseDamaged = isSnapshot ? isCutOff(base) : parseCommands(base.head.toString('latin1')) === null;
+  const isBaseDamaged = isSnapshot
+    ? isDamagedSnapshot(base)
+    : base.isWhole && parseCommands(base.head.toString('latin1')) === null;
   if (commands === null || isBaseDamaged) return { ...files, kind: 'damaged' };
 
   const hasBaseKeys = isSnapshot ? hasData(base) : baseBytes > 0;

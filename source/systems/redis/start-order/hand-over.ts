@@ -1,14 +1,10 @@
-/**
- * Swaps the roles of a master and its replica while the master acknowledges no write, so that none is lost. To *fence*
- * the master is to make it a replica of nothing, which rejects writes and keeps its data.
- */
+/** Swaps the roles of a master and its replica while the master acknowledges no write, so that none is lost. */
 import { ignoreError } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import { releaseClients } from '../actions/switchover.ts';
 import type { RedisCommand } from '../probes/client.ts';
-import { fence } from './fence.ts';
 
 /** The pause ends by itself if paws-top dies. */
 const pauseMs = 15_000;
@@ -23,6 +19,15 @@ type HandOver = {
   /** Promotes the heir, and makes the former master its replica. */
   swap(): Promise<void>;
 };
+
+/**
+ * Makes a master a replica of nothing. A replica rejects writes, unless replica-read-only is off, and keeps its data and
+ * its offset until it reaches a master (src/replication.c, replicationSetMaster). The role is not saved.
+ */
+export async function fence({ session }: RedisNodeHandle): Promise<void> {
+  // No server can listen on port 0.
+  await session.send(['replicaof', '127.0.0.1', '0']);
+}
 
 /** Returns false if the server refuses: the mode WRITE needs Redis 6.2, and CLIENT may be renamed or forbidden. */
 async function pauseWrites({ session }: RedisNodeHandle): Promise<boolean> {

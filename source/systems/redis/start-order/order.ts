@@ -18,7 +18,7 @@ import {
   type StartStage,
   type StoredMember,
 } from '../../contract/actions/start-order.ts';
-import { hasSavedConflict } from './conflicts.ts';
+import { findConflictTime } from './conflicts.ts';
 import { isEmpty, isReadable, type LastMaster, type Relation, relate } from './proof.ts';
 import { type Group, type NodeFacts, readGroups } from './read.ts';
 import { type Basis, mayBePromoted, RoleKeeper } from './roles.ts';
@@ -34,8 +34,8 @@ const canStartFirst = (node: NodeFacts): boolean =>
 const formatNames = (members: readonly StoredMember[]): string => formatList(members.map(({ name }) => name));
 
 export const orderRedisStart: OrderStart = async (members, leader) => {
+  if (members.filter(({ system }) => system === 'redis').length < 2) return anyOrder;
   const all = members.filter(({ system }) => system === 'redis' || system === 'sentinel');
-  if (all.filter(({ system }) => system === 'redis').length < 2) return anyOrder;
   const isAffected = ({ isStarted, isAwaited, name }: StoredMember) => isStarted || isAwaited || name === leader;
   // Members that are all unpaused or reconnected together go on with the roles and the data that they had.
   const isResumed = (member: StoredMember) => member.state === 'suspended' && member.isStarted;
@@ -56,17 +56,12 @@ function findLastMaster({ nodes, sentinels }: Group): LastMaster {
 
 /** Whether an earlier start has stopped the node for writes that its leader lacks (conflicts.ts). */
 const hasConflict = (node: NodeFacts): boolean =>
-  !isEmpty(node) && node.live?.link !== 'up' && hasSavedConflict({ project: node.project, name: node.container });
+  !isEmpty(node) && node.live?.link !== 'up' && !!findConflictTime({ project: node.project, name: node.container });
 
 /** Sorts the nodes so that the one which leads with the least change comes first. */
 function rank(nodes: readonly NodeFacts[], master: LastMaster): readonly NodeFacts[] {
-  const merits = [
-    canStartFirst,
-    isRunningMaster,
-    (node: NodeFacts) => node === master.node,
-    isActive,
-    isDeclaredMaster,
-  ];
+  const isLastMaster = (node: NodeFacts): boolean => node === master.node;
+  const merits = [canStartFirst, isRunningMaster, isLastMaster, isActive, isDeclaredMaster];
   const compare = (a: NodeFacts, b: NodeFacts) => merits.map((has) => Number(has(b)) - Number(has(a))).find(Boolean);
   return nodes.toSorted((a, b) => compare(a, b) ?? b.files.changedAt - a.files.changedAt);
 }
@@ -79,11 +74,11 @@ async function orderGroup(group: Group, leader: string | null): Promise<StartOrd
     const relations = await Promise.all(others.map((node) => relate(source, node, master)));
     return others.filter((_, index) => wanted.includes(relations[index] as Relation)).map((node) => node.container);
   }
-  const listOverwritten = (source: NodeFacts) => listRelated(source, active, ['replaces', 'unproven']);
+  const holders = active.filter(({ live, files }) => live !== null || files.kind !== 'empty');
+  const listOverwritten = (source: NodeFacts) => listRelated(source, holders, ['replaces', 'unproven']);
   async function prove(): Promise<StartOrder> {
     const ask = (why: string): StartOrder => askForLeader(why, nodes.map(describeCandidate));
-    if (strays.some(({ isStarted }) => isStarted))
-      return ask(`the master of ${formatNames(strays)} is no known member`);
+    if (strays.some(({ isStarted }) => isStarted)) return ask(`the master of ${formatNames(strays)} is unknown`);
     const conflicts = nodes.filter((node) => hasConflict(node) && nodes.some((at) => at !== node && !isEmpty(at)));
     if (conflicts.length > 0) return ask(`${formatNames(conflicts)} has accepted writes beside another master`);
     for (const source of rank(nodes, master)) {
@@ -120,9 +115,9 @@ function describeCandidate(node: NodeFacts): Candidate {
 
 function isRoutine(source: NodeFacts, { nodes, sentinels }: Group, master: LastMaster): boolean {
   const isMaster = source.live === null ? source === master.node : source.live.role === 'master';
-  const mayResist = (node: NodeFacts): boolean =>
+  const mayLead = (node: NodeFacts): boolean =>
     isRunningMaster(node) || (node.isStarted && node.state === 'stopped' && isDeclaredMaster(node));
-  if (nodes.some((node) => node !== source && mayResist(node))) return false;
+  if (nodes.some((node) => node !== source && mayLead(node))) return false;
   if (!(source.state === 'stopped' ? isDeclaredMaster(source) : isMaster)) return false;
   if (sentinels.length === 0 && source.isAwaited && !isDeclaredMaster(source)) return false;
 
@@ -182,6 +177,6 @@ function listStages(source: NodeFacts, group: Group, basis: Basis): readonly Sta
   return [
     { containers: listStartedContainers([source, ...early]), task: roles.lead(early) },
     { containers: listStartedContainers(others), task: join },
-    { containers: listStartedContainers(late), task: join ? roles.align(late) : undefined },
+    { containers: listStartedContainers(late), task: join && roles.align(late) },
   ];
 }

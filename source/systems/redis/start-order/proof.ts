@@ -49,11 +49,17 @@ const hasChangedLater = (node: NodeFacts, other: NodeFacts): boolean =>
 const compareLogs = async ({ files }: NodeFacts, other: NodeFacts): Promise<boolean | null> =>
   files.log && other.files.log && hasLastWrites(files.log, other.files.log);
 
-/** Whether the node has gone on from the other's data. One that has lost its own starts a new file and a new count. */
+/**
+ * Whether the node has gone on from the other's data with writes of its own. One that has lost its data starts a new file
+ * and a new count instead.
+ */
 async function isSuccessor(node: NodeFacts, other: NodeFacts): Promise<boolean> {
-  if (!hasChangedLater(node, other) || (await compareLogs(other, node)) === true) return false;
-  if (node.files.log !== null) return node.files.log.startedAt <= other.files.changedAt + fileTimeErrorMs;
-  return (findPosition(node)?.offset ?? -1) >= (findPosition(other)?.offset ?? Infinity);
+  if (!hasChangedLater(node, other)) return false;
+  const { log } = node.files;
+  if (log === null) return (findPosition(node)?.offset ?? -1) >= (findPosition(other)?.offset ?? Infinity);
+  const hasBegunAsCopy =
+    log.startedAt > (other.files.log?.startedAt ?? 0) && log.startedAt <= other.files.changedAt + fileTimeErrorMs;
+  return hasBegunAsCopy && (await compareLogs(other, node)) === false;
 }
 
 /** Whether a master's role may decide, because a rewrite or a pause hides the offsets. A snapshot's must never be missing. */

@@ -23,16 +23,15 @@ export type SentinelFacts = StoredMember & { readonly master: NodeFacts | null; 
 export type Group = {
   readonly nodes: readonly NodeFacts[];
   readonly sentinels: readonly SentinelFacts[];
-  /** The replicas whose master may be any node, because its address is no member's. */
+  /** The nodes whose master may be any other, because their settings do not show it. */
   readonly strays: readonly NodeFacts[];
 };
 
 type MonitoredMaster = { readonly host: string; readonly replicas: readonly string[]; readonly epoch: number };
 
 async function addSetup(member: StoredMember): Promise<ConfiguredNode> {
-  const { argv, env } = member.startup;
-  const setup = await readRedisSetup({ argv, env }, member.readSettings);
-  return { ...member, setup, masterHost: setup.master ?? findBitnamiMaster(env) };
+  const setup = await readRedisSetup(member.startup, member.readSettings);
+  return { ...member, setup, masterHost: setup.master ?? findBitnamiMaster(member.startup.env) };
 }
 
 async function askNode({ run, state, name, findAccess, setup }: ConfiguredNode): Promise<RedisProbeResult | null> {
@@ -66,17 +65,24 @@ export async function readGroups(members: readonly StoredMember[], leader: strin
     Promise.all(sentinels.map(readMonitoredMasters)),
   ]);
   const find = (host: string | null): NodeFacts | null => findMemberByAddress(nodes, host);
-  const listPeers = (node: NodeFacts): readonly NodeFacts[] =>
-    nodes.filter((other) => findStream(node) !== undefined && findStream(other) === findStream(node));
+  const isPeer = (node: NodeFacts, other: NodeFacts) =>
+    findStream(node) !== undefined && findStream(other) === findStream(node);
   // A name with a domain is a server outside the project.
   const hasUnknownMaster = ({ masterHost }: NodeFacts): boolean =>
     masterHost !== null && find(masterHost) === null && !/\.[a-z]/i.test(masterHost);
-  const unlinked = nodes.filter((node) => hasUnknownMaster(node) && listPeers(node).every(hasUnknownMaster));
+  // If a script sets the roles, a node that has replicated may copy any other that has replicated or has no data.
+  const scripted = nodes.filter(
+    ({ masterHost, setup, files }) => !masterHost && !setup.isCertain && (files.position || files.kind !== 'sound'),
+  );
+  const isUnlinked = (node: NodeFacts): boolean =>
+    scripted.includes(node)
+      ? node.files.position !== null && scripted.some((other) => other.isStarted && !isPeer(node, other))
+      : hasUnknownMaster(node) && nodes.filter((other) => isPeer(node, other)).every(hasUnknownMaster);
+  const unlinked = nodes.filter(isUnlinked);
+  const unsure = nodes.filter((node) => hasUnknownMaster(node) || !node.setup.isCertain);
   const links = [
     ...nodes.map(({ name, masterHost }) => [name, masterHost]),
-    ...nodes
-      .filter((node) => hasUnknownMaster(node) || !node.setup.isCertain)
-      .map((node) => listPeers(node).map(({ name }) => name)),
+    ...unsure.map((node) => nodes.filter((other) => isPeer(node, other)).map(({ name }) => name)),
     ...monitored.flat().map(({ host, replicas }) => [host, ...replicas]),
     find(leader) === null ? [] : [leader, ...unlinked.map(({ name }) => name)],
   ];
@@ -90,8 +96,9 @@ export async function readGroups(members: readonly StoredMember[], leader: strin
       return watchesOthers ? [] : [{ ...sentinel, master: find(own?.host ?? null), epoch: own?.epoch ?? -1 }];
     });
     const own = nodes.filter(({ name }) => names.includes(name));
-    // The proof covers a stray only if its master is in the group, which then has a node that may have been a master.
-    return { nodes: own, sentinels: watching, strays: own.every((node) => unlinked.includes(node)) ? own : [] };
+    // The proof covers an unlinked node if something else links it to a node that may be its master.
+    const isLinked = watching.some(({ master }) => master !== null) || own.some((node) => !unlinked.includes(node));
+    return { nodes: own, sentinels: watching, strays: isLinked ? [] : own };
   });
 }
 

@@ -9,7 +9,7 @@ import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts
 import { parseInfoReply } from '../probes/client.ts';
 import { readOwnSuccesses } from '../probes/own-commands.ts';
 import { saveConflict } from './conflicts.ts';
-import { fence } from './fence.ts';
+import { fence } from './hand-over.ts';
 import type { NodeFacts } from './read.ts';
 
 type ReturnedMaster = {

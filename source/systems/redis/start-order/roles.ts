@@ -111,7 +111,7 @@ export class RoleKeeper {
     const isDisputed = view.opinions.some(({ named, listed }) => named !== source && listed.includes(source));
     const objection = silence ?? (isDisputed ? `a Sentinel has yet to switch to ${source.name}` : null);
     if (!view.isMaster(source)) {
-      // The Sentinels may be promoting a node already.
+      // The Sentinels may be promoting another node already.
       const mayRace = objection !== null && this.#group.nodes.some((node) => node !== source && mayBePromoted(node));
       if (!mayRace) await this.#withNode(context, source, (handle) => this.#setRole(handle, promotion));
       return objection ?? `${source.name} is not the master yet`;

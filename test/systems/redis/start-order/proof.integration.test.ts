@@ -31,11 +31,12 @@ beforeEach(() => {
   return () => vi.unstubAllEnvs();
 });
 
-function readEntry(path: string): FileEntry | null {
+function readEntry(path: string, maxBytes: number): FileEntry | null {
   if (!existsSync(path)) return null;
-  const head = readFileSync(path);
-  const modifiedAt = Math.floor(statSync(path).mtimeMs / 1_000) * 1_000;
-  return { kind: 'file', head, size: head.length, isEmpty: head.length === 0, isWhole: true, modifiedAt } as FileEntry;
+  const { size, mtimeMs } = statSync(path);
+  const head = readFileSync(path).subarray(0, maxBytes);
+  const modifiedAt = Math.floor(mtimeMs / 1_000) * 1_000;
+  return { kind: 'file', head, size, isEmpty: size === 0, isWhole: size < maxBytes, modifiedAt } as FileEntry;
 }
 
 /** A member as after `down`, with `folder` as its volume. */
@@ -51,7 +52,8 @@ const describeMember = (name: string, argv: readonly string[], folder: string): 
   run: null,
   missingVolume: null,
   readSettings: async () => null,
-  readFiles: async (paths) => paths.map((path) => readEntry(path.replace('/data', folder))),
+  readFiles: async (paths, maxBytes = 2 ** 18) =>
+    paths.map((path) => readEntry(path.replace('/data', folder), maxBytes)),
   findAccess: async () => null,
 });
 
@@ -101,7 +103,13 @@ async function write(master: Node, prefix: string, replicas: readonly Node[]): P
     await expect.poll(() => replica.call('get', prefix), { timeout: 10_000 }).toBe('last');
 }
 
-async function startGroup(appendOnly = 'yes') {
+/** Waits until the clock shows this many more seconds, because files and snapshots have no finer times. */
+async function passSeconds(count: number): Promise<void> {
+  const laterAt = (Math.floor(Date.now() / 1_000) + count) * 1_000 + 100;
+  await expect.poll(Date.now, { timeout: 5_000 }).toBeGreaterThan(laterAt);
+}
+
+async function startGroup(appendOnly = 'yes', syncDelaySeconds = 0) {
   const nodes = await Promise.all([
     startNode('r1', appendOnly, null),
     startNode('r2', appendOnly, 'r1'),
@@ -109,6 +117,7 @@ async function startGroup(appendOnly = 'yes') {
   ]);
   const [r1, r2, r3] = nodes;
   await write(r1, 'early', []);
+  await passSeconds(syncDelaySeconds);
   await Promise.all([r2.follow(r1), r3.follow(r1)]);
   await write(r1, 'late', [r2, r3]);
   async function end(how: 'stop' | 'kill'): Promise<void> {
@@ -126,13 +135,13 @@ async function order(members: readonly StoredMember[], leader: string | null = n
 const starts = (first: unknown, ...overwritten: string[]) => ({ first, overwritten });
 const asks = { first: 'asks' };
 
-/** Changes a file, and keeps its time. */
-function editFile({ folder }: Node, pattern: RegExp, edit: (content: Buffer) => Buffer): void {
+/** Changes a file, and keeps its time or moves it on by some seconds. */
+function editFile({ folder }: Node, pattern: RegExp, edit: (content: Buffer) => Buffer, laterSeconds = 0): void {
   const name = readdirSync(folder, { recursive: true, encoding: 'utf8' }).find((file) => pattern.test(file));
   const path = join(folder, name ?? 'missing');
-  const { atime, mtime } = statSync(path);
+  const { atime, mtimeMs } = statSync(path);
   writeFileSync(path, edit(readFileSync(path)));
-  utimesSync(path, atime, mtime);
+  utimesSync(path, atime, mtimeMs / 1_000 + laterSeconds);
 }
 
 function wipe({ folder }: Node): void {
@@ -183,13 +192,12 @@ describe.each(['yes', 'no'])('with appendonly %s', (appendOnly) => {
   });
 
   test("the Sentinels' failover decides, and the former master's other data is saved", async () => {
-    const { r1, r2, r3, end, stopped } = await startGroup(appendOnly);
+    const { r1, r2, r3, end, stopped } = await startGroup(appendOnly, 1);
     await r2.call('replicaof', 'no', 'one');
     await r3.follow(r2);
     await r1.call('set', 'x', 'unreplicated');
     await r1.stop();
-    const laterAt = Math.floor(Date.now() / 1_000) * 1_000 + 2_100;
-    await expect.poll(Date.now, { timeout: 5_000 }).toBeGreaterThan(laterAt);
+    await passSeconds(2);
     await write(r2, 'last', [r3]);
     await end('stop');
     expect(await order([...stopped, describeSentinel('r2', 1)])).toEqual(starts('r2', 'r1'));
@@ -213,6 +221,7 @@ describe.each(['stop', 'kill'] as const)('after a %s', (how) => {
     ['is cut within a command', /incr\.aof$/, (content) => content.subarray(0, -3)],
     ['has zeros in the middle', /incr\.aof$/, (content) => content.fill(0, 100, 300)],
     ['has a truncated base', /base\.rdb$/, (content) => content.subarray(0, 60)],
+    ['has zeros in its base', /base\.rdb$/, (content) => content.fill(0, 40, 60)],
     ['has an empty manifest', /manifest$/, () => Buffer.alloc(0)],
   ])('a master whose append-only file %s is a doubt', async (_, pattern, edit) => {
     const { r1, end, stopped } = await startGroup();
@@ -240,11 +249,25 @@ test('keys that only the base of a replica has are not overwritten', async () =>
   expect(await order([r1.stopped, r2.stopped])).toEqual(asks);
 });
 
-test('a truncated snapshot is a doubt', async () => {
-  const { r1, end, stopped } = await startGroup('no');
+test.each<[string, string, RegExp, (content: Buffer) => Buffer]>([
+  ['truncated snapshot', 'no', /dump\.rdb$/, (content) => content.subarray(0, -20)],
+  ['snapshot with zeros', 'no', /dump\.rdb$/, (content) => content.fill(0, 500_000, 500_200)],
+  ['append-only file with zeros', 'yes', /incr\.aof$/, (content) => content.fill(0, 500_000, 500_200)],
+])('a large %s is a doubt', async (_, appendOnly, pattern, edit) => {
+  const { r1, r2, r3, end, stopped } = await startGroup(appendOnly);
+  await r1.call('eval', "for i = 1, 50000 do redis.call('set', 'key' .. i, 'value' .. i) end", 0);
+  await write(r1, 'last', [r2, r3]);
   await end('stop');
-  editFile(r1, /dump\.rdb$/, (content) => content.subarray(0, -20));
+  expect(await order(stopped)).toEqual(starts('any'));
+  editFile(r1, pattern, edit);
   expect(await order(stopped)).toEqual(asks);
+});
+
+test('an elected master whose file was repaired later does not pass for the successor of its replicas', async () => {
+  const { r1, end, stopped } = await startGroup();
+  await end('kill');
+  editFile(r1, /incr\.aof$/, (content) => content.subarray(0, content.indexOf('*3\r\n', 100)), 60);
+  expect(await order([...stopped, describeSentinel('r1', 1)])).toEqual(asks);
 });
 
 test('a replica does not start ahead of its stopped master, if Sentinels could promote it', async () => {
@@ -272,6 +295,18 @@ test('a replica of an unknown host is a doubt, unless its replication id shows i
   expect(await order([r1.stopped, r3.stopped], 'r1')).toEqual(starts('r1', 'r3'));
 });
 
+test('nodes whose roles a script sets need no question, unless one of them may be an empty master', async () => {
+  const { r1, end, stopped } = await startGroup('no');
+  await end('stop');
+  const scripted = stopped.map((member) => ({
+    ...member,
+    startup: { ...member.startup, argv: ['redis-server', '$OPTIONS'] },
+  }));
+  expect(await order(scripted)).toEqual(starts(expect.stringMatching(/^r/)));
+  wipe(r1);
+  expect(await order(scripted)).toEqual(asks);
+});
+
 test('first starts, unrelated servers, caches and replicas of another site need no question', async () => {
   const holder = await startNode('r1', 'no', null);
   await write(holder, 'key', []);
@@ -284,8 +319,12 @@ test('first starts, unrelated servers, caches and replicas of another site need 
     [define('r1', '/unread.conf', createFolder()), define('r2', '--replicaof r1 6379', createFolder())],
     [holder.stopped, define('r2', '--port 6379')],
     [cache('r1'), cache('r2', '--replicaof', 'r1', '6379')],
+    [
+      { ...cache('r1'), state: 'running' },
+      { ...cache('r2', '--replicaof', 'r1', '6379'), state: 'suspended' },
+    ],
     [holder.stopped, define('r2', '--replicaof redis.example.com 6379')],
-  ])
+  ] satisfies StoredMember[][])
     expect(await order(members)).toEqual(starts('any'));
 });
 

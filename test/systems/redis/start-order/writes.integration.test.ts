@@ -11,7 +11,7 @@ import { readReplicationStatus } from '../../../../source/systems/redis/actions/
 import { openRedisWriteTest } from '../../../../source/systems/redis/heartbeat.ts';
 import { readOwnSuccesses } from '../../../../source/systems/redis/probes/own-commands.ts';
 import { openRedisSession } from '../../../../source/systems/redis/probes/session.ts';
-import { hasSavedConflict } from '../../../../source/systems/redis/start-order/conflicts.ts';
+import { findConflictTime } from '../../../../source/systems/redis/start-order/conflicts.ts';
 import { handOver } from '../../../../source/systems/redis/start-order/hand-over.ts';
 import type { NodeFacts, SentinelFacts } from '../../../../source/systems/redis/start-order/read.ts';
 import { releaseReturnedMaster } from '../../../../source/systems/redis/start-order/returned-master.ts';
@@ -246,10 +246,10 @@ describe('the tasks of a start', () => {
 
     await expect(createStart(nodes).join()).rejects.toThrow('docker compose up');
     expect(await replica.readInfo()).toContain(`master_port:${leader.port}`);
-    expect(hasSavedConflict(key)).toBe(true);
+    expect(findConflictTime(key)).not.toBeNull();
 
     await createStart(nodes, { isChosen: true }).join();
-    expect(hasSavedConflict(key)).toBe(false);
+    expect(findConflictTime(key)).toBeNull();
   });
 });
 
