@@ -63,7 +63,7 @@ export type ContainerInspectResponse = Partial<{
 type RawHealth = {
   readonly Status?: string;
   readonly FailingStreak?: number;
-  readonly Log?: readonly { readonly Start?: string }[] | null;
+  readonly Log?: readonly { readonly Start?: string; readonly End?: string }[] | null;
 };
 type RawBinding = { HostIp?: string; HostPort?: string };
 type RawPorts = Readonly<Record<string, readonly RawBinding[] | null>> | null;

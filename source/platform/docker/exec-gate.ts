@@ -1,11 +1,12 @@
 /**
- * Keeps this process from pausing a container while it starts a command in it, such as a tunnel. If both happen within
- * milliseconds, the command's `runc init` is frozen too, and the engine then never answers a request to unpause (seen
- * with Docker 20.10.24, containerd 1.6.20 and runc 1.1.5; compare opencontainers/runc#2753).
+ * Keeps this process from pausing a container while a command starts in it, such as a tunnel or a health check. If both
+ * happen within milliseconds, the command's `runc init` is frozen too, and the engine then never answers a request to
+ * unpause (seen with Docker 20.10.24, containerd 1.6.20 and runc 1.1.5; compare opencontainers/runc#2753).
  */
 import type Docker from 'dockerode';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { waitUntil, withTimeout } from '../../base/wait.ts';
+import type { ContainerInspectResponse } from './details.ts';
 import { getJson } from './request.ts';
 
 export type StartedExec<Stream> = { readonly execId: string; readonly stream: Stream };
@@ -55,6 +56,7 @@ export function createExecGate(docker: Docker, address: string, nameOf: (id: str
       try {
         const execs = listRecentExecs().filter((exec) => exec.container === container);
         await withTimeout(Promise.all(execs.map((exec) => exec.waitForProcess())), maxWaitMs, () => null);
+        await waitUntilBetweenChecks(docker, id);
         await pause();
       } finally {
         pausesByContainer.delete(container);
@@ -77,4 +79,30 @@ async function waitForExecProcess(docker: Docker, execId: string | null): Promis
   }
   // The engine forgets an exec some time after its end. Any other failure will meet the pause too.
   await waitUntil(isPastStart, { intervalMs: 10, timeoutMs: maxWaitMs }).catch(fallbackOnStackError(null));
+}
+
+const defaultCheckIntervalMs = 30_000;
+/** The time that a request to pause may need on a busy machine. */
+const pauseMarginMs = 1_000;
+
+/** The engine starts a health check one interval after the end of the last (moby daemon/health.go, monitor). */
+async function waitUntilBetweenChecks(docker: Docker, id: string): Promise<void> {
+  const call = {
+    operation: 'inspect container',
+    path: `/containers/${encodeURIComponent(id)}/json`,
+    timeoutMs: maxWaitMs,
+  };
+  async function isBetweenChecks(): Promise<boolean> {
+    const { State, Config } = (await getJson(docker, call)) as ContainerInspectResponse;
+    if (!State?.Health?.Status) return true;
+    const intervalMs = (Config?.Healthcheck?.Interval ?? 0) / 1e6 || defaultCheckIntervalMs;
+    const lastAt = Math.max(
+      ...[State.StartedAt, State.Health.Log?.at(-1)?.End].map((time) => Date.parse(time ?? '') || 0),
+    );
+    const dueInMs = lastAt + intervalMs - Date.now();
+    // A check that is long overdue has its process, and hangs.
+    return dueInMs > Math.min(pauseMarginMs, intervalMs * 0.75) || dueInMs < -maxWaitMs;
+  }
+  const options = { intervalMs: 20, timeoutMs: pauseMarginMs + 2 * maxWaitMs };
+  await waitUntil(isBetweenChecks, options).catch(fallbackOnStackError(null));
 }
