@@ -4,6 +4,7 @@ import { displayName } from '../base/replicas.ts';
 import { plainStackName } from '../base/topology.ts';
 import { describeStarts } from '../guard/ignored-data.ts';
 import { describeStoredMember } from '../guard/start-order.ts';
+import { assertNoUnfinishedRestore } from '../journal/unfinished-restore.ts';
 import type { StackChange } from '../model/guard.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
@@ -57,6 +58,7 @@ export async function startInOrder(
   leaders: readonly string[] = [],
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
+  await assertNoUnfinishedRestore(dependencies.env, dependencies.project, dependencies.platform.address);
   const proven = await orderContainers(dependencies, names);
   const leader = leaders.find((name) => proven.candidates.includes(name));
   const { stages, dangers, overwritten, journal } =

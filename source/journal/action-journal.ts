@@ -46,7 +46,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   };
   return {
     pendingChanges: () => listPendingChanges(context),
-    undoLeftovers: () => undoLeftovers(context),
+    undoLeftovers: (options) => undoLeftovers(context, options?.waits === true),
     journalUndo: (what, undo, { maxMs = defaultMaxMs } = {}) => beginChange(context, { what, undo, maxMs }),
   };
 }
@@ -82,7 +82,7 @@ async function describePendingEntry(entry: JournalEntry): Promise<string> {
 }
 
 /** Undoes what earlier actions left behind, so that a new action does not save a temporary setting as the original. */
-async function undoLeftovers(context: Context): Promise<void> {
+async function undoLeftovers(context: Context, waits: boolean): Promise<void> {
   const { env, engine, journal, lockFolder, ownEntryIds, connect, applyUndo } = context;
   const isLockedByOther = !isHeldForChange(lockFolder) && (await findLockHolder(lockFolder)) !== null;
   // While another process holds the lock, the action cannot begin. `beginChange` reports that.
@@ -103,7 +103,7 @@ async function undoLeftovers(context: Context): Promise<void> {
       selection: isLeftover,
       now: Date.now,
       print: () => {},
-      noWait: true,
+      noWait: !waits,
     });
   } catch (error) {
     const { entries } = await journal.list();

@@ -2,6 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
+import { assertNoUnfinishedRestore } from '../../journal/unfinished-restore.ts';
 import type { Danger } from '../../model/guard.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import { haveFilesChanged } from '../../platform/compose/project/file-times.ts';
@@ -75,6 +76,7 @@ export async function executeChanges(
     for (const change of confirmed) await makeImages(change, progress);
     for (const [index, planned] of confirmed.entries()) {
       const change = hasWork ? await recheck(planned, execution) : planned;
+      await assertNoUnfinishedRestore(change.engine.env, change.plan.project, change.engine.platform.address);
       await saveOverwritten(change, execution);
       if (mover !== undefined) await moveLeadersAway(change, mover, progress);
       await execution.makeWay?.(change);

@@ -36,7 +36,6 @@ import { openResourceRemover } from '../../platform/providers.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { listMovableSystems } from '../operable-systems.ts';
-import { hasStore } from '../snapshots/store.ts';
 import { remember } from './apply.ts';
 import { nonCoreContainers, servicesInEveryProfile } from './core-services.ts';
 import {
@@ -282,10 +281,7 @@ async function planDeletion(
       ? "which may be external or another project's; Compose cannot read the files that would tell"
       : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
-  const warnings = kept.length === 0 ? [] : [sanitizeLine(warning)];
-  if (await hasStore(subject.engine.platform, name))
-    warnings.push('Keeps the snapshots, which `paws-top snapshot list` shows.');
-  return { volumes, effects, composeDeletesVolumes, warnings };
+  return { volumes, effects, composeDeletesVolumes, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
 }
 
 /** Plans the removal of only the named services. @throws StackError `usage` for an unknown service */

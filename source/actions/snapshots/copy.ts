@@ -94,7 +94,9 @@ async function addDataVersion(shell: VolumeShell, source: Source, { entries }: L
   if (source.server === undefined || files.length === 0) return source;
   const { output } = await shell.run(`cd ${newFolder}/${keyOf(source)} && cat ${files.join(' ')}`);
   const version = Math.max(...output.split('\n').map((line) => Number.parseInt(line, 10) || 0));
-  return version === 0 ? source : { ...source, server: { ...source.server, version: String(version) } };
+  return version === 0
+    ? source
+    : { ...source, server: { ...source.server, versions: [String(version), ...source.server.versions] } };
 }
 
 /** One source of a snapshot. Without `saved`, the source did not exist then, and is emptied. */

@@ -100,7 +100,9 @@ export async function planSnapshotChange(
     effects: [`Deletes the snapshot ${snapshot.name} for good. The project's data does not change.`],
     needsConsent: true,
     async run(context) {
-      await withSnapshotLock(context, 'deletion of a snapshot', () => deleteSnapshot(context, snapshot, survey.images));
+      // It does not wait for an interrupted restore to be undone, which may need the space.
+      const release = await context.dependencies.journalUndo('deletion of a snapshot', []);
+      await deleteSnapshot(context, snapshot, survey.images).finally(release);
       return { text: `deleted the snapshot ${snapshot.name}`, snapshot };
     },
   };

@@ -53,10 +53,10 @@ function assertFitsServer(snapshot: SavedSnapshot, saved: Source, { services, so
 
   const service = services.find(({ name }) => name === saved.server?.service);
   if (service === undefined) return;
-  const [then, now] = [saved.server?.version ?? null, findMajorVersion(service)];
-  if (then !== null && now !== null && then !== now) {
+  const [then, now] = [saved.server?.versions ?? [], findMajorVersion(service)];
+  if (then.length > 0 && now !== null && !then.includes(now)) {
     const advice = 'put the earlier image back into the Compose file, run `paws-top down`, and try again';
-    refuse(snapshot, `its data is from version ${then} of ${service.name}, which has version ${now} now; ${advice}`);
+    refuse(snapshot, `its data is from version ${then[0]} of ${service.name}, which has version ${now} now; ${advice}`);
   }
   const isMounted = sources.some((source) => source.name === saved.name && source.services.includes(service.name));
   if (!isMounted && !willMount(service, saved.name))

@@ -1,7 +1,6 @@
 /** Plans and saves a snapshot: the files of a project's volumes at one instant. */
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatBytes, formatFullList, sanitizeLine } from '../../base/format.ts';
-import { pollUntil } from '../../base/wait.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
@@ -84,8 +83,7 @@ export async function withSnapshotLock<T>(
   change: () => Promise<T>,
 ): Promise<T> {
   // The watchdog of a killed process may be undoing it just now.
-  const undo = () => dependencies.undoLeftovers().then(() => true);
-  await pollUntil(undo, { intervalMs: 500, timeoutMs: 60_000, what: 'an interrupted change is undone' });
+  await dependencies.undoLeftovers({ waits: true });
   const release = await dependencies.journalUndo(what, []);
   return change().finally(release);
 }

@@ -21,8 +21,8 @@ export type Source = {
   readonly name: string;
   /** The services that mount it. */
   readonly services: readonly string[];
-  /** The server that keeps its data here, and its major version if that is known. */
-  readonly server?: { readonly service: string; readonly version: string | null } | undefined;
+  /** The server that keeps its data here, with the major versions that its files and its image name. */
+  readonly server?: { readonly service: string; readonly versions: readonly string[] } | undefined;
 } & ({ readonly volume: VolumeDefinition } | { readonly folder: string });
 
 /** `before-start` holds only one cluster. */

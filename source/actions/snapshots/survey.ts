@@ -246,7 +246,9 @@ async function listUses(service: Service, engine: Engine): Promise<readonly Use[
   const { name, details, mounts, startup, read } = service;
   const isServer = needsOwnDirectory(startup) && !details?.origin.isOneOff;
   const directory = isServer ? ((await readDataSetup(startup, read))?.directory ?? findDataDirectory(startup)) : null;
-  const identity = isServer ? { service: name, version: findMajorVersion(service) } : undefined;
+  const identity = isServer
+    ? { service: name, versions: [findMajorVersion(service)].filter((version) => version !== null) }
+    : undefined;
   const server = { identity, directory, place: findPlace(directory, mounts) };
 
   const uses = [...mounts].flatMap(([path, { type, source }]) => {

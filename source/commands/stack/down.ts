@@ -9,6 +9,7 @@ import {
   type TakeDownPlan,
   takeDown,
 } from '../../actions/project/take-down.ts';
+import { hasStore } from '../../actions/snapshots/store.ts';
 import { plural } from '../../base/format.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
@@ -95,6 +96,8 @@ async function remove(context: Context, platform: Platform): Promise<void> {
     if (asks && !volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
     await applyPlan(plan, context);
   });
+  if (volumes && (await hasStore(platform, name)))
+    stderr.write('kept the snapshots, which `paws-top snapshot list` shows\n');
 }
 
 function printTakeDown(output: ProgressOutput, plan: TakeDownPlan): void {

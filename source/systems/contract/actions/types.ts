@@ -183,9 +183,10 @@ export type ActionDependencies = {
   /**
    * Undoes earlier changes that could not be undone at the time because a member did not answer. Call it before making
    * a temporary change, or a leftover value would be saved as the original. @throws StackError if the undo still fails.
-   * A failed `SystemUndo` only stays in the journal, because it cannot leave such a value behind.
+   * A failed `SystemUndo` only stays in the journal, because it cannot leave such a value behind. With `waits`, it waits
+   * for another process that is undoing them.
    */
-  readonly undoLeftovers: () => Promise<void>;
+  readonly undoLeftovers: (options?: { readonly waits: boolean }) => Promise<void>;
   /**
    * Writes the undo steps for a temporary change to the journal, so that the next start of paws-top runs them if this
    * process dies. Resolves with a function that removes the entry. If the change could not be undone, pass
