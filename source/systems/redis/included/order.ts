@@ -60,7 +60,8 @@ export const orderIncludedStart: OrderStart = async (members, leader) => {
   const answers = replies.filter((answer) => answer !== null);
   if (chosen !== undefined) return orderChoice(chosen, nodes, sentinels, answers);
   if (nodes.some(({ isStarted }) => isStarted)) return orderByScripts(nodes, sentinels);
-  if (!answers.some(isUndecided)) return anyOrder;
+  // A start takes one answer, so a choice for another system must not be refused for this question.
+  if (leader !== null || !answers.some(isUndecided)) return anyOrder;
 
   // A user who overrides the refusal gets the likeliest node, because the scripts would go on waiting.
   const likeliest = nodes.find(({ name }) => name === listCandidates(answers)[0]?.name);
