@@ -103,7 +103,7 @@ test('without synchronous replication, writes acknowledged after replication is 
   expect(writes.durability).toMatch(/^asynchronous/);
   expect(writes.lost).toBeGreaterThan(20); // 2 to 4 s at 2 × 10 writes per second
   expect(lostWrites).toHaveLength(Math.min(100, writes.lost ?? 0)); // the report lists at most 100
-  expect(report.why).toContain(`${writes.lost} of ${writes.acked} acknowledged writes lost (asynchronous`);
+  expect(report.why).toContain(`data loss (RPO) was ${writes.lost} acknowledged writes`);
 
   const killedAt =
     report.timeline.find(({ source, text }) => source === 'docker' && text.startsWith('kill'))?.atMs ?? 0;
