@@ -6,7 +6,10 @@ import { hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.
 type Handler = (response: ServerResponse) => void;
 
 /** An engine with one container, whose commands keep running. `steps` lists its requests in order. */
-async function startEngine(container: string, handlers: { inspectExec: Handler; start?: Handler; pause?: Handler }) {
+async function startEngine(
+  container: string,
+  handlers: { inspectExec: Handler; inspect?: Handler; start?: Handler; pause?: Handler },
+) {
   const steps: string[] = [];
   const record = (step: string, handle: Handler) => (_: IncomingMessage, response: ServerResponse) => {
     steps.push(step);
@@ -15,6 +18,7 @@ async function startEngine(container: string, handlers: { inspectExec: Handler; 
   const { address } = await startFakeHttpEngine({
     ...standardEngineRoutes,
     [`/containers/${container}/exec`]: record('create', (response) => response.end('{"Id":"e1"}')),
+    [`/containers/${container}/json`]: (_, response) => (handlers.inspect ?? ((it) => it.end('{}')))(response),
     '/exec/e1/start': record('start', handlers.start ?? ((response) => response.flushHeaders())),
     '/exec/e1/json': record('inspect', handlers.inspectExec),
     [`/containers/${container}/pause`]: record('pause', handlers.pause ?? ((response) => response.end())),
@@ -45,6 +49,18 @@ test.each<[string, Handler]>([
   void run(container);
   await pause();
   expect(steps).toEqual(['create', 'start', 'inspect', 'pause']);
+});
+
+test('a pause waits until a health check that is due has ended', async () => {
+  const agesMs = [59_900, 60_000, 0];
+  const inspect: Handler = (response) => {
+    const Log = [{ End: new Date(Date.now() - (agesMs.shift() ?? 0)).toISOString() }];
+    const State = { Health: { Status: 'healthy', Log } };
+    response.end(JSON.stringify({ State, Config: { Healthcheck: { Interval: 60e9 } } }));
+  };
+  const { steps, pause } = await startEngine('checked', { inspectExec: hangs, inspect });
+  await pause();
+  expect({ steps, agesMs }).toEqual({ steps: ['pause'], agesMs: [] });
 });
 
 test('a pause holds back new commands in its container until it has ended, even in failure, but no others', async () => {
