@@ -8,6 +8,7 @@ import {
   type Folder,
   findMismatch,
   findUnchanged,
+  flushLargeFiles,
   formatListScript,
   formatMirrorScript,
   isDiskFull,
@@ -55,6 +56,7 @@ export async function beginDraft({ shell, base }: Store, sources: readonly Sourc
     if (listed.exitCode !== 0 && (pass === 'final' || isDiskFull(listed.errors))) throw createCopyError(listed.errors);
 
     const live = { path: liveFolderOf(source), listing: parseListing(listed.output) };
+    await flushLargeFiles(shell, live);
     const saved = await listFolder(shell, path);
     const unchanged = await findUnchanged(shell, { live, saved, origin: origins.get(source) ?? emptyListing });
     const isEqual = listed.exitCode === 0 && areEqual(live.listing, saved.listing, unchanged);

@@ -16,15 +16,17 @@ export type Listing = { readonly listedAt: number; readonly entries: ReadonlyMap
 export type Folder = { readonly path: string; readonly listing: Listing };
 
 /** Fails unless the image has every program and option that snapshots use. */
-export const toolCheck = `set -e; for tool in cat chmod chown cmp date ls md5sum mv rm xargs; do command -v $tool; done
+export const toolCheck = `set -e; for tool in cat chmod chown cmp date ls md5sum mv rm sync xargs; do command -v $tool; done
 cd /dev/shm; mkdir -p a b; : >a/f; cp -al --parents a/f b; find b -exec stat -c %Z {} + | xargs -0 true`;
 
+/** A file's times prove nothing until they are this old. The coarsest resolution is that of FAT. */
+const resolutionSeconds = 2;
 /**
- * A file's times prove nothing until they are this old. They have a limited resolution, and a write through mmap updates
- * them only once its page has been flushed, which Linux does after 35 s (vm.dirty_expire_centisecs, dirty_writeback_centisecs).
+ * A write through mmap updates the times only if its page has been flushed since the last one, which Linux does after 35 s
+ * (vm.dirty_expire_centisecs, dirty_writeback_centisecs).
  */
-const settleSeconds = 60;
-/** Larger files are compared one by one. For smaller ones, starting `cmp` would cost more than a checksum. */
+const flushSeconds = 60;
+/** Larger files are flushed and compared one by one. For smaller ones, that would cost more than a checksum. */
 const smallFileBytes = 256 * 1_024;
 /** No path contains this, so it ends an entry even if a name contains a line break. */
 const entryEnd = '//\n';
@@ -32,6 +34,7 @@ const entryEnd = '//\n';
 const typeOf = ({ mode }: Entry): number => mode & 0o170000;
 const isFolder = (entry: Entry | undefined): boolean => entry !== undefined && typeOf(entry) === 0o040000;
 const isFile = (entry: Entry): boolean => typeOf(entry) === 0o100000;
+const isLarge = (entry: Entry): boolean => isFile(entry) && entry.size > smallFileBytes;
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
 /** Keeps every byte as it is, which `quoteForShell` does not, because people read its result. */
@@ -100,9 +103,19 @@ function looksAlike(a: Entry, b: Entry | undefined): boolean {
 export const findMismatch = (original: Listing, copy: Listing): string | undefined =>
   [...original.entries].find(([path, entry]) => isFile(entry) && !looksAlike(entry, copy.entries.get(path)))?.[0];
 
+/** Makes every later write to a large file show in its times. A `sync` that takes no arguments flushes everything. */
+export async function flushLargeFiles(shell: VolumeShell, { path, listing }: Folder): Promise<void> {
+  const recent = [...listing.entries].filter(
+    ([, entry]) => isLarge(entry) && entry.changedAt >= listing.listedAt - flushSeconds,
+  );
+  const paths = recent.map(([name]) => name);
+  // A file may have vanished, so the exit code does not matter.
+  if (paths.length > 0) await shell.run(`cd ${path} && ${forPaths(paths, 'sync')}`);
+}
+
 /**
  * Finds the paths that are the same in a live folder and in its saved copy. `origin` is the live folder's listing from
- * when that copy was made. An entry that has provably not changed since is not read; other files are compared.
+ * before `flushLargeFiles` and that copy. An entry that has provably not changed since is not read; other files are compared.
  */
 export async function findUnchanged(
   shell: VolumeShell,
@@ -115,8 +128,9 @@ export async function findUnchanged(
     const earlier = origin.entries.get(path);
     // Unlike the modification time, the change time cannot be set back (inode(7)).
     const isUntouched = earlier?.inode === entry.inode && earlier.changedAt === entry.changedAt;
+    const settleSeconds = isLarge(entry) ? resolutionSeconds : flushSeconds;
     if (isUntouched && entry.changedAt < origin.listedAt - settleSeconds) unchanged.add(path);
-    else if (isFile(entry)) doubtful[entry.size > smallFileBytes ? 'large' : 'small'].push(path);
+    else if (isFile(entry)) doubtful[isLarge(entry) ? 'large' : 'small'].push(path);
     else if (typeOf(entry) === 0o120000) doubtful.links.push(path);
     // A folder, a socket or a pipe has no content.
     else unchanged.add(path);

@@ -48,16 +48,16 @@ const willMount = ({ name: service, mounts }: Service, name: string): boolean =>
 
 /** Refuses data that its server could not load, or would not find. */
 function assertFitsServer(snapshot: SavedSnapshot, saved: Source, { services, sources, omitted }: Survey): void {
-  const omission = omitted.find(({ name }) => name === saved.name);
-  if (omission !== undefined) refuse(snapshot, `${saved.name} cannot be written now (${omission.why})`);
-
   const service = services.find(({ name }) => name === saved.server?.service);
-  if (service === undefined) return;
-  const [then, now] = [saved.server?.versions ?? [], findMajorVersion(service)];
-  if (then.length > 0 && now !== null && !then.includes(now)) {
+  const [then, now] = [saved.server?.versions ?? [], service ? findMajorVersion(service) : null];
+  if (service && then.length > 0 && now !== null && !then.includes(now)) {
     const advice = 'put the earlier image back into the Compose file, run `paws-top down`, and try again';
     refuse(snapshot, `its data is from version ${then[0]} of ${service.name}, which has version ${now} now; ${advice}`);
   }
+
+  const omission = omitted.find(({ name }) => name === saved.name);
+  if (omission !== undefined) refuse(snapshot, `${saved.name} cannot be written now (${omission.why})`);
+  if (service === undefined) return;
   const isMounted = sources.some((source) => source.name === saved.name && source.services.includes(service.name));
   if (!isMounted && !willMount(service, saved.name))
     refuse(snapshot, `${service.name} no longer keeps its data in ${saved.name}; mount that again first`);

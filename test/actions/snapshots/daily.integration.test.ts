@@ -54,7 +54,7 @@ test('the screen saves and restores, and offers a snapshot before a loss', { tim
   await terminal.waitFor((screen) => !screen.includes('Done after'));
 
   await writeState(project, 'two');
-  await step(['V'], /seeded +\d+[sm] +[\d.]+M/);
+  await step(['V'], /seeded +<?\d+[sm] +[\d.]+M/);
   await step(['↓', 'Enter'], /› restore seeded/);
   await step(['Enter'], /Done after.*restored seeded/);
   expect(await readState(project)).toEqual(allOf('one'));

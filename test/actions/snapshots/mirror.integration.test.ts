@@ -1,4 +1,5 @@
 /** The scripts that copy files, on real folders, with GNU's tools and with BusyBox. */
+import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
@@ -18,6 +19,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   areEqual,
   findUnchanged,
+  flushLargeFiles,
   formatMirrorScript,
   type Listing,
   listFolder,
@@ -29,7 +31,7 @@ import { ensureDebianPackages } from '../../helpers/programs.ts';
 const root = mkdtempSync(join(tmpdir(), 'paws-top-mirror-'));
 const busybox = join(root, 'bin');
 beforeAll(async () => {
-  await ensureDebianPackages('busybox');
+  await ensureDebianPackages('busybox', 'python3');
   mkdirSync(busybox);
   await execa('busybox', ['--install', '-s', busybox]);
 });
@@ -58,6 +60,7 @@ function createFolders() {
 /** Returns the live folder's listing, and whether the two were equal already. */
 async function mirror(shell: VolumeShell, paths: { live: string; saved: string }, origin: Listing) {
   const [live, saved] = [await listFolder(shell, paths.live), await listFolder(shell, paths.saved)];
+  await flushLargeFiles(shell, live);
   const unchanged = await findUnchanged(shell, { live, saved, origin });
   await runOrThrow(shell, formatMirrorScript(live, saved, unchanged));
   return { listing: live.listing, wasEqual: areEqual(live.listing, saved.listing, unchanged) };
@@ -126,6 +129,25 @@ describe.each([
       }
     });
     await fc.assert(property, { numRuns: 15 });
+  });
+
+  test('a second write to a page of a mapped file is not missed', async () => {
+    const folders = createFolders();
+    const file = join(folders.live, 'file');
+    writeFileSync(file, 'a'.repeat(300_000));
+    const program = `import mmap, sys
+file = open(sys.argv[1], 'r+b'); pages = mmap.mmap(file.fileno(), 0)
+for line in sys.stdin: pages[0] = ord(line[0]); print(flush=True)`;
+    const writer = execa('python3', ['-c', program, file]);
+    const write = (letter: string) => Promise.all([once(writer.stdout, 'data'), writer.stdin.write(`${letter}\n`)]);
+    await write('x');
+    await expect.poll(() => Date.now() - statSync(file).ctimeMs, { timeout: 10_000 }).toBeGreaterThan(3_000);
+    const { listing } = await mirror(shell, folders, nothing);
+
+    await write('y');
+    expect(await mirror(shell, folders, listing)).toMatchObject({ wasEqual: false });
+    writer.stdin.end();
+    await writer;
   });
 
   test.each([5, 300_000])('a file of %i bytes stays shared until it changes, however little', async (size) => {
