@@ -18,7 +18,8 @@ async function startEngine(
   const { address } = await startFakeHttpEngine({
     ...standardEngineRoutes,
     [`/containers/${container}/exec`]: record('create', (response) => response.end('{"Id":"e1"}')),
-    [`/containers/${container}/json`]: (_, response) => (handlers.inspect ?? ((it) => it.end('{}')))(response),
+    [`/containers/${container}/json`]: (_: IncomingMessage, response: ServerResponse) =>
+      (handlers.inspect ?? ((it) => it.end('{}')))(response),
     '/exec/e1/start': record('start', handlers.start ?? ((response) => response.flushHeaders())),
     '/exec/e1/json': record('inspect', handlers.inspectExec),
     [`/containers/${container}/pause`]: record('pause', handlers.pause ?? ((response) => response.end())),

@@ -113,9 +113,16 @@ export async function flushLargeFiles(shell: VolumeShell, { path, listing }: Fol
   if (paths.length > 0) await shell.run(`cd ${path} && ${forPaths(paths, 'sync')}`);
 }
 
+/** Unlike the modification time, the change time cannot be set back (inode(7)). */
+function isUntouched(path: string, entry: Entry, origin: Listing): boolean {
+  const earlier = origin.entries.get(path);
+  const settledAt = origin.listedAt - (isLarge(entry) ? resolutionSeconds : flushSeconds);
+  return earlier?.inode === entry.inode && earlier.changedAt === entry.changedAt && entry.changedAt < settledAt;
+}
+
 /**
  * Finds the paths that are the same in a live folder and in its saved copy. `origin` is the live folder's listing from
- * before `flushLargeFiles` and that copy. An entry that has provably not changed since is not read; other files are compared.
+ * before `flushLargeFiles` and that copy. Only the files that may have changed since are read.
  */
 export async function findUnchanged(
   shell: VolumeShell,
@@ -125,11 +132,7 @@ export async function findUnchanged(
   const doubtful: Record<'small' | 'large' | 'links', string[]> = { small: [], large: [], links: [] };
   for (const [path, entry] of live.listing.entries) {
     if (!looksAlike(entry, saved.listing.entries.get(path))) continue;
-    const earlier = origin.entries.get(path);
-    // Unlike the modification time, the change time cannot be set back (inode(7)).
-    const isUntouched = earlier?.inode === entry.inode && earlier.changedAt === entry.changedAt;
-    const settleSeconds = isLarge(entry) ? resolutionSeconds : flushSeconds;
-    if (isUntouched && entry.changedAt < origin.listedAt - settleSeconds) unchanged.add(path);
+    if (isUntouched(path, entry, origin)) unchanged.add(path);
     else if (isFile(entry)) doubtful[isLarge(entry) ? 'large' : 'small'].push(path);
     else if (typeOf(entry) === 0o120000) doubtful.links.push(path);
     // A folder, a socket or a pipe has no content.

@@ -58,7 +58,7 @@ export const listSnapshots = async (project: OwnProject): Promise<readonly Liste
   JSON.parse((await project.paws('snapshot list --json')).stdout).snapshots;
 
 /** Returns the output. A failure quotes it. */
-export async function succeed(project: OwnProject, line: string): Promise<string> {
+export async function succeed(project: Pick<OwnProject, 'paws'>, line: string): Promise<string> {
   const { code, stdout, stderr } = await project.paws(line);
   if (code !== 0) throw new Error(`paws-top ${line} exited with ${code}:\n${stderr}`);
   return `${stderr}${stdout}`;
