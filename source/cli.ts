@@ -16,14 +16,22 @@ import {
 } from './base/low-memory.ts';
 import type { ParsedArguments } from './commands/arguments.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
-import type { ScreenFlags } from './commands/flags.ts';
-import { defaultFlags, type Flags, rejectIfReadOnly, supportsColor } from './commands/flags.ts';
+import type { CommandName, FlagsOf } from './commands/command-table.ts';
+import { readFlags } from './commands/declare.ts';
+import {
+  globalFlags,
+  rejectIfReadOnly,
+  type ScreenFlags,
+  type StartFlags,
+  screenFlags,
+  supportsColor,
+} from './commands/flags.ts';
 import { createInterruptSignal, ignoreClosedOutput } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
+import type { StatusFlags } from './commands/status/declaration.ts';
 import { setComposeFlags } from './config/startup.ts';
 import { hasAbandonedCleanups, hasJournalLeftovers } from './journal/leftovers.ts';
-import type { WatchdogArguments } from './journal/watchdog.ts';
 import type { Monitor } from './monitor/types.ts';
 import type { DrillMonitor, JournalEntry } from './systems/contract/drills/types.ts';
 
@@ -55,7 +63,8 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
 
-  const parsed = parseWithoutParser(argv) ?? (await import('./commands/arguments.ts')).parseArguments(argv, version);
+  const parsed =
+    (await parseWithoutParser(argv)) ?? (await import('./commands/arguments.ts')).parseArguments(argv, version);
   // For help, the version and completion scripts, the parser returns the finished text.
   if ('text' in parsed) {
     await write(process.stdout, `${parsed.text}\n`);
@@ -68,7 +77,7 @@ async function main(argv: readonly string[]): Promise<number> {
     printNotice('native Windows is not supported. Run "wsl --install", and use paws-top inside WSL.');
 
   const { command, args } = parsed;
-  isJsonRequested = parsed.flags.json;
+  isJsonRequested = parsed.flags.json === true;
   const flags = await applyFlags(parsed);
   const isHeadless = command !== null || !isInteractive;
   if (process.stdin.isTTY) {
@@ -77,28 +86,33 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const leftoverFaults =
     command === 'heal' || command === 'trust' ? [] : await healOrListLeftoverFaults(flags, isHeadless);
-  if (command === null && isInteractive) return runScreen(flags, leftoverFaults);
+  if (command === null && isInteractive) return runScreen(flags as ScreenFlags, leftoverFaults);
 
-  const run = handlers[command ?? 'status'];
-  if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
-  return run(flags, args).catch(async (error: unknown) => {
+  // The parser has read the flags that the command declares. Without a terminal, the screen gives way to one report.
+  const handler = await (loaders[(command ?? 'status') as keyof typeof loaders] as Loader<unknown>)();
+  const defaults = command === null ? readFlags(await loadStatusFlags()) : {};
+  const run = (project: string | undefined) => handler(createDependencies({ ...defaults, ...flags, project }, parsed));
+  return run(flags.project).catch(async (error: unknown) => {
     // A command selects its stack before it changes anything, so it can start again with the user's choice.
     if (!(error instanceof StackError) || error.code !== 'usage.ambiguous-stack') throw error;
     const { askForStack } = await import('./commands/target/ask-for-stack.ts');
     const project = await askForStack(error, { flags, env });
-    return project === null ? exit.interrupted : run({ ...flags, project }, args);
+    return project === null ? exit.interrupted : run(project);
   });
 }
 
+const loadStatusFlags = async () => (await import('./commands/status/declaration.ts')).statusFlags;
+
 /** Saves loading the parser for the screen and for a plain `status`, which users wait for most. Null for all else. */
-function parseWithoutParser(argv: readonly string[]): ParsedArguments | null {
+async function parseWithoutParser(argv: readonly string[]): Promise<ParsedArguments | null> {
   const isPlainStatus = argv.length === 1 && argv[0] === 'status';
   if (argv.length > 0 && !isPlainStatus) return null;
-  return { command: isPlainStatus ? 'status' : null, args: [], flags: defaultFlags, givenFlags: [] };
+  const flags = readFlags({ ...globalFlags, ...(isPlainStatus ? await loadStatusFlags() : screenFlags) });
+  return { command: isPlainStatus ? 'status' : null, args: [], userCommand: [], flags, givenFlags: [] };
 }
 
 /** Applies the flags that affect the whole process. Returns the flags with the user's settings and the selected hosts. */
-async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
+async function applyFlags(parsed: ParsedArguments): Promise<StartFlags> {
   const { command, startAddresses } = parsed;
   if (parsed.flags.debug !== undefined || parsed.flags.bundle !== undefined) {
     const { startDebugLog } = await import('./commands/debug/start.ts');
@@ -147,253 +161,95 @@ async function runScreen(flags: ScreenFlags, leftoverFaults: readonly JournalEnt
   return code;
 }
 
-/** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
-async function replay(flags: ScreenFlags, [name]: readonly string[]): Promise<number> {
-  if (name === undefined) throw new StackError('usage.missing-argument', 'replay requires a recording FILE, or "demo"');
-  if (flags.json || !isInteractive) return printReport({ ...flags, from: name }, []);
-
-  const [{ runTerminalUi }, { openReplay }, { systemClock }] = await Promise.all([
-    import('./ui/run.tsx'),
-    import('./commands/recording/replay.ts'),
-    import('./ui/frame/use-view.ts'),
-  ]);
-  const { notes, close, monitor, ...dependencies } = openReplay(name, flags, systemClock);
-  const { readOnly, color, mouse, preferences } = flags;
-  const code = await runTerminalUi({ monitor, dependencies, readOnly, color, mouse, preferences });
-  close();
-  for (const note of notes) printNotice(note);
-  return code;
-}
-
-async function up(flags: Flags, [argument]: readonly string[]): Promise<number> {
-  const options = await stackCommandOptions('up', argument, flags);
-  const { loadUpCommand } = await import('./commands/deployers.ts');
-  const { up } = await loadUpCommand(flags);
-  let monitor: Monitor | undefined;
-  return up({
-    ...options,
-    install: flags.install && !flags.dryRun,
-    observe: flags.observe,
-    build: flags.build || !flags.cache,
-    noCache: !flags.cache,
-    pull: flags.pull,
-    renewAnonVolumes: flags.renewAnonVolumes,
-    runJobs: flags.runJobs,
-    watch: flags.watch,
-    leader: flags.leader,
-    resetVariables: flags.resetVariables,
-    async ready(project) {
-      const { checkStackReadiness } = await import('./actions/project/up/wait.ts');
-      monitor ??= await loadMonitor({ ...flags, project }, { ignoresJournal: true, ignoresUntrustedFiles: true });
-      return checkStackReadiness(monitor);
-    },
-  })
-    .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
-    .finally(() => monitor?.stop());
-}
-
-/** If no container engine is available, prints the error and offers to replay the demo recording. */
-async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<number> {
-  if (!isInteractive || toProblem(error).kind !== 'no-engine') throw error;
-  const code = await fail(error);
-  const { promptForDemo } = await import('./commands/recording/offer-demo.ts');
-  if (await promptForDemo(process.stdin, process.stderr)) await replay(flags, ['demo']);
-  return code;
-}
-
-async function down(flags: Flags, [argument]: readonly string[]): Promise<number> {
-  const options = await stackCommandOptions('down', argument, flags);
-  const { loadDownCommand } = await import('./commands/deployers.ts');
-  const { down } = await loadDownCommand(flags);
-  return down({ ...options, volumes: flags.volumes });
-}
-
-async function stackCommandOptions(command: 'up' | 'down', argument: string | undefined, flags: Flags) {
-  const { parseStackArgument } = await import('./commands/stack/arguments.ts');
-  const { dryRun, yes, yesRemote, service: services } = flags;
-  return {
-    // A dry run changes nothing, so --read-only allows it.
-    ...mutatingCommandOptions({ ...flags, readOnly: flags.readOnly && !dryRun }),
-    ...parseStackArgument(command, argument, flags),
-    dryRun,
-    yes,
-    yesRemote,
-    services,
-    stdout: process.stdout,
-    openDependencies: switchoverDependencies(flags),
-  };
-}
-
-/** Returns a function that opens the dependencies for a switchover, so that they load only if a leader has to move. */
-function switchoverDependencies(flags: Flags) {
-  return async (project: string) => {
-    const { openActionDependencies } = await import('./commands/action-dependencies.ts');
-    const { host = null, composeFile = null, cluster = null } = flags;
-    const options = { host, env, project, cluster, composeFile, program };
-    return openActionDependencies({ ...options, openDrillMonitor: () => openDrillMonitor({ ...flags, project }) });
-  };
-}
-
-const withCommandDependencies =
-  (load: () => Promise<(dependencies: CommandDependencies) => Promise<number>>) =>
-  async (flags: Flags, args: readonly string[]): Promise<number> => {
-    const command = await load();
-    return command({
-      flags,
-      args,
-      env,
-      program,
-      version,
-      openMonitor: (isContinuous, project = flags.project) =>
-        loadMonitor(
-          { ...flags, project },
-          {
-            followsProject: true,
-            ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
-          },
-        ),
-      openDrillMonitor: (project, scope) => openDrillMonitor({ ...flags, ...scope, project: project ?? flags.project }),
-      stdout: {
-        color: supportsColor(process.stdout, flags, env),
-        width: process.stdout.columns ?? 100,
-        ascii: !isUtf8Locale(env, process.platform),
-        write: (text) => write(process.stdout, text),
-        stream: process.stdout,
-      },
-      stderr: process.stderr,
-      printError,
-      color: supportsColor(process.stderr, flags, env),
-      createMutationSignal: () => mutatingCommandOptions(flags).signal,
-      createInterruptSignal,
-    });
-  };
-
 /** `status --line` first asks an open screen, so that it loads none of the monitoring code if one answers. */
-async function status(flags: Flags, args: readonly string[]): Promise<number> {
-  if (!flags.line) return printReport(flags, args);
+async function runStatus(dependencies: CommandDependencies<StatusFlags>): Promise<number> {
+  const { flags, env, stdout } = dependencies;
+  const answer = flags.line ? await (await import('./commands/status/ask-screen.ts')).askOpenScreens(flags, env) : null;
+  if (answer === null) return (await import('./commands/status/status-command.ts')).statusCommand(dependencies);
 
-  const { askOpenScreens } = await import('./commands/status/ask-screen.ts');
-  const answer = await askOpenScreens(flags, env);
-  if (answer === null) return printReport(flags, args);
-
-  await write(process.stdout, `${answer.line}\n`);
+  await stdout.write(`${answer.line}\n`);
   return answer.exitCode;
 }
 
-const printReport = withCommandDependencies(
-  async () => (await import('./commands/status/status-command.ts')).statusCommand,
-);
-const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) => Promise<number>>> = {
-  up,
-  down,
-  heal,
-  logs,
-  replay,
-  keys: withCommandDependencies(async () => (await import('./commands/keys.ts')).keysCommand),
-  trust: withCommandDependencies(async () => (await import('./commands/trust/trust-command.ts')).trustCommand),
-  status,
-  drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
-  measure: withCommandDependencies(async () => (await import('./commands/measure/measure-command.ts')).measureCommand),
-  break: withCommandDependencies(async () => (await import('./commands/break/break-command.ts')).breakCommand),
-  rehearse: withCommandDependencies(
-    async () => (await import('./commands/rehearse/rehearse-command.ts')).rehearseCommand,
-  ),
-  trace: withCommandDependencies(async () => (await import('./commands/trace/trace-command.ts')).traceCommand),
-  relay: withCommandDependencies(async () => (await import('./commands/rehearse/relay-command.ts')).relayCommand),
-  env: withCommandDependencies(async () => (await import('./commands/env/env-command.ts')).envCommand),
-  profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profileCommand),
-  init: withCommandDependencies(async () => (await import('./commands/stack/init.ts')).initCommand),
-  doctor: withCommandDependencies(async () => (await import('./commands/doctor/doctor.ts')).doctor),
-  events: withCommandDependencies(async () => (await import('./commands/events/events.ts')).eventsCommand),
-  record: withCommandDependencies(async () => (await import('./commands/recording/record.ts')).recordCommand),
-  metrics: withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metricsCommand),
-  backup: withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backupCommand),
-  snapshot: withCommandDependencies(async () => (await import('./commands/stack/snapshot.ts')).snapshotCommand),
-  restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restoreCommand),
+/** Loads the code that runs a command and returns its exit code. */
+type Loader<OwnFlags> = () => Promise<(dependencies: CommandDependencies<OwnFlags>) => Promise<number>>;
+
+const loaders: { readonly [Name in Exclude<CommandName, 'help' | 'completion'>]: Loader<FlagsOf<Name>> } = {
+  status: async () => runStatus,
+  break: async () => (await import('./commands/break/break-command.ts')).breakCommand,
+  keys: async () => (await import('./commands/keys.ts')).keysCommand,
+  doctor: async () => (await import('./commands/doctor/doctor.ts')).doctor,
+  drill: async () => (await import('./commands/drill/drill-command.ts')).drillCommand,
+  env: async () => (await import('./commands/env/env-command.ts')).envCommand,
+  events: async () => (await import('./commands/events/events.ts')).eventsCommand,
+  logs: async () => (await import('./commands/logs/logs-command.ts')).printOrArchiveLogs,
+  measure: async () => (await import('./commands/measure/measure-command.ts')).measureCommand,
+  metrics: async () => (await import('./commands/metrics/metrics.ts')).metricsCommand,
+  record: async () => (await import('./commands/recording/record.ts')).recordCommand,
+  replay: async () => (await import('./commands/recording/replay-command.ts')).replayCommand,
+  rehearse: async () => (await import('./commands/rehearse/rehearse-command.ts')).rehearseCommand,
+  relay: async () => (await import('./commands/rehearse/relay-command.ts')).relayCommand,
+  up: async () => (await import('./commands/stack/up-command.ts')).upCommand,
+  down: async () => (await import('./commands/stack/up-command.ts')).downCommand,
+  profile: async () => (await import('./commands/stack/profile.ts')).profileCommand,
+  heal: async () => (await import('./commands/stack/heal-command.ts')).healOrWatch,
+  init: async () => (await import('./commands/stack/init.ts')).initCommand,
+  snapshot: async () => (await import('./commands/stack/snapshot.ts')).snapshotCommand,
+  backup: async () => (await import('./commands/stack/backup.ts')).backupCommand,
+  restore: async () => (await import('./commands/stack/restore.ts')).restoreCommand,
+  trace: async () => (await import('./commands/trace/trace-command.ts')).traceCommand,
+  trust: async () => (await import('./commands/trust/trust-command.ts')).trustCommand,
 };
 
+function createDependencies(flags: StartFlags, { args, userCommand }: ParsedArguments): CommandDependencies {
+  return {
+    flags,
+    args,
+    userCommand,
+    env,
+    program,
+    version,
+    isInteractive,
+    openMonitor: (isContinuous, project = flags.project) =>
+      loadMonitor(
+        { ...flags, project },
+        { followsProject: true, ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }) },
+      ),
+    openDrillMonitor: (project, scope) => openDrillMonitor({ ...flags, ...scope, project: project ?? flags.project }),
+    stdout: {
+      color: supportsColor(process.stdout, flags, env),
+      width: process.stdout.columns ?? 100,
+      ascii: !isUtf8Locale(env, process.platform),
+      write: (text) => write(process.stdout, text),
+      stream: process.stdout,
+    },
+    stderr: process.stderr,
+    printError,
+    color: supportsColor(process.stderr, flags, env),
+    createMutationSignal() {
+      rejectIfReadOnly(flags);
+      return createInterruptSignal();
+    },
+    createInterruptSignal,
+  };
+}
+
 /** Opens a monitor for drills. It polls at least every 500 ms, with a probe timeout long enough for a busy machine. */
-async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
+async function openDrillMonitor(flags: StartFlags): Promise<DrillMonitor> {
   const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
   const options = { timeoutMs: 900, mayPollFast: true, ignoresJournal: true };
   return startDrillMonitor(await loadMonitor({ ...flags, interval }, options));
 }
 
-async function heal(flags: Flags): Promise<number> {
-  const loadDependencies = async () =>
-    (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
-  // Drills and actions start `heal --dead-man` as a watchdog process, which undoes their changes if they are killed.
-  if (flags.deadMan !== undefined) {
-    // The flag's value says what to watch: either one cleanup, such as ending a console, or a drill's or action's changes.
-    const args = JSON.parse(flags.deadMan) as WatchdogArguments | { readonly cleanup: JournalEntry };
-    if ('cleanup' in args) {
-      const { runCleanupWatchdog } = await import('./journal/cleanups.ts');
-      await runCleanupWatchdog(args.cleanup, { env, ...(await loadDependencies()) });
-    } else {
-      const { runWatchdog } = await import('./journal/watchdog.ts');
-      await runWatchdog({ ...args, env, loadDependencies });
-    }
-    return exit.done;
-  }
-
-  rejectIfReadOnly(flags);
-  const { forgetEntry, healCommand } = await import('./commands/stack/heal.ts');
-  if (flags.forget !== undefined) {
-    await write(process.stdout, await forgetEntry(flags.forget, { env, project: flags.project ?? null }));
-    return exit.done;
-  }
-
-  const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
-  const selectStack = async () =>
-    (await import('./commands/target/select.ts')).selectStackName({ flags, env }, 'change');
-  return healCommand({ env, project: flags.project ?? null, selectStack, ...(await loadDependencies()), ...output });
-}
-
 /** Undoes the faults that an earlier run left, unless the screen will offer to. Returns those that remain. */
-async function healOrListLeftoverFaults(flags: Flags, isHeadless: boolean): Promise<readonly JournalEntry[]> {
+async function healOrListLeftoverFaults(flags: StartFlags, isHeadless: boolean): Promise<readonly JournalEntry[]> {
   if (!hasJournalLeftovers(env) && !(await hasAbandonedCleanups(env))) return [];
   const { healLeftoverFaults } = await import('./commands/drill/leftover-faults.ts');
   return healLeftoverFaults(flags, env, isHeadless, (line) => void process.stderr.write(`${line}\n`));
 }
 
-async function logs(flags: Flags, services: readonly string[]): Promise<number> {
-  const { sanitizeLine } = await import('./base/format.ts');
-  const options = {
-    flags,
-    services,
-    connect: async () => (await import('./platform/connect.ts')).connectPlatform({ host: flags.host ?? null, env }),
-    stdout: process.stdout,
-    color: supportsColor(process.stdout, flags, env),
-    // The notices name services and files.
-    print: (line: string) => printNotice(sanitizeLine(line)),
-    interrupted: createInterruptSignal(),
-  };
-  if (flags.archive !== undefined) {
-    const { archiveLogs } = await import('./commands/logs/logs-archive.ts');
-    return archiveLogs(options);
-  }
-
-  const { logsCommand } = await import('./commands/logs/logs.ts');
-  return logsCommand(options);
-}
-
-/** Returns the options shared by the commands that change the stack. Throws if `--read-only` is set. */
-function mutatingCommandOptions(flags: Flags) {
-  rejectIfReadOnly(flags);
-  return {
-    project: flags.project ?? null,
-    composeFile: flags.composeFile ?? null,
-    allowDataLoss: flags.allowDataLoss,
-    host: flags.host ?? null,
-    env,
-    stderr: process.stderr,
-    color: supportsColor(process.stderr, flags, env),
-    signal: createInterruptSignal(),
-  };
-}
-
-async function loadMonitor(flags: Flags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {
+async function loadMonitor(flags: StartFlags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {
   const { openMonitor } = await import('./commands/open-monitor.ts');
   return openMonitor({ flags, env, program, ...monitorOptions });
 }
@@ -407,7 +263,8 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return new Promise((resolve) => stream.write(text, () => resolve()));
 }
 
-async function printError(error: unknown): Promise<void> {
+/** Prints the error, and returns its exit code. */
+async function printError(error: unknown): Promise<number> {
   debug?.writeError('run', 'error', error);
   const problem = toProblem(error);
   const { kind, message, cause } = problem;
@@ -419,13 +276,7 @@ async function printError(error: unknown): Promise<void> {
   const json = JSON.stringify({ schema: 1, error: { code: errorCodeOf(problem), message: text } });
   const jsonLine = isJsonRequested ? `${json}\n` : '';
   const { sanitizeLines } = await import('./base/format.ts');
-  return write(process.stderr, sanitizeLines(`paws-top: ${text}\n${trace}`) + jsonLine);
-}
-
-/** Prints the error and returns its exit code. */
-async function fail(error: unknown): Promise<number> {
-  await printError(error);
-  const { kind } = toProblem(error);
+  await write(process.stderr, sanitizeLines(`paws-top: ${text}\n${trace}`) + jsonLine);
   if (kind === 'usage') return exit.usage;
   return kind === 'no-engine' || kind === 'not-permitted' ? exit.noEngine : exit.failed;
 }
@@ -434,4 +285,4 @@ async function fail(error: unknown): Promise<number> {
 process.noDeprecation = true;
 ignoreClosedOutput();
 
-process.exit(await main(process.argv.slice(2)).catch(fail));
+process.exit(await main(process.argv.slice(2)).catch(printError));

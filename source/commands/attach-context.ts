@@ -5,14 +5,14 @@ import { findRemoteName } from '../platform/platform.ts';
 import type { AttachContext, AttachTargets } from '../rehearsal/attach/plan.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from './command-dependencies.ts';
-import { isConfirmedByFlag, requireConsent } from './consent.ts';
-import { listAllowedHarms } from './drill/drill-safety.ts';
+import { type ConsentFlags, isConfirmedByFlag, requireConsent } from './consent.ts';
+import { type HarmFlags, listAllowedHarms } from './drill/drill-safety.ts';
 import { announceProject } from './target/announce.ts';
 import { runUntilAborted } from './until-aborted.ts';
 
 /** Connects to the platform. The caller must close the result's `platform`. @throws StackError */
 export async function openAttachContext(
-  { flags, env, program }: Pick<CommandDependencies, 'flags' | 'env' | 'program'>,
+  { flags, env, program }: Pick<CommandDependencies<HarmFlags>, 'flags' | 'env' | 'program'>,
   findProject = (): string | null => flags.project ?? null,
 ): Promise<AttachContext> {
   const host = flags.host ?? null;
@@ -25,7 +25,7 @@ export async function openAttachContext(
 
 /** Plans, and asks the user unless `--yes` was given. @throws StackError */
 export async function planAndConfirm(
-  { flags, stderr }: CommandDependencies,
+  { flags, stderr }: CommandDependencies<ConsentFlags>,
   { platform }: AttachContext,
   plan: () => Promise<AttachTargets>,
   signal: AbortSignal,

@@ -3,20 +3,25 @@ import type { StackScope } from '../drills/plan/scope.ts';
 import type { Monitor } from '../monitor/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
-import type { Flags } from './flags.ts';
+import type { StartFlags } from './flags.ts';
 
-export type CommandDependencies = {
-  readonly flags: Flags & {
-    /** For a command that starts a relay: the addresses as typed, with their passwords and driver options. */
-    readonly typedAddresses?: readonly string[];
-    /** For a command that starts a relay: the variables of `--vars-file`, which the application may read too. */
-    readonly envFileVariables?: NodeJS.ProcessEnv;
-  };
+export type CommandDependencies<OwnFlags = unknown> = {
+  readonly flags: StartFlags &
+    OwnFlags & {
+      /** For a command that starts a relay: the addresses as typed, with their passwords and driver options. */
+      readonly typedAddresses?: readonly string[];
+      /** For a command that starts a relay: the variables of `--vars-file`, which the application may read too. */
+      readonly envFileVariables?: NodeJS.ProcessEnv;
+    };
   readonly args: readonly string[];
+  /** The command line of another program, as after `--`; empty if there is none. */
+  readonly userCommand: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   readonly version: () => string;
+  /** Whether both the input and the output are a terminal. */
+  readonly isInteractive: boolean;
   /** Creates a monitor without starting it. With `isContinuous`, it also subscribes to the systems' notifications. */
   readonly openMonitor: (isContinuous: boolean, project?: string) => Promise<Monitor>;
   /** Creates and starts a fast-polling monitor for `project`, or by default for the project that the flags select. */
@@ -27,8 +32,8 @@ export type CommandDependencies = {
     readonly stream: NodeJS.WritableStream;
   };
   readonly stderr: ProgressOutput;
-  /** Prints an error to stderr. With `--json`, its code and message follow as one line of JSON. */
-  readonly printError: (error: unknown) => Promise<void>;
+  /** Prints an error to stderr, and returns its exit code. With `--json`, one line of JSON follows. */
+  readonly printError: (error: unknown) => Promise<number>;
   /** Whether stderr supports colour. */
   readonly color: boolean;
   /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error if `--read-only` is set. */

@@ -1,5 +1,6 @@
-import { shells } from './flag-table.ts';
 import { invalidValueError } from './flags.ts';
+
+export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** On each Tab, a script calls `paws-top completion -- ARGS…`; the last argument is the one being typed. */
 const scripts = {

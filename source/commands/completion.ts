@@ -1,16 +1,17 @@
 /** Computes what the shell offers when the user presses Tab. The shells' own scripts are in completion-scripts.ts. */
+
 import { StackError } from '../base/errors.ts';
 import { withTimeout } from '../base/wait.ts';
+import { isAddress } from '../config/address-forms.ts';
 import { listTopics } from '../manual/manual.ts';
-import { commands, findCommand, flagsTopic } from './command-table.ts';
-import { flagHelpLine, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
-import { type CompletionSource, flagTable, type LookupKind } from './flag-table.ts';
-import { type Flags, globalFlagNames, screenFlagNames } from './flags.ts';
+import { commands, flagsTopic, listFlags } from './command-table.ts';
+import { type CompletionSource, type LookupKind, spellFlag } from './declare.ts';
+import { globalFlags } from './flags.ts';
+import { type SplitLine, splitLine } from './split-line.ts';
 
-type FlagName = keyof typeof flagTable;
 type Candidate = readonly [value: string, description: string];
 /** The flags typed so far. They select the engine, project and compose file in which names are looked up. */
-type TypedFlags = Partial<Record<FlagName, string>>;
+type TypedFlags = Readonly<Record<string, string | undefined>>;
 /** Looks up names that depend on the stack, such as services and profiles. */
 export type CompletionLookup = (kind: LookupKind, typedFlags: TypedFlags) => Promise<readonly string[]>;
 
@@ -19,68 +20,43 @@ export type CompletionLookup = (kind: LookupKind, typedFlags: TypedFlags) => Pro
  * to make the shell complete paths.
  */
 export async function completeArguments(typed: readonly string[], lookup: CompletionLookup): Promise<string> {
-  const { command, args, typedFlags, flagAwaitingValue, current } = parseTyped(typed);
+  // Bash splits `--level=error` into three words; other shells pass it as one.
+  const words = typed.filter((word) => word !== '=');
+  const [, flagWord, current = ''] = /^(?:(--[^=]+)=)?(.*)$/s.exec(words.pop() ?? '') ?? [];
+  const line = splitLine([...words, ...(flagWord === undefined ? [] : [flagWord]), cursor]);
+  const typedFlags = Object.fromEntries(
+    Object.entries(line.values).map(([name, [value]]) => [name, value === cursor ? undefined : value]),
+  );
+  const flag = line.typed.at(-1);
+  const mayTakeValue = flag?.flag?.implied !== undefined && words.at(-1) === flag.spelling;
+  const isValue = line.values[flag?.name ?? '']?.at(-1) === cursor || flagWord !== undefined || mayTakeValue;
 
-  async function listCandidates(): Promise<readonly Candidate[] | string> {
-    if (flagAwaitingValue !== null && !current.startsWith('--'))
-      return candidatesFor(resolveFlagSpec(flagAwaitingValue, command).completion, typedFlags, lookup);
-    if (current.startsWith('-')) return flagCandidates(command, typedFlags);
-    if (command === null) return candidatesFor('command', typedFlags, lookup);
-
-    const spec = findCommand(command);
-    return spec !== null && args.length < spec.maxArgs ? candidatesFor(spec.completion, typedFlags, lookup) : [];
-  }
-
-  const candidates = await listCandidates();
+  const isFlag = line.rest === null && current.startsWith(isValue ? '--' : '-');
+  const source = isValue ? flag?.flag?.completion : findArgumentSource(line);
+  const candidates = isFlag ? flagCandidates(line) : await candidatesFor(source, typedFlags, lookup);
   if (typeof candidates === 'string') return `:${candidates}\n`;
 
   return candidates
-    .filter(([value]) => value.startsWith(current) && !args.includes(value))
+    .filter(([value]) => value.startsWith(current) && (isValue || !line.words.includes(value)))
     .map(([value, description]) => `${value}\t${description}\n`)
     .join('');
 }
 
-const flagNamesBySpelling = new Map(
-  (Object.keys(flagTable) as FlagName[]).flatMap((name) => [
-    [`--${toKebabCase(name)}`, name],
-    [`--no-${toKebabCase(name)}`, name],
-  ]),
-);
+/** Stands for the word that is being typed, to see what the parser takes it for. No argument can contain it. */
+const cursor = '\0';
 
-const splitFlagAndValue = (token: string): readonly string[] => /^(--[^=]+)=(.*)$/s.exec(token)?.slice(1) ?? [token];
-
-/** Parses the typed arguments. Bash splits `--level=error` into three tokens; other shells pass it as one. */
-function parseTyped(typed: readonly string[]) {
-  const tokens = typed.filter((token) => token !== '=').flatMap(splitFlagAndValue);
-  const current = tokens.pop() ?? '';
-  const kubectlSpellings = new Map<string, FlagName>([['-n', 'namespace']]);
-  // In `logs`, `--context` counts the lines around a match instead.
-  if (!tokens.includes('logs')) kubectlSpellings.set('--context', 'kubeContext');
-  const typedFlags: TypedFlags = {};
-  const positionals: string[] = [];
-  let flagAwaitingValue: FlagName | null = null;
-
-  for (const token of tokens) {
-    const flag = kubectlSpellings.get(token) ?? flagNamesBySpelling.get(token);
-    if (flagAwaitingValue !== null && !token.startsWith('--')) {
-      typedFlags[flagAwaitingValue] = token;
-      flagAwaitingValue = null;
-    } else if (flag !== undefined) {
-      typedFlags[flag] = ''; // marks the flag as typed; its value may follow
-      flagAwaitingValue = flagTable[flag].type === 'boolean' ? null : flag;
-    } else if (!token.startsWith('-')) positionals.push(token);
-  }
-
-  const [command = null, ...args] = positionals;
-  return { command, args, typedFlags, flagAwaitingValue, current };
+function findArgumentSource({ name, command, words, rest }: SplitLine): CompletionSource | undefined {
+  const args = [...words, ...(command.userCommand === undefined ? (rest ?? []) : [])].filter(
+    (word) => !isAddress(word),
+  );
+  if (name === null) return args.length === 1 ? 'command' : undefined;
+  return args.includes(cursor) && args.length <= (command.maxArgs ?? 0) ? command.completion : undefined;
 }
 
-function flagCandidates(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
-  const commandFlags: readonly (keyof Flags)[] =
-    command === null ? screenFlagNames : (findCommand(command)?.flags ?? []);
-  return [...commandFlags, ...globalFlagNames, 'version' as const, 'help' as const]
-    .filter((name) => typedFlags[name] === undefined)
-    .map((name) => [formatFlagName(name, command), flagHelpLine(name, command).description]);
+function flagCandidates({ command, values }: SplitLine): readonly Candidate[] {
+  return [...listFlags(command.flags), ...listFlags(globalFlags)]
+    .filter(([name, { isRepeatable }]) => isRepeatable || !(name in values))
+    .map(([name, flag]) => [spellFlag(name, flag), flag.description]);
 }
 
 /** Returns the candidates from a source, or else `file` or `directory` if the shell is to complete a path itself. */

@@ -1,82 +1,127 @@
+/** The flags of every command, those that several commands share, and those of the screen. */
 import { existsSync } from 'node:fs';
+import { alertReceiverKinds } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
 import { projectFileNames } from '../config/startup.ts';
-import type { LogLevel } from '../logs/types.ts';
+import { joinEngineAddresses } from '../platform/address.ts';
 import type { ScreenPreferences } from '../ui/dependencies.ts';
-import { flagTable, type pullPolicies } from './flag-table.ts';
+import {
+  type FlagValues,
+  integer,
+  list,
+  maxTimerMs,
+  parsed,
+  parseSize,
+  path,
+  severalOf,
+  text,
+  toggle,
+} from './declare.ts';
 
-type FlagDefinitions = Omit<typeof flagTable, 'help' | 'version'>;
-type Values = { boolean: boolean; number: number; string: string };
-/** Flags that need further parsing after meow. */
-type ParsedFlags = {
-  /** The number of past lines to print per service; undefined for all. */
-  readonly tail: number | undefined;
-  readonly level: LogLevel | undefined;
-  readonly pull: (typeof pullPolicies)[number] | undefined;
-  readonly varsFile: readonly string[];
-  readonly notify: readonly string[];
-  readonly app: readonly string[];
-  readonly attach: readonly string[];
-  readonly service: readonly string[];
-  readonly add: readonly string[];
-  readonly remove: readonly string[];
-  readonly appHeader: readonly string[];
-  readonly archiveSize: number;
-  readonly logBytes: number;
-};
+function parseInterval(value: string): number {
+  if (Number(value) >= 100) return Math.min(Number(value), maxTimerMs);
+  throw invalidValueError('--interval must be at least 100 (milliseconds)');
+}
 
-/** The parsed value of every flag in the table. Durations are in ms and sizes are in bytes. */
-export type Flags = ParsedFlags & {
-  readonly [Name in Exclude<keyof FlagDefinitions, keyof ParsedFlags>]:
-    | Values[FlagDefinitions[Name]['type']]
-    | (FlagDefinitions[Name] extends { readonly default: unknown } ? never : undefined);
-};
-
-const { help: _, version: __, ...flagDefinitions } = flagTable;
-
-/** The flag values when no arguments are given. Using them avoids loading the parser, which would delay the first frame. */
-export const defaultFlags = {
-  ...Object.fromEntries(
-    Object.entries(flagDefinitions).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
+export const globalFlags = {
+  project: text('NAME', "select the stack (default: this folder's project, or else the only one)", {
+    short: 'p',
+    completion: 'project',
+  }),
+  cluster: text('NAME', 'select one cluster by its Patroni scope or its Sentinel master name'),
+  config: text('FILE', 'read member addresses from this file, and use no container engine', { completion: 'file' }),
+  // Not Compose's --env-file, because Node.js itself reads a file with that flag, even in a package manager.
+  varsFile: list(
+    'FILE',
+    'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
+    { completion: 'file' },
   ),
-  timeout: 120_000,
-  varsFile: [],
-  app: [],
-  attach: [],
-  service: [],
-  add: [],
-  remove: [],
-  appHeader: [],
-  notify: [],
-  archiveSize: 2 ** 30,
-  logBytes: 64 * 2 ** 20,
-} as unknown as Flags;
+  patroniConfig: text('FILE', "find the members from Patroni's configuration, and use no container engine", {
+    completion: 'file',
+  }),
+  host: {
+    ...list('URL', 'use this engine, such as ssh://HOST (repeatable; default: the one that docker uses)'),
+    read: (addresses: readonly string[]) => (addresses.length > 0 ? joinEngineAddresses(addresses) : undefined),
+  },
+  kubeContext: text('NAME', 'use this Kubernetes context instead of a container engine', { spelling: 'context' }),
+  namespace: text('NAME', "use this Kubernetes namespace (default: the context's)", { short: 'n' }),
+  kubeconfig: text('FILE', 'use Kubernetes with this file (default: KUBECONFIG, or ~/.kube/config)', {
+    completion: 'file',
+  }),
+  sslmode: text('MODE', 'set the TLS mode as in libpq, such as require or verify-full', {
+    completion: ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'],
+  }),
+  sslrootcert: text('FILE', 'verify TLS certificates against this CA file; "system" uses the system CAs', {
+    completion: 'file',
+  }),
+  composeFile: text('FILE', 'use this Compose file alone', { short: 'f', completion: 'file' }),
+  interval: parsed('MS', 'poll members at this interval', '1000', parseInterval),
+  readOnly: toggle('disable every key and command that changes the stack'),
+  clientProbes: toggle("do not probe entry points, or use applications' passwords", { default: true }),
+  heal: toggle('do not undo faults left by an earlier run', { default: true }),
+  color: toggle('disable colours, like NO_COLOR', { default: true }),
+  debug: text('FILE', 'write a debug log to this file', { completion: 'file' }),
+  version: toggle('print the version and the commit'),
+  help: toggle('show help'),
+};
+export type GlobalFlags = FlagValues<typeof globalFlags>;
 
-export const globalFlagNames = [
-  'project',
-  'cluster',
-  'config',
-  'varsFile',
-  'patroniConfig',
-  'host',
-  'kubeContext',
-  'namespace',
-  'kubeconfig',
-  'sslmode',
-  'sslrootcert',
-  'composeFile',
-  'interval',
-  'readOnly',
-  'clientProbes',
-  'heal',
-  'color',
-  'debug',
-] as const;
-/** Flags that `paws-top` accepts without a subcommand, in addition to the global ones. */
-export const screenFlagNames = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
+/** The global flags, and those flags of single commands that matter before the command runs. */
+export type StartFlags = GlobalFlags & {
+  readonly [Name in 'from' | 'deadMan' | 'bundle']?: string | undefined;
+} & {
+  readonly [Name in
+    | 'json'
+    | 'swarm'
+    | 'observe'
+    | 'install'
+    | 'resetFiles'
+    | 'dryRun'
+    | 'wait'
+    | 'line'
+    | 'history']?: boolean;
+};
 
-/** The flags, and those of the user's settings that have no flag. */
-export type ScreenFlags = Flags & {
+export const json = toggle('print JSON');
+export const yes = toggle('do not ask for confirmation');
+export const yesRemote = toggle('do not ask for confirmation, even on a remote engine or a cluster');
+export const dryRun = toggle('print the plan without changing anything');
+export const allowDataLoss = toggle('go on even if data, a quorum or a container would be lost for good');
+export const allowSplitBrain = toggle('go on even if the old primary may return as a second one, as with repmgr');
+export const heartbeat = toggle('check availability with test writes (on by default only for the included stack)');
+export const recordingFile = path('FILE', 'read from a recording instead of the live stack', 'file');
+export const at = text(
+  'T',
+  'select a moment in the recording: +90s from its start, 5m before its end, 21:04:11 or an ISO time',
+);
+export const mouse = toggle('do not capture the mouse, so that the terminal can select text', { default: true });
+/** Test writes per second. */
+export const defaultRate = 20;
+export const rate = integer('N', 'send this many test writes per second to each system', {
+  default: defaultRate,
+  min: 1,
+  max: 500,
+});
+
+export const mutatingExitCodes = { 0: 'done', 1: 'failed', 69: 'no engine', 130: 'interrupted' };
+
+export const terminalNotificationKinds = ['bell', 'osc9', 'osc777'] as const;
+
+export const screenFlags = {
+  logLines: integer('N', 'keep this many log lines in memory', { default: 100_000, min: 1_000, max: 10_000_000 }),
+  logBytes: parsed('SIZE', 'limit the memory used for log lines', '64M', parseSize),
+  notify: severalOf(
+    'HOW',
+    `signal verdict changes in the terminal (${terminalNotificationKinds.join(', ')}), or send incident alerts (${alertReceiverKinds.join(', ')}); repeatable`,
+    [...terminalNotificationKinds, ...alertReceiverKinds],
+  ),
+  mouse,
+  heartbeat,
+};
+export type ScreenFlags = GlobalFlags & FlagValues<typeof screenFlags> & UserSettings;
+
+/** Those of the user's settings that have no flag. */
+export type UserSettings = {
   readonly preferences?: ScreenPreferences;
   /** True if the user chose the poll interval, which then also applies while the screen is unattended. */
   readonly hasFixedInterval?: boolean;
@@ -90,7 +135,7 @@ export const conflictingFlagsError = (message: string): StackError =>
   new StackError('usage.conflicting-flags', message);
 
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
-export function rejectIfReadOnly({ readOnly }: Flags): void {
+export function rejectIfReadOnly({ readOnly }: GlobalFlags): void {
   if (readOnly) throw new StackError('usage.read-only', 'cannot use --read-only with a command that changes the stack');
 }
 
@@ -98,14 +143,14 @@ export function rejectIfReadOnly({ readOnly }: Flags): void {
  * Returns the configuration file that may say where the stack runs: `--config`, or else the project file in this
  * directory. Returns undefined if there is none, or if another flag already says where.
  */
-export function findSelectingFile({ config, host, composeFile, swarm }: Flags): string | undefined {
+export function findSelectingFile({ config, host, composeFile, swarm }: StartFlags): string | undefined {
   if (config !== undefined) return config;
 
   const isSelectedByFlag = host !== undefined || composeFile !== undefined || swarm;
   return isSelectedByFlag ? undefined : projectFileNames.find(existsSync);
 }
 
-export function supportsColor(stream: NodeJS.WriteStream, flags: Flags, env: NodeJS.ProcessEnv): boolean {
+export function supportsColor(stream: NodeJS.WriteStream, flags: GlobalFlags, env: NodeJS.ProcessEnv): boolean {
   if (!flags.color || env.NO_COLOR || env.TERM === 'dumb') return false;
   return stream.isTTY === true || (env.FORCE_COLOR !== undefined && !['0', 'false'].includes(env.FORCE_COLOR));
 }

@@ -1,28 +1,33 @@
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { fillLines, formatTopic, listTopics, type SearchResult, searchManual } from '../manual/manual.ts';
-import {
-  type CommandSpec,
-  commandGroups,
-  commands,
-  findCommand,
-  findCommandBySynonym,
-  flagsTopic,
-} from './command-table.ts';
-import { type FlagHelpLine, flagHelpLine } from './flag-line.ts';
-import { globalFlagNames, screenFlagNames } from './flags.ts';
+import { commandGroups, commands, findCommand, findCommandBySynonym, flagsTopic, listFlags } from './command-table.ts';
+import { type Command, type FlagTable, isSwitch, spellFlag } from './declare.ts';
+import { globalFlags, screenFlags } from './flags.ts';
 
-export const formatCommandUsage = (name: string, { argsUsage }: CommandSpec): string =>
+/** A flag's line in the help text: its usage, such as `--context N`, and its description. */
+export type FlagHelpLine = { readonly usage: string; readonly description: string };
+
+export function listFlagLines(table: FlagTable): readonly (FlagHelpLine & { readonly name: string })[] {
+  return listFlags(table).map(([name, flag]) => {
+    const defaultNote = isSwitch(flag) || flag.default === undefined ? '' : ` (default ${flag.default})`;
+    const shortNote = flag.short === undefined || flag.default === true ? '' : `; also -${flag.short}`;
+    const usage = [spellFlag(name, flag), flag.placeholder].filter(Boolean).join(' ');
+    return { name, usage, description: `${flag.description}${defaultNote}${shortNote}` };
+  });
+}
+
+export const formatCommandUsage = (name: string, { argsUsage }: Command): string =>
   ['paws-top', name, argsUsage].filter(Boolean).join(' ');
 
-export const formatExitCodes = (exits: CommandSpec['exitCodes']): string =>
+export const formatExitCodes = (exits: Command['exitCodes']): string =>
   Object.entries(exits)
     .map(([code, meaning]) => `${code} ${meaning}`)
     .join(', ');
 
 /** Returns a command's full description as one paragraph. */
-const formatCommandDescription = ({ description, details }: CommandSpec): string =>
-  [`${description.charAt(0).toUpperCase()}${description.slice(1)}.`, ...details].join(' ');
+const formatCommandDescription = ({ description, details = '' }: Command): string =>
+  `${description.charAt(0).toUpperCase()}${description.slice(1)}. ${details}`.trimEnd();
 
 /** Returns the first page of the help: the commands by purpose, without their flags. It fits in 80 columns. */
 export function helpText(): string {
@@ -34,7 +39,11 @@ export function helpText(): string {
     '',
     'Usage: paws-top [COMMAND] [ADDRESS…] [FLAG…]',
     'Without a command, it opens the screen. Without an address, it finds containers.',
-    ...commandGroups.flatMap(({ title, names }) => ['', `${title}:`, ...names.map(formatCommand)]),
+    ...Object.entries(commandGroups).flatMap(([title, group]) => [
+      '',
+      `${title}:`,
+      ...Object.keys(group).map(formatCommand),
+    ]),
     '',
     'Examples:',
     '  paws-top replay demo                  # watch a recorded failover',
@@ -68,8 +77,8 @@ const commonVariables: readonly FlagHelpLine[] = [
 /** Returns the help that belongs to no single command. */
 function formatFlagsTopic(): string {
   const sections = {
-    'Flags of the screen': screenFlagNames.map((flag) => flagHelpLine(flag, null)),
-    'Global flags': [...globalFlagNames, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null)),
+    'Flags of the screen': listFlagLines(screenFlags),
+    'Global flags': listFlagLines(globalFlags),
     'Addresses, for servers without containers': addressForms,
     'Common variables': commonVariables,
   };
@@ -85,11 +94,11 @@ export function commandHelp(name: string | null): string | null {
 
   const columns = helpWidth();
   return [
-    `${formatCommandUsage(name, command)}${command.flags.length > 0 ? ' [FLAG…]' : ''}`,
+    `${formatCommandUsage(name, command)}${listFlags(command.flags).length > 0 ? ' [FLAG…]' : ''}`,
     '',
     ...wrap(formatCommandDescription(command), columns),
     '',
-    ...listFlags(name, command),
+    ...formatFlags(command),
     'Global flags, such as --project: paws-top help flags',
     ...wrap(`Exits: ${formatExitCodes(command.exitCodes)}, 64 wrong usage`, columns),
     '',
@@ -97,13 +106,13 @@ export function commandHelp(name: string | null): string | null {
   ].join('\n');
 }
 
-function listFlags(name: string, { flags, briefFlags = { label: '', names: [] } }: CommandSpec): readonly string[] {
+function formatFlags({ flags, briefFlags = { label: '', names: [] } }: Command): readonly string[] {
   const { label, names } = briefFlags;
-  const describedFlags = flags.filter((flag) => !names.includes(flag));
-  const table = formatFlagTable(describedFlags.map((flag) => flagHelpLine(flag, name)));
+  const lines = listFlagLines(flags);
+  const table = formatFlagTable(lines.filter(({ name }) => !names.includes(name)));
   if (names.length === 0) return table;
 
-  const briefUsages = names.map((flag) => flagHelpLine(flag, name).usage);
+  const briefUsages = lines.filter(({ name }) => names.includes(name)).map(({ usage }) => usage);
   return [...table, ...fillLines([`${label}:`, ...briefUsages], helpWidth())];
 }
 

@@ -16,7 +16,7 @@ import {
   splitEngineAddresses,
 } from '../platform/address.ts';
 import { selectedEngineEnvVar } from '../platform/state-dir.ts';
-import { type Flags, findSelectingFile } from './flags.ts';
+import { findSelectingFile, type StartFlags } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
 const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
@@ -33,11 +33,11 @@ const hostsKeyPattern = /^[^#\r\n]*\bhosts["']?\s*:/m;
  * can still prompt. @throws StackError `usage` for an invalid address
  */
 export async function resolveEngineHosts(
-  flags: Flags,
+  flags: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
-): Promise<Flags> {
+): Promise<StartFlags> {
   const isLive = flags.from === undefined && !offlineCommands.includes(command); // `--from` reads a recording
   const isWatchdog = flags.deadMan !== undefined;
   if (isLive && !isWatchdog && (await mayUseKubernetes(flags))) {
@@ -101,7 +101,7 @@ async function logInOverSsh(
  * Whether a flag or the project file mentions Kubernetes, which is checked before that code is loaded. The mere
  * presence of a kubeconfig file never counts, because it may lead to production.
  */
-async function mayUseKubernetes(flags: Flags): Promise<boolean> {
+async function mayUseKubernetes(flags: StartFlags): Promise<boolean> {
   if ((flags.kubeContext ?? flags.namespace ?? flags.kubeconfig) !== undefined) return true;
   const path = findSelectingFile(flags);
   if (path === undefined) return false;
@@ -116,7 +116,7 @@ async function mayUseKubernetes(flags: Flags): Promise<boolean> {
 export async function selectHosts(
   startAddresses: readonly string[] | undefined,
   ...[flags, command, env, loadScreen]: Parameters<typeof resolveEngineHosts>
-): Promise<Flags> {
+): Promise<StartFlags> {
   const { isEnvFileForCompose } = await import('./stack/user-files.ts');
   // An empty list means that only `--vars-file` was given, which may turn out to be meant for Compose.
   const isForCompose = startAddresses?.length === 0 && (await isEnvFileForCompose(flags, command, env));
@@ -127,7 +127,7 @@ export async function selectHosts(
 /** Selects clusters by the address of one server each, instead of an engine. @throws StackError `usage` */
 export async function selectStartAddresses(
   typed: readonly string[],
-  flags: Flags,
+  flags: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
 ) {

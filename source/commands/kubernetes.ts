@@ -8,10 +8,10 @@ import { readText } from '../config/text-file.ts';
 import { selectNamespace } from '../platform/providers.ts';
 import { selectedEngineEnvVar } from '../platform/state-dir.ts';
 import { requireTrustedUses } from '../trust/found-file.ts';
-import { conflictingFlagsError, type Flags, findSelectingFile } from './flags.ts';
+import { conflictingFlagsError, findSelectingFile, type StartFlags } from './flags.ts';
 
 /** Returns the `kubernetes` section of the project file. A file that was found, and not named, must be trusted first. */
-async function readFileSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
+async function readFileSelection(flags: StartFlags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
   const path = findSelectingFile(flags);
   if (path === undefined) return undefined;
   const { parseProjectFile } = await import('../config/project-file.ts');
@@ -22,7 +22,7 @@ async function readFileSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<
 }
 
 /** Whether the file's `kubernetes` section decides a context or namespace that the flags leave open. */
-function isFileUsed(selection: ProjectFile['kubernetes'], { kubeContext, namespace, kubeconfig }: Flags): boolean {
+function isFileUsed(selection: ProjectFile['kubernetes'], { kubeContext, namespace, kubeconfig }: StartFlags): boolean {
   if ((kubeContext ?? namespace ?? kubeconfig) === undefined) return true;
   if (kubeContext === undefined && selection?.context !== undefined) return true;
   const isSameContext = (selection?.context ?? kubeContext) === kubeContext;
@@ -31,10 +31,10 @@ function isFileUsed(selection: ProjectFile['kubernetes'], { kubeContext, namespa
 
 /** Selects the namespace that the flags or the project file ask for; null if neither does. @throws StackError `usage` */
 export async function selectKubernetes(
-  flags: Flags,
+  flags: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
-): Promise<Flags | null> {
+): Promise<StartFlags | null> {
   const { kubeContext, namespace, kubeconfig } = flags;
   // Each journal entry names its own platform, so an invalid file must not stop `heal`.
   const fileSelection = await readFileSelection(flags, env).catch(

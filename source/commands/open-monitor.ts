@@ -1,4 +1,5 @@
 /** Assembles a monitor for the screen or for a command: it connects the flags to the platform, discovery and probes. */
+
 import { debug, ignoreError } from '../base/debug.ts';
 import type { Topology } from '../base/topology.ts';
 import { readComposeFlags } from '../config/startup.ts';
@@ -12,7 +13,7 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isPlainStack } from '../stack/linked-containers.ts';
 import type { ProjectWatch } from '../systems/find/project/watch.ts';
-import type { Flags } from './flags.ts';
+import type { GlobalFlags } from './flags.ts';
 import { outliveInternalErrors } from './outlive-errors.ts';
 
 export type OpenMonitorOptions = {
@@ -77,8 +78,9 @@ export function openMonitor({
   sharesVerdict = false,
   program,
 }: OpenMonitorOptions & {
-  readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'> &
-    Partial<Pick<Flags, 'clientProbes'>> &
+  readonly flags: Pick<GlobalFlags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly'> & {
+    readonly heartbeat?: boolean;
+  } & Partial<Pick<GlobalFlags, 'clientProbes'>> &
     Pick<StackScope, 'containers'>;
   readonly env: NodeJS.ProcessEnv;
 }): Monitor {
@@ -94,7 +96,7 @@ export function openMonitor({
   });
   const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
-  const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat };
+  const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat === true };
   const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject, ignoresUntrustedFiles });
 
   const monitor = createMonitor({
@@ -164,7 +166,7 @@ export function openMonitor({
  * `selectStack` names the stack that a command in another folder would select, for `status --line`.
  */
 function createDiscovery(
-  flags: Pick<Flags, 'project'> & Pick<StackScope, 'containers'>,
+  flags: Pick<GlobalFlags, 'project'> & Pick<StackScope, 'containers'>,
   {
     isContinuous,
     followsProject,

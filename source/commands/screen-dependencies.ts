@@ -24,19 +24,18 @@ import type { Action, ActionController } from '../systems/contract/actions/types
 import type { Doctor } from '../systems/contract/diagnosis/check.ts';
 import type { DrillController, DrillMonitor, JournalEntry } from '../systems/contract/drills/types.ts';
 import type { StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
-import { terminalNotificationKinds } from './flag-table.ts';
-import type { Flags } from './flags.ts';
+import { defaultRate, type ScreenFlags, terminalNotificationKinds } from './flags.ts';
 import { createRecordingControls, stopRecordingOnExit } from './recording/recording-controls.ts';
 
 export type ScreenDependenciesOptions = {
-  readonly flags: Flags;
+  readonly flags: ScreenFlags;
   readonly env: NodeJS.ProcessEnv;
   readonly program: readonly string[];
   readonly version: string;
   readonly monitor: Monitor;
   /** Faults that an earlier run left behind. */
   readonly leftoverFaults: readonly JournalEntry[];
-  readonly openDrillMonitor: (flags: Flags) => Promise<DrillMonitor>;
+  readonly openDrillMonitor: (flags: ScreenFlags) => Promise<DrillMonitor>;
 };
 
 export type ScreenDependencies = {
@@ -207,11 +206,11 @@ function loadFileWatcherIfDeclared(options: ScreenDependenciesOptions): () => Sc
 }
 
 async function createScreenDrills(options: ScreenDependenciesOptions): Promise<DrillController> {
-  const { flags, monitor, leftoverFaults } = options;
+  const { monitor, leftoverFaults } = options;
   const { createDrillController } = await import('../drills/controller.ts');
   return createDrillController({
     abandonedEntries: leftoverFaults,
-    perSecond: flags.rate,
+    perSecond: defaultRate,
     open: async () => {
       const [{ openDrillContext }, { createDrillControllerDependencies }] = await Promise.all([
         import('./drill/drill-context.ts'),

@@ -1,12 +1,12 @@
 import { findUserSettingsFile } from '../config/startup.ts';
-import type { Flags, ScreenFlags } from './flags.ts';
+import type { StartFlags, UserSettings } from './flags.ts';
 
 /** Applies the user's settings file, if there is one. Only the screen does, so that scripts behave alike for everyone. */
 export async function withSettings(
-  flags: Flags,
+  flags: StartFlags,
   givenFlags: readonly string[],
   env: NodeJS.ProcessEnv,
-): Promise<ScreenFlags> {
+): Promise<StartFlags & UserSettings> {
   const path = findUserSettingsFile(env);
   const screenFlags = { ...flags, hasFixedInterval: givenFlags.includes('interval') };
   if (path === null) return screenFlags;

@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sslEnvVariableNames } from '../base/ssl-modes.ts';
 import { resolveSslPolicy } from '../systems/find/ssl-policy.ts';
-import type { Flags } from './flags.ts';
+import type { GlobalFlags } from './flags.ts';
 
 /** Validates `--sslmode` and `--sslrootcert` and stores them in `env`, where discovery reads them. @throws StackError `usage` */
-export async function applySslFlags({ sslmode, sslrootcert }: Flags, env: NodeJS.ProcessEnv): Promise<void> {
+export async function applySslFlags({ sslmode, sslrootcert }: GlobalFlags, env: NodeJS.ProcessEnv): Promise<void> {
   // Reject an empty value, such as from an unset shell variable, because it would silently turn verification off.
   if (sslmode === '') throw new StackError('usage.missing-value', '--sslmode requires a value');
   if (sslrootcert === '') throw new StackError('usage.missing-value', '--sslrootcert requires a value');

@@ -7,13 +7,13 @@ import { connectPlatform } from '../platform/connect.ts';
 import { selectStack } from '../systems/find/select-stack.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
 import type { StackSwitcher } from '../ui/dependencies.ts';
-import { tokenizeArguments } from './argument-tokens.ts';
-import type { FlagName } from './flag-line.ts';
-import type { Flags } from './flags.ts';
+import { toKebabCase } from './declare.ts';
+import type { GlobalFlags } from './flags.ts';
+import { splitLine } from './split-line.ts';
 import { listStackChoices } from './target/stack-choices.ts';
 
 /** The flags that select a stack. They are removed when switching to another stack. */
-const selectingFlags: readonly FlagName[] = [
+const selectingFlags: readonly string[] = [
   'kubeContext',
   'namespace',
   'kubeconfig',
@@ -25,9 +25,9 @@ const selectingFlags: readonly FlagName[] = [
 ];
 
 export function withoutSelectingFlags(argv: readonly string[]): readonly string[] {
-  const { words, flags } = tokenizeArguments(argv);
-  const kept = flags.filter(({ name }) => name === null || !selectingFlags.includes(name));
-  return [...words, ...kept.flatMap(({ typed }) => typed)];
+  const { words, values } = splitLine(argv);
+  const kept = Object.entries(values).filter(([name]) => !selectingFlags.includes(name));
+  return [...words, ...kept.flatMap(([name, texts]) => texts.map((text) => `--${toKebabCase(name)}=${text}`))];
 }
 
 /** Refuses to switch away from a stack while any process has a fault injected into it. */
@@ -39,7 +39,11 @@ async function rejectIfFaultIsInPlace(env: NodeJS.ProcessEnv, project: string): 
 }
 
 /** Switches by starting paws-top anew, so that no history, alert or connection of one stack carries over to another. */
-export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.ProcessEnv, project: string): StackSwitcher {
+export function createStackSwitcher(
+  { host, cluster }: GlobalFlags,
+  env: NodeJS.ProcessEnv,
+  project: string,
+): StackSwitcher {
   return {
     async list() {
       await rejectIfFaultIsInPlace(env, project);

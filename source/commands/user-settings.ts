@@ -7,7 +7,7 @@ import { oneOrManySchema, validateYamlDocument } from '../config/files/validate.
 import { readText } from '../config/text-file.ts';
 import { addUserKeys } from '../keys/user-keys.ts';
 import { ansiColours } from '../text/theme.ts';
-import type { Flags, ScreenFlags } from './flags.ts';
+import type { StartFlags, UserSettings } from './flags.ts';
 
 const colour = z.enum(ansiColours).optional();
 export const userSettingsSchema = z.strictObject({
@@ -32,9 +32,9 @@ export const userSettingsSchema = z.strictObject({
  */
 export async function applyUserSettings(
   path: string,
-  flags: Flags,
+  flags: StartFlags,
   givenFlags: readonly string[],
-): Promise<ScreenFlags> {
+): Promise<StartFlags & UserSettings> {
   // Values under `keys` stay text, so that a keyboard key such as 1 does not become a number.
   const document = parseUserYaml(await readText(path), path, ([key]) => key === 'keys');
   const [duplicate] = document.duplicates;

@@ -11,12 +11,15 @@ const serverList = new RegExp(String.raw`^(?:${host}(?::\d+)?,)*${host}:\d+$`, '
  * Whether a word is a list of servers, has one of libpq's options, or has a password (`password=` or `USER:PASSWORD@`).
  * Unlike a URI, such a word may also be the name of a file.
  */
-export function isAddressWithoutScheme(word: string): boolean {
+function isAddressWithoutScheme(word: string): boolean {
   const keywords = [...word.matchAll(/(?:^|\s)(\w+)\s*=/g)].map(([, keyword = '']) => keyword);
   const hasLibpqOption = keywords.some((keyword) => keyword in loginVariables || keyword in securityVariables);
   const hasPassword = /password\s*=|:.*@/i.test(word);
   return serverList.test(word) || hasLibpqOption || hasPassword;
 }
+
+/** Anything with a scheme counts, so that no error about an unknown command or argument quotes a password. */
+export const isAddress = (word: string): boolean => word.includes('://') || isAddressWithoutScheme(word);
 
 const prefixesByPort = new Map([
   ['2379', 'etcd://'],

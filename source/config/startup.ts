@@ -49,7 +49,7 @@ export type ComposeFlags = {
   readonly project?: string | undefined;
   readonly composeFile?: string | undefined;
   readonly envFiles?: readonly string[] | undefined;
-  readonly resetFiles?: boolean;
+  readonly resetFiles?: boolean | undefined;
 };
 
 export const readComposeFlags = (env: NodeJS.ProcessEnv): ComposeFlags =>

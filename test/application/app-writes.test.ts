@@ -9,7 +9,6 @@ import { parseApps, type WritingApp } from '../../source/base/app.ts';
 import { parseAppFlags } from '../../source/commands/drill/app-flags.ts';
 import { formatDrillReport } from '../../source/commands/drill/drill-text.ts';
 import { formatScorecard } from '../../source/commands/drill/suite.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { parseDrillFile } from '../../source/drills/file/drill-file.ts';
 import { renderHtmlReport } from '../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../source/drills/report/report-junit.ts';
@@ -19,6 +18,7 @@ import { buildScorecard } from '../../source/drills/suite/scorecard.ts';
 import { drawDrillResults } from '../../source/ui/drills/drill-result.ts';
 import { createTemporaryFolder } from '../drills/measure/harness.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
+import { defaultFlagsOf } from '../helpers/flags.ts';
 import { rejudge } from '../helpers/judge.ts';
 
 describe('the settings', () => {
@@ -68,7 +68,7 @@ describe('the settings', () => {
 
   test('can be flags, whose method and body belong to the write', () => {
     const flags = { app: ['http://shop/health'], appWrite: 'http://shop/{id}', appRead: 'get {id}', appMethod: 'put' };
-    expect(parseAppFlags({ ...defaultFlags, ...flags })).toEqual([
+    expect(parseAppFlags({ ...defaultFlagsOf('drill'), ...flags })).toEqual([
       { url: 'http://shop/health' },
       { write: { url: 'http://shop/{id}', method: 'PUT' }, read: { request: { command: 'get {id}' }, withinMs: 0 } },
     ]);
@@ -81,7 +81,9 @@ describe('the settings', () => {
     { appWrite: 'localhost:3000/{id}' },
     { appWrite: 'put {id}', appBody: '{id}' },
   ])('refuse the flags %j', (flags) => {
-    expect(() => parseAppFlags({ ...defaultFlags, ...flags })).toThrow(expect.objectContaining({ kind: 'usage' }));
+    expect(() => parseAppFlags({ ...defaultFlagsOf('drill'), ...flags })).toThrow(
+      expect.objectContaining({ kind: 'usage' }),
+    );
   });
 
   test('are named without login or query', () => {

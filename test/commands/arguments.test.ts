@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { isSwitch } from '../../source/commands/argument-tokens.ts';
 import { parseArguments } from '../../source/commands/arguments.ts';
-import { commands } from '../../source/commands/command-table.ts';
-import { formatFlagName } from '../../source/commands/flag-line.ts';
-import { defaultFlags, globalFlagNames, screenFlagNames } from '../../source/commands/flags.ts';
+import { commands, listFlags } from '../../source/commands/command-table.ts';
+import { isSwitch, spellFlag } from '../../source/commands/declare.ts';
+import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
 import { commandHelp, formatHelpTopic, helpText } from '../../source/commands/help.ts';
+import { defaultFlagsOf, defaultScreenFlags } from '../helpers/flags.ts';
 
 const parse = (...argv: string[]) => parseArguments(argv, () => '1.2.3');
 /** Matches a usage error by its code and by the values that its message must contain. */
@@ -12,16 +12,23 @@ const usageError = (code: string, values: RegExp) =>
   expect.objectContaining({ code: `usage.${code}`, message: expect.stringMatching(values) });
 
 test('no arguments select the UI with the default flags', () => {
-  expect(parse()).toEqual({ command: null, args: [], flags: defaultFlags, givenFlags: [] });
+  expect(parse()).toEqual({ command: null, args: [], userCommand: [], flags: defaultScreenFlags, givenFlags: [] });
   // cli.ts relies on both, and does not load the parser for them.
-  expect(parse('status')).toEqual({ command: 'status', args: [], flags: defaultFlags, givenFlags: [] });
+  expect(parse('status')).toEqual({
+    command: 'status',
+    args: [],
+    userCommand: [],
+    flags: defaultFlagsOf('status'),
+    givenFlags: [],
+  });
 });
 
 test('flags may come before or after the command, with or without = before the value', () => {
-  const flags = { ...defaultFlags, project: 'shop', json: true, interval: 2_000 };
+  const flags = { ...defaultFlagsOf('status'), project: 'shop', json: true, interval: 2_000 };
   expect(parse('--project', 'shop', 'status', '--json', '--interval=2000')).toEqual({
     command: 'status',
     args: [],
+    userCommand: [],
     flags,
     givenFlags: ['project', 'json', 'interval'],
   });
@@ -45,7 +52,8 @@ test('logs follows by default and events only with --follow, and help shows the 
   expect(parse('logs', '--no-follow')).toMatchObject({ flags: { follow: false } });
   expect(parse('logs', '--follow')).toMatchObject({ flags: { follow: true } });
   expect(parse('events', '--follow')).toMatchObject({ flags: { follow: true } });
-  expect(parse('events')).not.toMatchObject({ flags: { follow: expect.any(Boolean) } });
+  expect(parse('events')).toMatchObject({ flags: { follow: false } });
+  expect(parse('logs')).toMatchObject({ flags: { follow: true } });
   expect(() => parse('logs', '--x')).toThrow(/ --no-follow /);
   expect(() => parse('events', '--x')).toThrow(/ --follow /);
   expect(() => parse('status', '--follow')).toThrow(usageError('unknown-flag', /--follow;/));
@@ -85,8 +93,8 @@ test('the three examples of the first page parse', () => {
 
 test("help flags describes the screen's flags and the global ones", () => {
   const text = formatHelpTopic('flags');
-  for (const flag of [...screenFlagNames, ...globalFlagNames])
-    expect(text).toContain(`\n  ${formatFlagName(flag, null)} `);
+  for (const flag of listFlags({ ...screenFlags, ...globalFlags }))
+    expect(text).toContain(`\n  ${spellFlag(...flag)} `);
 });
 
 test('help dump leads to backup', () => {
@@ -107,7 +115,7 @@ test.each(Object.keys(commands))('help %s matches --help for that command and fi
   const text = commandHelp(name) ?? '';
   expect(parse('help', name)).toEqual({ text });
   expect(parse(name, '--help')).toEqual({ text });
-  for (const flag of commands[name]?.flags ?? []) expect(text).toContain(formatFlagName(flag, name));
+  for (const flag of listFlags(commands[name]?.flags ?? {})) expect(text).toContain(spellFlag(...flag));
   expect(text.split('\n').length).toBeLessThan(name === 'drill' ? 40 : 30);
   expect(Math.max(...text.split('\n').map(({ length }) => length))).toBeLessThanOrEqual(100);
 });
@@ -125,7 +133,7 @@ test.each([
   [['completion', 'tcsh'], 'invalid-value', /bash, zsh, fish/],
   [['help', 'statsu'], 'unknown-topic', /"statsu".* up,/],
   [['help', 'up', 'now'], 'unexpected-argument', /"now".*help .*\[TOPIC/],
-  [['statsu'], 'unknown-command', /"statsu".* up, down, profile, status/],
+  [['statsu'], 'unknown-command', /"statsu".* status, doctor, logs/],
   [['dump', 'before.sql'], 'unknown-command', /paws-top backup/],
   [['constructor'], 'unknown-command', /"constructor"/],
   [['--jsno'], 'unknown-flag', /--jsno.*--project/],
@@ -154,13 +162,14 @@ test('--notify takes one terminal notification plus receivers, and only receiver
   expect(() => parse('metrics', '--notify', 'bell')).toThrow(usageError('invalid-value', /--notify .*: webhook/));
 });
 
-const switches = [
-  ...[...globalFlagNames, ...screenFlagNames].map((name) => ({ command: null, name })),
-  ...Object.entries(commands).flatMap(([command, { flags }]) => flags.map((name) => ({ command, name }))),
-].filter(({ name }) => isSwitch(name));
+const switches = [[null, { flags: { ...globalFlags, ...screenFlags } }] as const, ...Object.entries(commands)].flatMap(
+  ([command, { flags }]) =>
+    listFlags(flags)
+      .filter(([name, flag]) => isSwitch(flag) && name !== 'help' && name !== 'version')
+      .map(([name, flag]) => ({ command, name, flag: spellFlag(name, flag) })),
+);
 
-test.each(switches)('the switch $name of $command is on, off or a usage error', ({ command, name }) => {
-  const flag = formatFlagName(name, command);
+test.each(switches)('the switch $name of $command is on, off or a usage error', ({ command, name, flag }) => {
   const words = command === 'break' ? ['break', 'kill', 'db'] : [command].filter((word) => word !== null);
   const parseWith = (value: string) => parse(...words, `${flag}=${value}`);
   const given = !flag.startsWith('--no-');
@@ -187,5 +196,24 @@ test.each([
 
 test('a switch takes a separate true or false, also before the command', () => {
   const parsed = parse('--json', 'true', 'measure', '--', 'ls', '--json=x');
-  expect(parsed).toMatchObject({ command: 'measure', args: ['ls', '--json=x'], flags: { json: true } });
+  expect(parsed).toMatchObject({ command: 'measure', userCommand: ['ls', '--json=x'], flags: { json: true } });
 });
+
+test.each([
+  ['-p shop -f a.yaml up', { project: 'shop', composeFile: 'a.yaml' }],
+  ['up -pshop -f=a.yaml', { project: 'shop', composeFile: 'a.yaml' }],
+  ['-f a.yaml logs -f web', { composeFile: 'a.yaml', follow: true }],
+  ['events -f', { composeFile: undefined, follow: true }],
+  ['-f a.yaml drill -f b.yaml', { composeFile: 'a.yaml', file: 'b.yaml' }],
+  ['-p logs status', { project: 'logs' }],
+])("-f and -p are Compose's, unless the command has its own: %s", (line, flags) => {
+  expect(parse(...line.split(' '))).toMatchObject({ flags });
+});
+
+test.each(['"a"', "'a'", '007', '1e3', 'true', '', 'a=b', '-5m', 'a b'])(
+  'the value %j stays as it is typed',
+  (grep) => {
+    expect(parse('logs', '--grep', grep, 'true')).toMatchObject({ flags: { grep }, args: ['true'] });
+    expect(parse('logs', `--grep=${grep}`, '007')).toMatchObject({ flags: { grep }, args: ['007'] });
+  },
+);

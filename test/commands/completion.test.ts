@@ -9,13 +9,17 @@ const complete = async (...args: string[]) =>
     .map((line) => line.split('\t')[0]);
 
 test.each([
-  ['commands if none has been typed', ['re'], ['rehearse', 'relay', 'record', 'replay', 'restore']],
+  ['commands if none has been typed', ['re'], ['record', 'replay', 'rehearse', 'relay', 'restore']],
   ['the arguments of a command', ['up', ''], ['profile-of-any', 'another']],
   ['the services of the selected project', ['--project', 'shop', 'logs', 's'], ['service-of-shop']],
   ['only services that have not been typed', ['logs', 'another', ''], ['service-of-any']],
   ['nothing after the last argument', ['up', 'full', ''], []],
   ['nothing for an unknown command', ['statsu', ''], []],
   ['only flags that have not been typed', ['status', '--json', '--t'], ['--timeout']],
+  ['a repeatable flag again', ['up', '--service', 'web', '--se'], ['--service']],
+  ['the values of a flag whose value is optional', ['up', '--pull', 'n'], ['never']],
+  ['the services of the project that -p selects', ['-p', 'shop', 'logs', '-f', 's'], ['service-of-shop']],
+  ["nothing in the user's command", ['measure', '--', 'ls', '--'], []],
   ['the --no- form of flags that are on by default', ['logs', '--no-f'], ['--no-follow']],
   ['the values of a flag', ['logs', '--level', 'wa'], ['warning']],
   ['the values of a flag in the form --flag=value', ['logs', '--level=wa'], ['warning']],

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { labelled } from '../platform/containers.ts';
 
@@ -31,7 +31,7 @@ test('the start of a project that the screen has not seen before is no incident'
   const services = Object.entries(commands).map(([name, command]) => `${name}: { image: redis, command: ${command} }`);
   writeFileSync(path, `services: { ${services.join(', ')} }`);
 
-  const flags = { ...defaultFlags, readOnly: true };
+  const flags = { ...defaultScreenFlags, readOnly: true };
   const monitor = openMonitor({ flags, env: tempStateEnv(), isContinuous: true, followsProject: true });
   onTestFinished(() => monitor.stop());
   await monitor.refresh();

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type CommandSpec, commands } from '../../source/commands/command-table.ts';
-import { type FlagHelpLine, flagHelpLine } from '../../source/commands/flag-line.ts';
-import { globalFlagNames, screenFlagNames } from '../../source/commands/flags.ts';
-import { formatCommandUsage, formatExitCodes } from '../../source/commands/help.ts';
+import { commands } from '../../source/commands/command-table.ts';
+import type { Command } from '../../source/commands/declare.ts';
+import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
+import { type FlagHelpLine, formatCommandUsage, formatExitCodes, listFlagLines } from '../../source/commands/help.ts';
 import { fillLines } from '../../source/manual/manual.ts';
 
 const pageWidth = 140;
@@ -19,12 +19,9 @@ const flagRows = (lines: readonly FlagHelpLine[]): string[] =>
         ...lines.map(({ usage, description }) => `| \`${cell(usage)}\` | ${cell(description)} |`),
       ];
 
-const flagLinesOf = (name: string, { flags }: CommandSpec): FlagHelpLine[] =>
-  flags.map((flag) => flagHelpLine(flag, name));
-
 /** Lists the flags that have the same help line in several commands. Of a flag with two such lines, the first is taken. */
 function listSharedFlags(): FlagHelpLine[] {
-  const lines = Object.entries(commands).flatMap(([name, command]) => flagLinesOf(name, command));
+  const lines = Object.values(commands).flatMap(({ flags }) => listFlagLines(flags));
   const shared = new Map<string, FlagHelpLine>();
   for (const line of lines) {
     const uses = lines.filter((other) => isDeepStrictEqual(other, line));
@@ -33,9 +30,9 @@ function listSharedFlags(): FlagHelpLine[] {
   return [...shared.values()].toSorted((a, b) => a.usage.localeCompare(b.usage, 'en'));
 }
 
-function section(name: string, command: CommandSpec, sharedFlags: readonly FlagHelpLine[]): string[] {
+function section(name: string, command: Command, sharedFlags: readonly FlagHelpLine[]): string[] {
   const isShared = (line: FlagHelpLine): boolean => sharedFlags.some((other) => isDeepStrictEqual(other, line));
-  const lines = flagLinesOf(name, command);
+  const lines = listFlagLines(command.flags);
   const sharedNames = lines.filter(isShared).map(({ usage }) => `\`${usage.split(' ')[0]}\``);
   const sharedText = sharedNames.length === 0 ? '' : ` [Shared flags](#shared-flags): ${sharedNames.join(', ')}.`;
   return [
@@ -64,14 +61,14 @@ export function commandsMarkdown(): string {
     '### The screen',
     '',
     '`paws-top`: open the full-screen monitor. Without a terminal, it prints one report.',
-    ...flagRows(screenFlagNames.map((flag) => flagHelpLine(flag, null))),
+    ...flagRows(listFlagLines(screenFlags)),
     ...Object.entries(commands).flatMap(([name, command]) => section(name, command, sharedFlags)),
     '',
     '### Shared flags',
     ...flagRows(sharedFlags),
     '',
     '### Global flags',
-    ...flagRows([...globalFlagNames, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
+    ...flagRows(listFlagLines(globalFlags)),
     '',
     '## Exit codes',
     '',

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 
 test('past states are kept in memory only with keepsPast', async () => {
-  const flags = { ...defaultFlags, host: 'unix:///nowhere/docker.sock' };
+  const flags = { ...defaultScreenFlags, host: 'unix:///nowhere/docker.sock' };
   const hasPast = async (keepsPast: boolean) => {
     const monitor = openMonitor({ flags, env: tempStateEnv(), isContinuous: true, keepsPast });
     onTestFinished(() => monitor.stop());

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type ParsedArguments, parseArguments } from '../../source/commands/arguments.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { withSettings } from '../../source/commands/screen-flags.ts';
 import { keyBindings } from '../../source/keys/bindings.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
 import { createTheme } from '../../source/text/theme.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 
 function apply(text: string, argv: readonly string[] = []) {
   const home = mkdtempSync(join(tmpdir(), 'paws-top-settings-'));
@@ -19,7 +19,7 @@ function apply(text: string, argv: readonly string[] = []) {
   mkdirSync(join(home, 'paws-top'));
   writeFileSync(join(home, 'paws-top', 'config.yaml'), text);
   const { givenFlags } = parseArguments(argv, () => '') as ParsedArguments;
-  return withSettings(defaultFlags, givenFlags, { XDG_CONFIG_HOME: home });
+  return withSettings(defaultScreenFlags, givenFlags, { XDG_CONFIG_HOME: home });
 }
 const bindingOf = (chord: string) => resolveChord(chord, ['list', 'global']);
 
@@ -43,7 +43,7 @@ test('the theme changes the colour of a level, unless colours are off', async ()
 test.each(['', '# nothing yet', 'keys:\ntheme:\ndefaults:'])(
   'a file without settings changes nothing: %j',
   async (text) => {
-    expect(await apply(text)).toMatchObject(defaultFlags);
+    expect(await apply(text)).toMatchObject(defaultScreenFlags);
   },
 );
 

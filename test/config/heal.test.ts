@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError, toProblem } from '../../source/base/errors.ts';
 import { redirectWarnings } from '../../source/base/warnings.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../source/commands/hosts.ts';
 import { createHealDependencies } from '../../source/commands/stack/heal-dependencies.ts';
 import { openJournal } from '../../source/journal/journal.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { JournalEntry, UndoStep } from '../../source/systems/contract/drills/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 import { labelled } from '../platform/containers.ts';
 
 // The undo reports the password that it would use for redis1.
@@ -109,13 +109,15 @@ test('if that file has become invalid, only the included stack is healed without
 
 test('an invalid list of hosts stops other commands, but not heal', async () => {
   enter('own', 'hosts: [');
-  await expect(resolveEngineHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ code: 'usage.invalid-yaml' });
-  expect((await resolveEngineHosts(defaultFlags, 'heal', {})).host).toBeUndefined();
+  await expect(resolveEngineHosts(defaultScreenFlags, 'status', {})).rejects.toMatchObject({
+    code: 'usage.invalid-yaml',
+  });
+  expect((await resolveEngineHosts(defaultScreenFlags, 'heal', {})).host).toBeUndefined();
 });
 
 test('down names the settings that it takes from ./.env', async () => {
   enter('own', 'PAWS_PROJECT=shop\nPAWS_BACKEND_RATE=1\n', '.env');
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  await resolveEngineHosts(defaultFlags, 'down', { PAWS_BACKEND_RATE: '0' });
+  await resolveEngineHosts(defaultScreenFlags, 'down', { PAWS_BACKEND_RATE: '0' });
   expect(write.mock.calls).toEqual([[`using PAWS_PROJECT from ${join(root, 'own', '.env')}\n`]]);
 });

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { resolveAdvertisedHost } from '../../source/base/members.ts';
 import { parseArguments } from '../../source/commands/arguments.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { selectStartAddresses } from '../../source/commands/hosts.ts';
 import { parseConnectionString } from '../../source/config/connection-string.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
@@ -17,6 +16,7 @@ import { openStartAddress } from '../../source/platform/static/static.ts';
 import { readEtcdctlAddress, readLocalConfiguration } from '../../source/systems/patroni/start/configuration.ts';
 import { readPasswordFile, resolveLibpqSettings, resolveStartLogins } from '../../source/systems/postgres/libpq.ts';
 import { systems } from '../../source/systems/systems.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-start-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -134,7 +134,7 @@ test.each([
 ])('%s is an address', async (text, stored) => {
   for (const argv of [[text], ['status', text], ['record', 'x.paws', text]])
     expect(parse(...argv)).toMatchObject({ startAddresses: [text] });
-  expect((await selectStartAddresses([text], defaultFlags, null, {})).host).toBe(`start:${stored}`);
+  expect((await selectStartAddresses([text], defaultScreenFlags, null, {})).host).toBe(`start:${stored}`);
 });
 
 test('a file whose name looks like an address stays a file', () => {
@@ -144,7 +144,7 @@ test('a file whose name looks like an address stays a file', () => {
 
 test('each of several addresses keeps its own password', async () => {
   const env = {};
-  const { host } = await selectStartAddresses(['postgres://u:one@a', 'redis://:two@b'], defaultFlags, null, env);
+  const { host } = await selectStartAddresses(['postgres://u:one@a', 'redis://:two@b'], defaultScreenFlags, null, env);
   expect(openStartAddress(host, env).membersFile?.startAddresses).toMatchObject([
     { password: 'one' },
     { password: 'two' },
@@ -195,7 +195,7 @@ test("a syntax error in Patroni's file is reported with its line", async () => {
 test.each(['up', 'down', 'profile', 'init'])(
   '%s refuses an address instead of changing the local stack',
   async (command) => {
-    await expect(selectStartAddresses(['http://a'], defaultFlags, command, {})).rejects.toMatchObject({
+    await expect(selectStartAddresses(['http://a'], defaultScreenFlags, command, {})).rejects.toMatchObject({
       kind: 'usage',
     });
   },

@@ -10,7 +10,6 @@ import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { profileActions } from '../../source/actions/project/profile/actions.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { formatProfilePlan } from '../../source/commands/stack/profile.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
@@ -35,6 +34,7 @@ import { planProfile } from '../actions/profile/plan-profile.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { stackCases } from '../doctor/stack-cases.ts';
 import { includedProjectWith } from '../helpers/fake-compose.ts';
+import { defaultFlagsOf } from '../helpers/flags.ts';
 import { fullStack } from '../platform/containers.ts';
 import { openScreen, viewOf } from '../ui/screens/screen.ts';
 
@@ -89,7 +89,7 @@ export async function plansOn(
   const written: string[] = [];
   for (const id of options.ids ?? applicableDrills(stackState).map((drill) => drill.id)) {
     await runDrills({
-      flags: { ...defaultFlags, dryRun: true, json: options.json },
+      flags: { ...defaultFlagsOf('drill'), dryRun: true, json: options.json },
       args: [id],
       runner,
       monitor,

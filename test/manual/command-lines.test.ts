@@ -56,8 +56,7 @@ function findUnknownName(command: string | null, args: readonly string[]): strin
 
   const roles: readonly string[] = roleSelectors();
   if (target.includes('.') && !roles.includes(target)) return `unknown role ${target}`;
-  const ownOptions = options.includes('--') ? options.slice(0, options.indexOf('--')) : options;
-  const unknown = ownOptions.find((option) => !((option.split('=')[0] ?? '') in faultOptions));
+  const unknown = options.find((option) => !((option.split('=')[0] ?? '') in faultOptions));
   return unknown === undefined ? null : `unknown option ${unknown}`;
 }
 

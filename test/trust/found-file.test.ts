@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
-import { defaultFlags } from '../../source/commands/flags.ts';
 import { applyUserSettings } from '../../source/commands/user-settings.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
 import { answerPath, listAnswers, removeAnswer, saveAnswer } from '../../source/trust/answers.ts';
@@ -18,6 +17,7 @@ import { noteOwnContainers } from '../../source/trust/own-addresses.ts';
 import type { FileUse } from '../../source/trust/reach.ts';
 import { showControls } from '../../source/trust/terminal.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { defaultScreenFlags } from '../helpers/flags.ts';
 
 let root: string;
 let env: NodeJS.ProcessEnv;
@@ -175,7 +175,7 @@ test.each(['strict', 'warn'])('settings with "trust: %s" open, and allow nothing
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, `trust: ${mode}\ndefaults: { read-only: true }`);
   env.PAWS_TOP_TRUST = mode;
-  expect(await applyUserSettings(path, defaultFlags, [])).toMatchObject({ readOnly: true });
+  expect(await applyUserSettings(path, defaultScreenFlags, [])).toMatchObject({ readOnly: true });
   expect(await allows(redis)).toBe(false);
 });
 

@@ -19,8 +19,9 @@ import { openDrillContext } from '../drill/drill-context.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from '../drill/drill-safety.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
 import { canWaitForInput, createOrphanSignal, waitForEndOfInput } from './caller.ts';
+import type { BreakFlags } from './declaration.ts';
 
-type BreakSession = CommandDependencies &
+type BreakSession = CommandDependencies<BreakFlags> &
   OpenTarget & {
     /** `FAULT TARGET KEY=VALUE…` */
     readonly words: readonly string[];
@@ -28,13 +29,10 @@ type BreakSession = CommandDependencies &
   };
 
 /** Implements `paws-top break`. Returns the exit code, which is the user's command's unless paws-top itself failed. */
-export async function breakCommand(dependencies: CommandDependencies): Promise<number> {
-  const { flags, args, env, stderr } = dependencies;
+export async function breakCommand(dependencies: CommandDependencies<BreakFlags>): Promise<number> {
+  const { flags, args: words, userCommand: argv, env, stderr } = dependencies;
   // Aborts on an interrupt, or when the parent process exits.
   const signal = AbortSignal.any([dependencies.createMutationSignal(), createOrphanSignal()]);
-  const separator = args.includes('--') ? args.indexOf('--') : args.length;
-  const words = args.slice(0, separator);
-  const argv = args.slice(separator + 1);
   const drill = parseSingleFault(words); // reports a usage error before any connection is opened
   const subjects = listSubjects([{ kind: 'drill', drill, limits: {} }]);
 

@@ -5,15 +5,15 @@ import { setDebugLog } from '../../base/debug.ts';
 import { mentionsSecret } from '../../base/redact/secret-words.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ParsedArguments } from '../arguments.ts';
-import { findCommand } from '../command-table.ts';
-import { formatFlagName } from '../flag-line.ts';
-import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
+import { findCommand, screen } from '../command-table.ts';
+import { type FlagTable, spellFlag } from '../declare.ts';
+import { conflictingFlagsError, globalFlags, invalidValueError } from '../flags.ts';
 import { type ClosableDebugLog, createDebugLog } from './log.ts';
 import { type DebugLogFile, openDebugLogFile } from './log-file.ts';
 import { trackChildProcesses } from './processes.ts';
 
 /** The text flags whose values are logged. Other flags, such as --app-header or --workload, may hold a secret. */
-const shownFlags: readonly (keyof Flags)[] = [
+const shownFlags: readonly string[] = [
   'project',
   'cluster',
   'config',
@@ -100,11 +100,11 @@ function openNamelessFile(): DebugLogFile {
 /** Leaves out the arguments, which may be addresses with passwords, or a command of the user's. */
 function describeCommand({ command, flags, givenFlags }: ParsedArguments): string {
   const words = [command ?? '(the screen)'];
-  for (const name of Object.keys(flags) as (keyof Flags)[]) {
-    if (!givenFlags.includes(name)) continue;
+  const table: FlagTable = { ...globalFlags, ...(findCommand(command) ?? screen).flags };
+  for (const [name, value] of Object.entries(flags)) {
+    if (!givenFlags.includes(name) || table[name] === undefined) continue;
 
-    const value = flags[name];
-    words.push(formatFlagName(name, command));
+    words.push(spellFlag(name, table[name]));
     if (typeof value === 'number' || shownFlags.includes(name)) words.push(String(value));
     else if (typeof value !== 'boolean') words.push('…');
   }

@@ -11,13 +11,14 @@ import {
   wrapWords,
 } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import type { DoctorFlags } from './declaration.ts';
 import { runDoctorChecks } from './run-checks.ts';
 
 /** 69 is EX_UNAVAILABLE from sysexits.h. */
 const exitCodes = { none: 0, findings: 1, noEngine: 69, interrupted: shellExitCodes.interrupted } as const;
 
 /** `paws-top doctor`. Exits 0 without findings, 1 with findings, or 69 without an engine (host checks still run). */
-export async function doctor(dependencies: CommandDependencies): Promise<number> {
+export async function doctor(dependencies: CommandDependencies<DoctorFlags>): Promise<number> {
   const { bundle } = dependencies.flags;
   if (bundle === undefined) return chooseExitCode(await printDiagnosis(dependencies));
 
@@ -33,7 +34,12 @@ export async function doctor(dependencies: CommandDependencies): Promise<number>
   return isWritten ? chooseExitCode(outcome.diagnosis) : exitCodes.interrupted;
 }
 
-async function printDiagnosis({ flags, env, stdout, openMonitor }: CommandDependencies): Promise<Diagnosis> {
+async function printDiagnosis({
+  flags,
+  env,
+  stdout,
+  openMonitor,
+}: CommandDependencies<DoctorFlags>): Promise<Diagnosis> {
   const monitor = await openMonitor(false);
   const firstPoll = Promise.withResolvers<void>();
   const stackState = async () => {

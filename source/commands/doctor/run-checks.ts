@@ -5,11 +5,11 @@ import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../systems/contract/diagnosis/doctor-facts.ts';
-import type { Flags } from '../flags.ts';
+import type { GlobalFlags } from '../flags.ts';
 
 /** Connects to the engine and runs all checks. @throws StackError if the project file or an engine response is invalid */
 export async function runDoctorChecks(options: {
-  readonly flags: Flags;
+  readonly flags: GlobalFlags;
   readonly env: NodeJS.ProcessEnv;
   /** null selects the stack that `status` shows. */
   readonly project: string | null;

@@ -7,7 +7,8 @@ import type { ProjectFile } from '../../config/project-file.ts';
 import { listStartPasswords } from '../../config/start-address.ts';
 import { startupEnvVarNames } from '../../config/startup.ts';
 import { selectedEngineEnvVar } from '../../platform/state-dir.ts';
-import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
+import { conflictingFlagsError, invalidValueError } from '../flags.ts';
+import type { AppFlags, WorkloadFlags } from './declaration.ts';
 
 function fail(problem: string): never {
   throw invalidValueError(`--app: ${problem}`);
@@ -33,7 +34,7 @@ export function requireDrillIds({ path, apps }: Pick<ProjectFile, 'path' | 'apps
  * also the status and the text unless there is an `--app`. If it is a command, it takes only the text. Every URL gets
  * the headers.
  */
-export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly HealthCheckedApp[] {
+export function parseAppFlags(flags: AppFlags, ids: IdRule = 'required'): readonly HealthCheckedApp[] {
   const { app, appCommand, appWrite, appRead, appReadWithin: within, appHeader } = flags;
   const { appMethod: method, appBody: body, appStatus: status, appText: text } = flags;
   const headers = appHeader.length === 0 ? undefined : Object.fromEntries(appHeader.map(parseHeader));
@@ -77,7 +78,7 @@ const connectTimeoutMs = 60_000;
 const maxWarmUpMs = 600_000;
 
 /** Returns undefined without `--workload`. @throws StackError `usage` */
-export function parseWorkloadFlags(flags: Flags, env: NodeJS.ProcessEnv): WorkloadSettings | undefined {
+export function parseWorkloadFlags(flags: WorkloadFlags, env: NodeJS.ProcessEnv): WorkloadSettings | undefined {
   const { workload: command } = flags;
   function parseDuration(flag: string, value: string | undefined): number | null {
     if (value === undefined) return null;

@@ -7,12 +7,13 @@ import type { DrillFileResolver } from '../../drills/file/drill-file.ts';
 import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../consent.ts';
-import { formatFlagName } from '../flag-line.ts';
+import { toKebabCase } from '../declare.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
 import { findHistoryProject } from '../target/select.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { parseWorkloadFlags } from './app-flags.ts';
+import type { DrillFlags } from './declaration.ts';
 import { runDrills } from './drill.ts';
 import { openDrillContext } from './drill-context.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
@@ -20,7 +21,7 @@ import { printDrillHistory } from './drill-runs-text.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from './drill-safety.ts';
 
 /** Implements `paws-top drill`: lists the drills, prints past results, or runs drills. Returns the exit code. */
-export async function drillCommand(options: CommandDependencies): Promise<number> {
+export async function drillCommand(options: CommandDependencies<DrillFlags>): Promise<number> {
   const { flags, args, env, stdout } = options;
   checkFlagConflicts(options);
 
@@ -39,18 +40,18 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   return runAndPrintDrills(options);
 }
 
-function checkFlagConflicts({ flags, args }: CommandDependencies): void {
+function checkFlagConflicts({ flags, args }: CommandDependencies<DrillFlags>): void {
   const suiteOnlyFlags = ['baseline', 'markdown'] as const;
   const suiteFlag = suiteOnlyFlags.find((name) => flags[name] != null && flags[name] !== false);
   const isRun = !flags.list && !flags.history && flags.from === undefined;
   const isSuiteRun = isRun && args[0] === 'suite';
   if (suiteFlag !== undefined && !isSuiteRun)
-    throw conflictingFlagsError(`${formatFlagName(suiteFlag, 'drill')} applies only to a run of "drill suite"`);
+    throw conflictingFlagsError(`--${suiteFlag} applies only to a run of "drill suite"`);
 
   const limitFlag = (['maxDowntime', 'maxLost'] as const).find((name) => flags[name] !== undefined);
   if (limitFlag !== undefined && (!isRun || args[0] === 'random' || flags.file !== undefined))
     throw conflictingFlagsError(
-      `${formatFlagName(limitFlag, 'drill')} applies only to a run of one drill or of "drill suite"; in a drill file, use "expect"`,
+      `--${toKebabCase(limitFlag)} applies only to a run of one drill or of "drill suite"; in a drill file, use "expect"`,
     );
   if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
 
@@ -61,7 +62,7 @@ function checkFlagConflicts({ flags, args }: CommandDependencies): void {
     );
 }
 
-async function runAndPrintDrills(options: CommandDependencies): Promise<number> {
+async function runAndPrintDrills(options: CommandDependencies<DrillFlags>): Promise<number> {
   const { flags, args, env, program, stdout, createMutationSignal } = options;
   const allowed = listAllowedHarms(flags);
   const workload = parseWorkloadFlags(flags, env);

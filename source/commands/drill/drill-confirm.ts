@@ -1,6 +1,5 @@
 import type { DrillFacts, DrillPlan } from '../../systems/contract/drills/types.ts';
-import { requireConsent, type TerminalPrompt } from '../consent.ts';
-import type { Flags } from '../flags.ts';
+import { type ConsentFlags, requireConsent, type TerminalPrompt } from '../consent.ts';
 
 /** Several drills that one confirmation covers. */
 type DrillSequence = { readonly name: string; readonly plan: DrillPlan } & Pick<DrillPlan, 'commands'>;
@@ -11,7 +10,11 @@ type DrillSequence = { readonly name: string; readonly plan: DrillPlan } & Pick<
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
 export function promptToConfirmDrill(
-  { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
+  {
+    flags,
+    confirm,
+    signal,
+  }: { readonly flags: ConsentFlags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
   { remote, areServersLocal }: Pick<DrillFacts, 'remote' | 'areServersLocal'>,
   run: DrillPlan | DrillSequence,
 ): Promise<void> {

@@ -1,10 +1,12 @@
 /** Parses `--max-downtime` and `--max-lost` for a drill, the suite and `measure`. */
+
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { listCoveredSubjects, resolveTargets, type SuiteTarget } from '../../drills/suite/limits.ts';
 import type { LimitsBySystem } from '../../model/drills/report.ts';
-import { type Flags, invalidValueError } from '../flags.ts';
+import { invalidValueError } from '../flags.ts';
+import type { DrillFlags } from './declaration.ts';
 
-type LimitFlags = Pick<Flags, 'maxDowntime' | 'maxLost'>;
+type LimitFlags = Pick<DrillFlags, 'maxDowntime' | 'maxLost'>;
 
 /** What is measured. `scope` names its owner in an error. */
 type Measured = { readonly systems: readonly string[]; readonly hasApps: boolean; readonly scope: string };

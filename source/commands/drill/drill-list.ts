@@ -14,6 +14,7 @@ import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { DrillFlags } from './declaration.ts';
 import { openDrillContext } from './drill-context.ts';
 
 /** `missing` lists the reasons why the drill cannot run, and `missingCodes` their codes. */
@@ -26,7 +27,7 @@ type ListedDrill = Drill & {
 /** An engine or a server that hangs must not hold up the list for longer. */
 const checkTimeoutMs = 10_000;
 
-export async function listDrillsCommand(options: CommandDependencies): Promise<number> {
+export async function listDrillsCommand(options: CommandDependencies<DrillFlags>): Promise<number> {
   const { flags, stdout, stderr } = options;
   const interrupted = options.createInterruptSignal();
   const timeout = AbortSignal.timeout(checkTimeoutMs);
@@ -53,7 +54,7 @@ export async function listDrillsCommand(options: CommandDependencies): Promise<n
 
 /** Plans every drill, which changes nothing. @throws StackError if there is no stack */
 async function checkDrills(
-  { flags, env, program }: CommandDependencies,
+  { flags, env, program }: CommandDependencies<DrillFlags>,
   monitor: DrillMonitor,
 ): Promise<readonly ListedDrill[]> {
   // Wait for slow members for only half of the time limit, to leave time for checking the drills.

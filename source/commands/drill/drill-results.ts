@@ -1,4 +1,5 @@
 /** Prints the results of `drill`, `measure` and `rehearse` in the requested format, and chooses the exit code. */
+
 import { writeFile } from 'node:fs/promises';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import {
@@ -19,7 +20,7 @@ import { formatScorecardMarkdown } from '../../drills/suite/markup.ts';
 import { buildScorecard, type Scorecard, type SuiteSetup } from '../../drills/suite/scorecard.ts';
 import type { DrillReason, DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
-import type { Flags } from '../flags.ts';
+import type { ReportFlags } from './declaration.ts';
 import { formatRepeatedRuns } from './drill-runs-text.ts';
 import { type ClientLanes, formatDrillReport, formatDrillVerdictLine } from './drill-text.ts';
 import { formatRehearsalText } from './rehearsal-text.ts';
@@ -59,7 +60,11 @@ const toStepProblem = (judgement: Judgement): StepProblem => ({
 });
 
 /** Writes the requested report files, prints the results and returns the exit code. */
-export async function printDrillResults(outcome: DrillRunResults, flags: Flags, output: Output): Promise<number> {
+export async function printDrillResults(
+  outcome: DrillRunResults,
+  flags: ReportFlags & { readonly dryRun?: boolean },
+  output: Output,
+): Promise<number> {
   const { name, runs, stepFailures, runnable, stopped } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
 
@@ -131,7 +136,7 @@ async function printTextReports(
 async function writeReportFiles(
   runs: readonly DrillReport[],
   problems: readonly StepProblem[],
-  flags: Flags,
+  flags: ReportFlags,
   scorecard: Scorecard | undefined,
 ) {
   if (flags.junit !== undefined) {

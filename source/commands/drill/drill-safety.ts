@@ -3,10 +3,11 @@ import process from 'node:process';
 import { shellExitCodes } from '../../base/errors.ts';
 import { setCancellableTimeout } from '../../base/wait.ts';
 import type { Harm } from '../../model/guard.ts';
-import type { Flags } from '../flags.ts';
+
+export type HarmFlags = { readonly allowDataLoss?: boolean; readonly allowSplitBrain?: boolean };
 
 /** Returns the kinds of damage that the user has allowed a fault to cause. */
-export function listAllowedHarms({ allowDataLoss, allowSplitBrain }: Flags): readonly Harm[] {
+export function listAllowedHarms({ allowDataLoss, allowSplitBrain }: HarmFlags): readonly Harm[] {
   const allowed: Harm[] = [];
   if (allowDataLoss) allowed.push('data-loss');
   if (allowSplitBrain) allowed.push('split-brain');

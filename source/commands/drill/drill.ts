@@ -30,8 +30,8 @@ import type { StackState } from '../../model/view.ts';
 import type { DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import { askAboutAppCertificates } from '../../trust/app-certificates.ts';
 import type { TerminalPrompt } from '../consent.ts';
-import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
+import type { DrillFlags } from './declaration.ts';
 import { promptToConfirmDrill } from './drill-confirm.ts';
 import { parseLimits } from './drill-limits.ts';
 import type { DrillRunResults } from './drill-results.ts';
@@ -39,7 +39,7 @@ import { type ClientLanes, formatDrillPlan } from './drill-text.ts';
 import { prepareSuite } from './suite.ts';
 
 export type RunDrillsOptions = PlanningSession & {
-  readonly flags: Flags;
+  readonly flags: DrillFlags;
   readonly args: readonly string[];
   /** The contents of `--file`, already parsed and validated. */
   readonly file?: DrillFileResolver | undefined;

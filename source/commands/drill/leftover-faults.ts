@@ -1,11 +1,11 @@
 import type { JournalEntry } from '../../systems/contract/drills/types.ts';
-import type { Flags } from '../flags.ts';
+import type { GlobalFlags } from '../flags.ts';
 import { healFaultsAtStartup } from '../stack/heal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
 /** At startup, undoes the faults that an earlier run left, unless the UI will offer to. Returns the faults that remain. */
 export async function healLeftoverFaults(
-  flags: Flags,
+  flags: GlobalFlags,
   env: NodeJS.ProcessEnv,
   isHeadless: boolean,
   log: (line: string) => void,

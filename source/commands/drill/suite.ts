@@ -23,13 +23,14 @@ import {
   type TextOptions,
   wrapWithHangingIndent,
 } from '../../text/plain-table.ts';
-import { type Flags, invalidValueError } from '../flags.ts';
+import { invalidValueError } from '../flags.ts';
+import type { DrillFlags } from './declaration.ts';
 import { parseTargets } from './drill-limits.ts';
 import { appSectionLines, formatDrillVerdictLine } from './drill-text.ts';
 
 /** Plans the suite with the limits that the flags give, and announces it. @throws StackError */
 export async function prepareSuite(
-  options: PlanningSession & { readonly flags: Flags },
+  options: PlanningSession & { readonly flags: DrillFlags },
   firstState: StackState,
   hasApps: boolean,
 ): Promise<PlannedSuite> {

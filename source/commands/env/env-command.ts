@@ -11,10 +11,11 @@ import { openConsoleDependencies } from '../console-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { withStackToChange } from '../target/select.ts';
+import type { EnvFlags } from './declaration.ts';
 import { formatAsDotenv, formatAsJson, formatForShell } from './env-formats.ts';
 
 /** Implements `paws-top env`. It changes nothing. */
-export async function envCommand(dependencies: CommandDependencies): Promise<number> {
+export async function envCommand(dependencies: CommandDependencies<EnvFlags>): Promise<number> {
   const { flags, stdout, stderr } = dependencies;
   if (flags.dotenv && flags.json) throw conflictingFlagsError('cannot use both --dotenv and --json');
 

@@ -8,6 +8,7 @@ import { conflictingFlagsError } from '../flags.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeWriter } from '../logs/logs-output.ts';
 import { rejectAmbiguousStack } from '../target/select.ts';
+import type { EventsFlags } from './declaration.ts';
 import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
@@ -16,9 +17,9 @@ import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
  * `paws-top events`: prints events since `--since` (default one hour) from the engine, Patroni and drill reports, then
  * live events with `--follow`. Exits 0, or 130 if interrupted without `--follow`. @throws StackError `no-engine`
  */
-export async function eventsCommand(dependencies: CommandDependencies): Promise<number> {
+export async function eventsCommand(dependencies: CommandDependencies<EventsFlags>): Promise<number> {
   const { flags, env, stdout, stderr } = dependencies;
-  const follow = flags.follow === true;
+  const { follow } = flags;
   if (flags.from !== undefined && follow)
     throw conflictingFlagsError('cannot use --follow with --from: a recording gets no new events');
 

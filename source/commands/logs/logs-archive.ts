@@ -73,7 +73,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     isRaw: flags.raw,
     maxLines: Number.POSITIVE_INFINITY,
     since: (container) => chooseStartTime(archiveEnds.get(container)?.from, requestedSince),
-    follow: flags.follow ?? true,
+    follow: flags.follow,
     ...(flags.tail === undefined ? {} : { tail: flags.tail }),
     now: Date.now,
     after: setCancellableTimeout,
@@ -82,7 +82,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     for (const { source } of follower.sources) sourceNumbers[source.index] = sources.numberOf(source);
   });
 
-  const errorReporter = createLogErrorReporter(print, flags.follow ?? true);
+  const errorReporter = createLogErrorReporter(print, flags.follow);
   errorReporter.watch(follower, selection.services);
   const flushTimer = setInterval(() => void writer.flush().catch(writeFailure.reject), flushMs);
   const servicesText = selection.services?.join(', ') ?? `all services (${selection.containers.length})`;

@@ -1,11 +1,11 @@
 import { setCancellableTimeout } from '../../base/wait.ts';
 import { createLogPipeline } from '../../logs/logs.ts';
 import type { LogPipeline } from '../../logs/types.ts';
-import type { Flags } from '../flags.ts';
+import type { ScreenFlags } from '../flags.ts';
 
 /** Creates the UI's log pipeline, which connects to the engine only when the logs are first viewed. */
 export function createScreenLogPipeline(
-  { host, logLines, logBytes }: Flags,
+  { host, logLines, logBytes }: ScreenFlags,
   env: NodeJS.ProcessEnv,
   project: () => string | null,
 ): LogPipeline {

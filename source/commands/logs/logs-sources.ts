@@ -15,10 +15,11 @@ import type { Platform } from '../../platform/platform.ts';
 import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
 import { selectStack } from '../../systems/find/select-stack.ts';
 import { findStack } from '../../systems/find/stacks.ts';
-import type { Flags } from '../flags.ts';
+import type { GlobalFlags } from '../flags.ts';
+import type { LogsFlags } from './declaration.ts';
 
 export type LogsCommandOptions = {
-  readonly flags: Flags;
+  readonly flags: GlobalFlags & LogsFlags;
   /** The services to read. An empty list selects all services. */
   readonly services: readonly string[];
   readonly connect: () => Promise<Platform>;

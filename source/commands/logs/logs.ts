@@ -77,7 +77,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
 
   async function fromEngine(): Promise<LogReadHandle> {
     const selection = await resolveLogSelection(options);
-    return readLiveLogs({ ...common, ...selection, follow: flags.follow ?? true });
+    return readLiveLogs({ ...common, ...selection, follow: flags.follow });
   }
 
   async function fromArchive(dir: string): Promise<LogReadHandle> {

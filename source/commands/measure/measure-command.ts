@@ -23,17 +23,18 @@ import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../d
 import { parseLimits } from '../drill/drill-limits.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { printDrillHistory } from '../drill/drill-runs-text.ts';
-import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
+import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { findHistoryProject, withStackToChange } from '../target/select.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { MeasureFlags } from './declaration.ts';
 import { createLiveView } from './live-view.ts';
 
 /** How long to look for the cluster behind an address. It only adds the topology and events. */
 const discoveryTimeoutMs = 4_000;
 
-/** Implements `paws-top measure`. `args` is the user's command. Returns the exit code. */
-export async function measureCommand(dependencies: CommandDependencies): Promise<number> {
+/** Implements `paws-top measure`. Returns the exit code. */
+export async function measureCommand(dependencies: CommandDependencies<MeasureFlags>): Promise<number> {
   const { flags, env, stdout } = dependencies;
   if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
 
@@ -42,7 +43,7 @@ export async function measureCommand(dependencies: CommandDependencies): Promise
   const addresses = flags.host?.startsWith(startAddressPrefix) ? flags.host.split(startAddressSeparator) : [];
   const label = addresses.length === 0 ? null : labelAddresses(addresses, env);
   if (flags.history) {
-    if (dependencies.args.length > 0) throw conflictingFlagsError('cannot use --history with a command');
+    if (dependencies.userCommand.length > 0) throw conflictingFlagsError('cannot use --history with a command');
     const project = label ?? (await findHistoryProject(dependencies));
     return printDrillHistory({ ...stdout, env, project, drill: measurementId });
   }
@@ -89,7 +90,7 @@ function labelAddresses(addresses: readonly string[], env: NodeJS.ProcessEnv): s
   return label.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || 'localhost';
 }
 
-function parseSettleMs({ settle, timeout }: Flags): number {
+function parseSettleMs({ settle, timeout }: MeasureFlags): number {
   if (!durationPattern.test(settle)) throw invalidValueError('--settle must be a duration, such as 500ms, 30s or 2m');
   const settleMs = parseDurationMs(settle);
   if (settleMs >= timeout) throw conflictingFlagsError('--timeout must be longer than --settle');
@@ -98,7 +99,7 @@ function parseSettleMs({ settle, timeout }: Flags): number {
 
 /** Connects to the databases to measure. The monitor is kept only if it finds their cluster. @throws StackError */
 async function connectToMeasured(
-  { flags, env }: CommandDependencies,
+  { flags, env }: CommandDependencies<MeasureFlags>,
   addresses: readonly string[],
   label: string | null,
   monitor: DrillMonitor,
@@ -148,7 +149,7 @@ async function connectToMeasured(
 }
 
 /** @throws StackError `usage` if `--table` was given, but no route uses a table */
-function requireTableUse(routes: readonly MeasuredRoute[], { table }: Flags): readonly MeasuredRoute[] {
+function requireTableUse(routes: readonly MeasuredRoute[], { table }: MeasureFlags): readonly MeasuredRoute[] {
   if (table === undefined || routes.some((route) => route.table !== undefined)) return routes;
   throw conflictingFlagsError('--table applies only to PostgreSQL; leave it out');
 }
@@ -165,11 +166,11 @@ const isSafeToRepeat = ({ systems, codes = [] }: DrillReport): boolean =>
 
 /** Measures up to `--repeat` times, and saves each report. It stops early after a run that is not safe to repeat. */
 async function repeatMeasurement(
-  { flags, args, env, program, stdout, stderr, color }: CommandDependencies,
+  { flags, userCommand, env, program, stdout, stderr, color }: CommandDependencies<MeasureFlags>,
   options: Pick<MeasurementOptions, 'context' | 'openRoutes' | 'monitor' | 'settleMs' | 'apps' | 'workload' | 'signal'>,
 ): Promise<DrillReport[]> {
   const { context, signal } = options;
-  const command = args.length === 0 ? null : toUserCommand(args, flags, env);
+  const command = userCommand.length === 0 ? null : toUserCommand(userCommand, flags, env);
   const isInPlace = stderr.isTTY === true && !env.CI && env.TERM !== 'dumb';
   const runs: DrillReport[] = [];
   do {
@@ -195,7 +196,7 @@ async function repeatMeasurement(
   return runs;
 }
 
-function toUserCommand(argv: readonly string[], { json, markdown }: Flags, env: NodeJS.ProcessEnv): UserCommand {
+function toUserCommand(argv: readonly string[], { json, markdown }: MeasureFlags, env: NodeJS.ProcessEnv): UserCommand {
   return { argv, env: removeInternalVariables(env), redirectsOutput: json || markdown };
 }
 

@@ -12,6 +12,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { createDrillReportWatcher } from '../recording/recording-drills.ts';
 import { rejectAmbiguousStack } from '../target/select.ts';
+import type { MetricsFlags } from './declaration.ts';
 import { acquireMetricsProcessLock } from './metrics-process.ts';
 import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
 
@@ -19,7 +20,7 @@ import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
  * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
-export async function metricsCommand(dependencies: CommandDependencies): Promise<number> {
+export async function metricsCommand(dependencies: CommandDependencies<MetricsFlags>): Promise<number> {
   const { flags, env, program, stderr, createInterruptSignal } = dependencies;
   await rejectAmbiguousStack(dependencies);
   const receivers = await loadSelectedAlertReceivers({ flags, env });

@@ -5,9 +5,12 @@ import { alertReceiverKinds } from '../../base/alert-receivers.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { Monitor, MonitorStore } from '../../monitor/types.ts';
-import type { Flags } from '../flags.ts';
+import type { GlobalFlags } from '../flags.ts';
 
-type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
+type NotifyContext = {
+  readonly flags: GlobalFlags & { readonly notify: readonly string[] };
+  readonly env: NodeJS.ProcessEnv;
+};
 type NotifyOptions = NotifyContext &
   Pick<AlertOutboxOptions, 'log'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
 

@@ -1,5 +1,6 @@
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import type { DrillFlags } from '../drill/declaration.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { formatDrillHistory } from '../drill/drill-runs-text.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
@@ -11,7 +12,10 @@ const exit = { done: 0, notRun: 2 } as const;
  * and exit code. `--history` uses the `drill --history` format. With no reports, exits 2 (0 with `--history`).
  * @throws StackError `usage`, or `precondition` if the file cannot be read
  */
-export async function printRecordedDrills(path: string, dependencies: CommandDependencies): Promise<number> {
+export async function printRecordedDrills(
+  path: string,
+  dependencies: CommandDependencies<DrillFlags>,
+): Promise<number> {
   const { flags, args, stdout, stderr } = dependencies;
   const [drill] = args;
   const recording = openRecording(resolveRecordingPath(path));

@@ -2,8 +2,9 @@ import { StackError } from '../../base/errors.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { isSnapshotTooOldAt } from '../../monitor/time-steps.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import { conflictingFlagsError, type Flags } from '../flags.ts';
+import { conflictingFlagsError } from '../flags.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
+import type { StatusFlags } from '../status/declaration.ts';
 import { type PrintReportOptions, printReport } from '../status/status.ts';
 import { parseRecordingTime } from './recording-at.ts';
 
@@ -13,7 +14,7 @@ import { parseRecordingTime } from './recording-at.ts';
  */
 export async function printRecordedStatus(
   path: string,
-  flags: Pick<Flags, 'at' | 'wait'>,
+  flags: Pick<StatusFlags, 'at' | 'wait'>,
   options: PrintReportOptions & { readonly print: (line: string) => void },
 ): Promise<number> {
   if (flags.wait) throw conflictingFlagsError('cannot use --wait with --from: a recording does not change');

@@ -3,8 +3,8 @@ import type { DrillReport } from '../../model/drills/report.ts';
 import { createPlayer, type PlayerOptions } from '../../monitor/recording/player.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { Monitor, TimeTravel } from '../../monitor/types.ts';
-import type { Flags } from '../flags.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
+import type { ReplayFlags } from './declaration.ts';
 import { parseRecordingTime } from './recording-at.ts';
 
 export type ReplaySession = {
@@ -27,7 +27,7 @@ export type ReplaySession = {
  */
 export function openReplay(
   name: string,
-  flags: Pick<Flags, 'at' | 'speed'>,
+  flags: Pick<ReplayFlags, 'at' | 'speed'>,
   clock: PlayerOptions['clock'],
 ): ReplaySession {
   const { at, speed } = flags;

@@ -7,10 +7,11 @@ import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
 import { withStackToChange } from '../target/select.ts';
+import type { RehearseFlags } from './declaration.ts';
 
 /** Asks for confirmation, and runs the rehearsal on the services named by `--attach`. @throws StackError */
 export async function rehearseServices(
-  dependencies: CommandDependencies,
+  dependencies: CommandDependencies<RehearseFlags>,
   rehearsal: RehearsalRequest,
 ): Promise<DrillReport> {
   const context = await openAttachContext(await withStackToChange(dependencies));

@@ -5,11 +5,12 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { shell } from '../../base/quoting.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import type { RehearseFlags } from './declaration.ts';
 
 /** With `--listen`, the command is allowed, since containers may then reach the relay. @throws StackError `usage` */
-export async function rejectComposeUp(dependencies: CommandDependencies): Promise<void> {
-  const { args, flags, env } = dependencies;
-  const words = parseComposeUp(args);
+export async function rejectComposeUp(dependencies: CommandDependencies<RehearseFlags>): Promise<void> {
+  const { userCommand, flags, env } = dependencies;
+  const words = parseComposeUp(userCommand);
   if (words === null || flags.listen !== '127.0.0.1') return;
 
   const { listEngine, selectStackName } = await import('../target/select.ts');

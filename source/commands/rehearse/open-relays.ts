@@ -4,9 +4,10 @@ import { listRelaySupport, openRelays } from '../../rehearsal/relay/open.ts';
 import type { HostAndPort } from '../../systems/contract/relay/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { invalidValueError } from '../flags.ts';
+import type { RelayFlags } from './declaration.ts';
 
 /** Opens relays (TCP proxies that inject faults) to the given addresses, or else to the stack's databases. */
-export async function openSelectedRelays(dependencies: CommandDependencies, addresses: readonly string[]) {
+export async function openSelectedRelays(dependencies: CommandDependencies<RelayFlags>, addresses: readonly string[]) {
   const { flags, env } = dependencies;
   const listenAt = parseListenAddress(flags.listen);
   // Keep memory use low: the buffers that a relay forwards are freed only by garbage collection.

@@ -12,6 +12,7 @@ import { drillExitCodes, printDrillResults } from '../drill/drill-results.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { rejectComposeUp } from './compose-command.ts';
+import type { RehearseFlags } from './declaration.ts';
 import { openSelectedRelays } from './open-relays.ts';
 import { formatRepeatCommand } from './repeat-command.ts';
 import { loadRehearsalFile, parseRehearsalSettings } from './settings.ts';
@@ -19,8 +20,8 @@ import { loadRehearsalFile, parseRehearsalSettings } from './settings.ts';
 /** These kinds of error keep their own exit codes. Any other error exits as `not-run`. */
 const generalErrorKinds = ['usage', 'no-engine', 'not-permitted'];
 
-/** Implements `paws-top rehearse`. `args` is the command that starts the application. Returns the exit code. */
-export async function rehearseCommand(dependencies: CommandDependencies): Promise<number> {
+/** Implements `paws-top rehearse`. `userCommand` is the command that starts the application. Returns the exit code. */
+export async function rehearseCommand(dependencies: CommandDependencies<RehearseFlags>): Promise<number> {
   const { flags, stdout, stderr } = dependencies;
   const settings = await loadSettings(dependencies);
   const signal = dependencies.createMutationSignal();
@@ -48,8 +49,11 @@ export async function rehearseCommand(dependencies: CommandDependencies): Promis
 }
 
 /** Rehearses an application that paws-top starts itself, with variables that lead it to the relays. */
-async function rehearseProcess(dependencies: CommandDependencies, request: RehearsalRequest): Promise<DrillReport> {
-  const { flags, args: argv } = dependencies;
+async function rehearseProcess(
+  dependencies: CommandDependencies<RehearseFlags>,
+  request: RehearsalRequest,
+): Promise<DrillReport> {
+  const { flags, userCommand: argv } = dependencies;
   const { settings, env: userEnv, signal, print } = request;
   const addresses = flags.typedAddresses ?? [];
   await runUntilAborted(signal, () => rejectComposeUp(dependencies));
@@ -80,13 +84,13 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
 }
 
 /** @throws StackError `usage` */
-async function loadSettings({ flags, args, env }: CommandDependencies) {
+async function loadSettings({ flags, userCommand, env }: CommandDependencies<RehearseFlags>) {
   if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
   const isAttached = flags.attach.length > 0;
-  if (isAttached && (args.length > 0 || flags.typedAddresses !== undefined))
+  if (isAttached && (userCommand.length > 0 || flags.typedAddresses !== undefined))
     throw conflictingFlagsError('--attach uses a running container and its servers; remove the command or the address');
   const settings = parseRehearsalSettings(flags, await loadRehearsalFile(flags, env));
-  if (isAttached || args.length > 0) return settings;
+  if (isAttached || userCommand.length > 0) return settings;
 
   const isCommand = settings.apps.some((app) => 'write' in app && 'command' in app.write);
   if (isCommand) return settings;

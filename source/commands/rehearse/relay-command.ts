@@ -7,10 +7,11 @@ import { buildRelayVariables } from '../../rehearsal/relay/variables.ts';
 import { canWaitForInput, createOrphanSignal } from '../break/caller.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { RelayFlags } from './declaration.ts';
 import { openSelectedRelays } from './open-relays.ts';
 
 /** Implements `paws-top relay`. It prints a line of JSON when it listens, and one for each line of its input. */
-export async function relayCommand(dependencies: CommandDependencies): Promise<number> {
+export async function relayCommand(dependencies: CommandDependencies<RelayFlags>): Promise<number> {
   const { flags, env, stdout } = dependencies;
   const signal = AbortSignal.any([dependencies.createMutationSignal(), createOrphanSignal()]);
   const print = (fields: object) => stdout.write(`${JSON.stringify({ schema: 1, ...fields })}\n`);

@@ -8,10 +8,14 @@ import type { RehearsalSettings } from '../../rehearsal/state.ts';
 import { projectFileIn } from '../../systems/find/project-config.ts';
 import { restrictFoundFile } from '../../trust/found-file.ts';
 import { parseAppFlags } from '../drill/app-flags.ts';
-import { type Flags, invalidValueError } from '../flags.ts';
+import { type GlobalFlags, invalidValueError } from '../flags.ts';
+import type { RehearseFlags } from './declaration.ts';
 
 /** Returns the file of `--config`, or else that of the current folder. @throws StackError `usage` */
-export async function loadRehearsalFile(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile | null> {
+export async function loadRehearsalFile(
+  flags: GlobalFlags & RehearseFlags,
+  env: NodeJS.ProcessEnv,
+): Promise<ProjectFile | null> {
   const path = flags.config ?? projectFileIn(process.cwd());
   if (path === null) return null;
   const { readText } = await import('../../config/text-file.ts');
@@ -39,7 +43,7 @@ function parseDuration(flag: string, text: string): number {
 }
 
 /** @throws StackError `usage` */
-export function parseRehearsalSettings(flags: Flags, file: ProjectFile | null): RehearsalSettings {
+export function parseRehearsalSettings(flags: RehearseFlags, file: ProjectFile | null): RehearsalSettings {
   const given = parseAppFlags(flags, 'optional');
   const apps = given.length > 0 ? given : (file?.apps ?? []);
   if (apps.length === 0)

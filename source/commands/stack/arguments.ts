@@ -4,7 +4,8 @@ import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { platformTraitsAt } from '../../platform/address.ts';
-import { conflictingFlagsError, type Flags } from '../flags.ts';
+import { conflictingFlagsError, type StartFlags } from '../flags.ts';
+import type { UpFlags } from './declaration.ts';
 import type { UpOptions } from './options.ts';
 
 const includedProfiles = ['minimal', 'backend', 'full', 'proxy'];
@@ -13,7 +14,7 @@ const includedProfiles = ['minimal', 'backend', 'full', 'proxy'];
  * Whether the argument is a folder and not a profile. A profile's name has no slash and no leading dot (compose-spec,
  * 15-profiles.md). A word that could be both counts as a profile.
  */
-function namesFolder(argument: string, { project, composeFile }: Flags): boolean {
+function namesFolder(argument: string, { project, composeFile }: StartFlags): boolean {
   if (argument.startsWith('.') || argument.includes('/')) return true;
   const mayBeProfile = includedProfiles.includes(argument) || project !== undefined || composeFile !== undefined;
   return !mayBeProfile && existsSync(argument);
@@ -40,7 +41,7 @@ export const findOwnProjectFlag = (
 export function parseStackArgument(
   command: 'up' | 'down',
   argument: string | undefined,
-  flags: Flags,
+  flags: StartFlags & Partial<UpFlags>,
 ): Record<'folder' | 'profile', string | null> {
   const isFolder = argument !== undefined && namesFolder(argument, flags);
   if (command === 'down' && argument !== undefined && !isFolder)
@@ -64,7 +65,7 @@ export function parseStackArgument(
       '--reset-files': flags.resetFiles,
       '--reset-variables': flags.resetVariables,
       '--vars-file': flags.varsFile.length > 0,
-    }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });
+    }) ?? findOwnProjectFlag({ ...flags, noCache: flags.cache === false, services: flags.service ?? [] });
   if (composeOnly !== undefined && (flags.swarm || platformTraitsAt(flags.host).hasDeployer))
     throw conflictingFlagsError(`${composeOnly} works only with Compose, not on Swarm or Kubernetes`);
   return isFolder ? { folder: resolve(argument), profile: null } : { folder: null, profile: argument ?? null };

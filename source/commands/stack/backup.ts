@@ -5,6 +5,7 @@ import { formatBytes } from '../../base/format.ts';
 import { backupScopeNote } from '../../systems/contract/actions/operations.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { askToConfirm, hasTerminal } from '../consent.ts';
+import type { BackupFlags } from './declaration.ts';
 import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
@@ -12,7 +13,7 @@ import { runBackupOrRestore } from './with-project.ts';
  * `paws-top backup FILE`: dumps the PostgreSQL primary, or one database, to FILE, which is written atomically. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function backupCommand(context: CommandDependencies): Promise<number> {
+export async function backupCommand(context: CommandDependencies<BackupFlags>): Promise<number> {
   const { flags, args, stdout, stderr, env, color } = context;
   const [file] = args;
   if (file === undefined) throw new StackError('usage.missing-argument', 'backup requires a FILE to write');

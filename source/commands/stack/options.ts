@@ -4,6 +4,7 @@ import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
 import type { RunSubprocess } from '../../base/process/run.ts';
 import type { connectPlatform } from '../../platform/connect.ts';
 import type { ConsentFlags } from '../consent.ts';
+import type { UpFlags } from './declaration.ts';
 
 export type StackCommandOptions = ConsentFlags & {
   readonly project: string | null;
@@ -29,25 +30,14 @@ export type StackCommandOptions = ConsentFlags & {
   readonly run?: RunSubprocess;
 };
 
-export type UpOptions = StackCommandOptions & {
-  /** Null means `full` for the included stack, and the active profiles for any other project. */
-  readonly profile: string | null;
-  /** Whether packages may be installed. */
-  readonly install: boolean;
-  /** Also start Prometheus. */
-  readonly observe?: boolean;
-  readonly build?: boolean;
-  readonly noCache?: boolean;
-  readonly pull?: 'always' | 'missing' | 'never' | undefined;
-  readonly renewAnonVolumes?: boolean;
-  readonly runJobs?: boolean;
-  /** After the start, sync or rebuild at each save, as `develop.watch` declares. */
-  readonly watch?: boolean;
-  /** The Redis node whose data is kept, and copied by the others. */
-  readonly leader?: string | undefined;
-  /** Drop the values that an earlier shell gave the containers. */
-  readonly resetVariables?: boolean;
-  /** Decides when the stack is ready. Default: when every container is healthy. */
-  readonly ready?: ReadinessCheck | undefined;
-  readonly timeoutMs?: number | undefined;
-};
+export type UpOptions = StackCommandOptions &
+  Partial<UpFlags> & {
+    /** Null means `full` for the included stack, and the active profiles for any other project. */
+    readonly profile: string | null;
+    /** Whether packages may be installed. */
+    readonly install: boolean;
+    readonly noCache?: boolean;
+    /** Decides when the stack is ready. Default: when every container is healthy. */
+    readonly ready?: ReadinessCheck | undefined;
+    readonly timeoutMs?: number | undefined;
+  };

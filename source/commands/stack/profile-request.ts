@@ -7,10 +7,11 @@ import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
+import type { ProfileFlags } from './declaration.ts';
 
 /** @throws StackError `usage` */
 export function parseProfileRequest(
-  { flags, args }: CommandDependencies,
+  { flags, args }: CommandDependencies<ProfileFlags>,
   { file, isShipped }: ComposeProject,
 ): ProfileRequest {
   const { add, remove } = flags;

@@ -12,6 +12,7 @@ import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { hasTerminal, isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { ProfileFlags } from './declaration.ts';
 import { offerOpenSnapshot } from './offer-snapshot.ts';
 import { askPlanQuestions } from './plan-questions.ts';
 import { parseProfileRequest } from './profile-request.ts';
@@ -25,7 +26,7 @@ const readyTimeoutMs = 10_000;
  * `paws-top profile NAME`: prints the plan, asks for confirmation, and switches profile with live progress on stderr.
  * Exits 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function profileCommand(context: CommandDependencies): Promise<number> {
+export async function profileCommand(context: CommandDependencies<ProfileFlags>): Promise<number> {
   const { flags, stdout } = context;
   // A dry run changes nothing, so --read-only allows it.
   const signal = flags.dryRun ? new AbortController().signal : context.createMutationSignal();
@@ -74,7 +75,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
 }
 
 type PlanMaker = (answers?: Answers) => Promise<PreparedProfileChange>;
-type ProfileChangeContext = CommandDependencies &
+type ProfileChangeContext = CommandDependencies<ProfileFlags> &
   PreparedProfileChange & {
     readonly dependencies: ActionDependencies;
     /** The plan only starts what the user has named. */

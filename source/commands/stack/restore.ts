@@ -7,6 +7,7 @@ import type { Action, ActionContext, ActionDependencies, ActionPreview } from '.
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { RestoreFlags } from './declaration.ts';
 import { offerOpenSnapshot } from './offer-snapshot.ts';
 import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
@@ -15,7 +16,7 @@ import { runBackupOrRestore } from './with-project.ts';
  * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function restoreCommand(context: CommandDependencies): Promise<number> {
+export async function restoreCommand(context: CommandDependencies<RestoreFlags>): Promise<number> {
   const { flags, args, stderr } = context;
   const [file] = args;
   if (file === undefined) throw new StackError('usage.missing-argument', 'restore requires a backup FILE to read');
@@ -42,7 +43,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
 
 type RestoreRequest = { readonly file: string; readonly signal: AbortSignal };
 
-const toSettings = ({ flags }: CommandDependencies): RestoreSettings => ({
+const toSettings = ({ flags }: CommandDependencies<RestoreFlags>): RestoreSettings => ({
   isAlwaysInPlace: flags.inPlace,
   database: flags.database,
   isVerifyOnly: flags.verify,
@@ -50,7 +51,7 @@ const toSettings = ({ flags }: CommandDependencies): RestoreSettings => ({
 
 /** paws-top does not restore into a server that it knows only by address. Returns the error that says so, or else null. */
 async function findAddressRefusal(
-  command: CommandDependencies,
+  command: CommandDependencies<RestoreFlags>,
   dependencies: ActionDependencies,
   { file, signal }: RestoreRequest,
 ): Promise<StackError | null> {
@@ -63,7 +64,7 @@ type PlannedRestore = { readonly action: Action; readonly context: ActionContext
 
 /** Previews the restore, which changes nothing. @throws StackError if the file cannot be restored now */
 async function planRestore(
-  command: CommandDependencies,
+  command: CommandDependencies<RestoreFlags>,
   dependencies: ActionDependencies,
   { file, signal }: RestoreRequest,
 ): Promise<PlannedRestore> {
@@ -88,7 +89,7 @@ async function planRestore(
 }
 
 async function confirmAndRestore(
-  command: CommandDependencies,
+  command: CommandDependencies<RestoreFlags>,
   dependencies: ActionDependencies,
   request: RestoreRequest,
 ): Promise<number> {

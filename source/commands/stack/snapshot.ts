@@ -1,4 +1,5 @@
 /** `paws-top snapshot`: lists, saves, restores and deletes snapshots of the project's volumes. */
+
 import {
   describeSnapshot,
   listSnapshots,
@@ -14,6 +15,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { requireConsent } from '../consent.ts';
 import { invalidValueError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import type { SnapshotFlags } from './declaration.ts';
 import { printPlan } from './print-plan.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
@@ -29,11 +31,11 @@ const toJson = ({ name, createdAt, branch, size, kind, sources }: SavedSnapshot)
   sources: sources.map((source) => ('volume' in source ? { volume: source.volume.name } : { folder: source.folder })),
 });
 
-const printJson = ({ stdout }: CommandDependencies, fields: object): Promise<void> =>
+const printJson = ({ stdout }: CommandDependencies<SnapshotFlags>, fields: object): Promise<void> =>
   stdout.write(`${JSON.stringify({ schema: 1, ...fields }, null, 2)}\n`);
 
 /** @throws StackError */
-export async function snapshotCommand(command: CommandDependencies): Promise<number> {
+export async function snapshotCommand(command: CommandDependencies<SnapshotFlags>): Promise<number> {
   const [word = 'list', name] = command.args;
   const verb = verbs.find((known) => known === word);
   if (verb === undefined) throw invalidValueError(`snapshot requires list, save, restore or delete, but got "${word}"`);
@@ -63,7 +65,10 @@ export async function snapshotCommand(command: CommandDependencies): Promise<num
   }
 }
 
-async function printList(command: CommandDependencies, snapshots: readonly SavedSnapshot[]): Promise<void> {
+async function printList(
+  command: CommandDependencies<SnapshotFlags>,
+  snapshots: readonly SavedSnapshot[],
+): Promise<void> {
   const { flags, stdout, stderr } = command;
   if (flags.json) return printJson(command, { snapshots: snapshots.map(toJson) });
   if (snapshots.length === 0) return void stderr.write('no snapshots; `paws-top snapshot save` makes one\n');
@@ -79,7 +84,7 @@ async function printList(command: CommandDependencies, snapshots: readonly Saved
 type Request = { readonly verb: SnapshotVerb; readonly name: string | undefined; readonly signal: AbortSignal };
 
 async function change(
-  command: CommandDependencies,
+  command: CommandDependencies<SnapshotFlags>,
   dependencies: ActionDependencies,
   { verb, name, signal }: Request,
 ): Promise<void> {

@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { setComposeFlags } from '../../config/startup.ts';
-import { type Flags, watchingCommands } from '../flags.ts';
+import { type StartFlags, watchingCommands } from '../flags.ts';
 
 /**
  * These commands still run with an invalid `--config` file, unless `--wait` is given. `status` and the screen (null)
@@ -20,7 +20,7 @@ const isRegularFile = (path: string): boolean => existsSync(path) && statSync(pa
 
 /** Validates the flags that select a Compose project, and stores them in `env`. @throws StackError `usage` */
 export function applyComposeFlags(
-  { project, composeFile, varsFile, resetFiles }: Flags,
+  { project, composeFile, varsFile, resetFiles }: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): void {
@@ -45,7 +45,7 @@ export function applyComposeFlags(
 
 /** Whether `--vars-file` is meant for Compose: it has no database address, and this folder has Compose files. */
 export async function isEnvFileForCompose(
-  flags: Flags,
+  flags: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
@@ -66,7 +66,7 @@ export async function isEnvFileForCompose(
  * settings from `./.env` into `env`, unless the shell already sets them. @throws StackError `usage`
  */
 export async function checkConfigOrLoadDotEnv(
-  flags: Flags,
+  flags: StartFlags,
   command: string | null,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {

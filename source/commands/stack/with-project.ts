@@ -65,7 +65,7 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
     return monitor;
   };
 
-  const omitsUninspected = flags.allowDataLoss;
+  const omitsUninspected = 'allowDataLoss' in flags && flags.allowDataLoss === true;
   return openActionDependencies({
     host,
     env,

@@ -2,6 +2,7 @@
  * `status --line` asks the open screens for their verdict. Each listens on a Unix socket, and nothing is stored, so a
  * screen that has ended or is suspended cannot leave a stale verdict behind.
  */
+
 import { once } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -10,7 +11,8 @@ import { cacheDir } from '../../base/cache-dir.ts';
 import { ignoreError, logIgnoredError } from '../../base/debug.ts';
 import { hasFileFlags } from '../../config/startup.ts';
 import { engineDirName, selectedEngineEnvVar } from '../../platform/state-dir.ts';
-import { conflictingFlagsError, type Flags } from '../flags.ts';
+import { conflictingFlagsError, type GlobalFlags } from '../flags.ts';
+import type { StatusFlags } from './declaration.ts';
 
 export type VerdictQuestion = {
   /** From `describeVerdictSettings`. A screen answers only if its own settings are equal. */
@@ -21,7 +23,9 @@ export type VerdictQuestion = {
   readonly composeVariables: NodeJS.ProcessEnv;
 };
 export type VerdictAnswer = { readonly line: string; readonly exitCode: number };
-export type VerdictFlags = Partial<Pick<Flags, 'cluster' | 'heartbeat' | 'clientProbes' | 'sslmode' | 'sslrootcert'>>;
+export type VerdictFlags = Partial<
+  Pick<GlobalFlags & StatusFlags, 'cluster' | 'heartbeat' | 'clientProbes' | 'sslmode' | 'sslrootcert'>
+>;
 
 /** Raise it when the question or the answer changes, because an open screen may be of an earlier release. */
 const protocolVersion = 1;
@@ -38,7 +42,10 @@ export function describeVerdictSettings(flags: VerdictFlags, env: NodeJS.Process
 }
 
 /** Returns null if no screen has a current verdict on the selected stack. @throws StackError `usage` */
-export async function askOpenScreens(flags: Flags, env: NodeJS.ProcessEnv): Promise<VerdictAnswer | null> {
+export async function askOpenScreens(
+  flags: GlobalFlags & StatusFlags,
+  env: NodeJS.ProcessEnv,
+): Promise<VerdictAnswer | null> {
   if (flags.json || flags.verbose) throw conflictingFlagsError('--line cannot be combined with --json or --verbose');
   if (flags.wait || flags.from !== undefined || flags.at !== undefined || hasFileFlags(env)) return null;
 

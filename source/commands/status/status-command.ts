@@ -3,10 +3,11 @@ import { hasJournalEntries } from '../../journal/leftovers.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { hasTerminal } from '../consent.ts';
+import type { StatusFlags } from './declaration.ts';
 import { printLiveStatus } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
-export async function statusCommand(dependencies: CommandDependencies): Promise<number> {
+export async function statusCommand(dependencies: CommandDependencies<StatusFlags>): Promise<number> {
   const { flags, stdout, stderr, openMonitor } = dependencies;
   const isTerminal = 'isTTY' in stdout.stream && stdout.stream.isTTY === true;
   const printOptions = {
@@ -38,7 +39,7 @@ export async function statusCommand(dependencies: CommandDependencies): Promise<
 }
 
 /** Hints go to stderr, because they are no part of the report. */
-async function printHints({ flags, stderr, env }: CommandDependencies, monitor: Monitor): Promise<void> {
+async function printHints({ flags, stderr, env }: CommandDependencies<StatusFlags>, monitor: Monitor): Promise<void> {
   const stack = monitor.store.get()?.snapshot.stack;
   if (stack && hasJournalEntries(env, stack)) {
     const { describeAttachments } = await import('../../journal/attachments.ts');

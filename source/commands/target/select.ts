@@ -55,7 +55,7 @@ export async function selectStackName(options: Options, purpose: StackQuery['pur
  * Every command that changes a stack, copies its data or prints its passwords begins with this. Returns dependencies in
  * which the stack is named, so that no later step selects another. @throws StackError
  */
-export async function withStackToChange(context: CommandDependencies): Promise<CommandDependencies> {
+export async function withStackToChange<Own>(context: CommandDependencies<Own>): Promise<CommandDependencies<Own>> {
   const project = await selectStackName(context, 'change');
   return {
     ...context,

@@ -9,6 +9,8 @@ import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import type { FileUse } from '../../trust/reach.ts';
 import { openAttachContext } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { readFlags } from '../declare.ts';
+import { rehearseFlags } from '../rehearse/declaration.ts';
 
 /** `attach` and `rehearse` plan again by container id, so that they act on the container that the user confirmed. */
 export async function openAttachController(
@@ -37,16 +39,12 @@ export async function openAttachController(
       ),
     async rehearse({ client, containerId }, { onStep, onTrials }, signal) {
       const { rehearseAttached } = await import('../../rehearsal/attach/rehearse.ts');
-      const { parseArguments } = await import('../arguments.ts');
       const { removeInternalVariables } = await import('../drill/app-flags.ts');
       const { parseRehearsalSettings } = await import('../rehearse/settings.ts');
-      // Parse an empty `rehearse` command to get that command's defaults, such as for --timeout.
-      const command = parseArguments(['rehearse'], () => '');
-      if ('text' in command) throw new Error('rehearse was not parsed as a command');
 
       const targets = await planAttachments(context, [containerId], 'rehearsal');
       return rehearseAttached(context, targets, {
-        settings: parseRehearsalSettings(command.flags, await loadProjectFile(['app', 'rehearse'])),
+        settings: parseRehearsalSettings(readFlags(rehearseFlags), await loadProjectFile(['app', 'rehearse'])),
         env: removeInternalVariables(options.env),
         signal,
         print: onStep,

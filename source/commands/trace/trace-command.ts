@@ -9,13 +9,14 @@ import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
 import { withStackToChange } from '../target/select.ts';
+import type { TraceFlags } from './declaration.ts';
 import { createStatementQueue, formatJsonLines, formatTextLines } from './trace-output.ts';
 
 /** How long statements wait for the end of their transaction before they are printed. */
 const holdMs = 1_000;
 
 /** Implements `paws-top trace`. Returns the exit code. */
-export async function traceCommand(dependencies: CommandDependencies): Promise<number> {
+export async function traceCommand(dependencies: CommandDependencies<TraceFlags>): Promise<number> {
   const [service] = dependencies.args;
   if (service === undefined)
     throw new StackError('usage.missing-argument', 'trace requires a SERVICE, as in: paws-top trace web');
@@ -40,7 +41,7 @@ export async function traceCommand(dependencies: CommandDependencies): Promise<n
 }
 
 async function printTrace(
-  { flags, stdout, stderr }: CommandDependencies,
+  { flags, stdout, stderr }: CommandDependencies<TraceFlags>,
   context: AttachContext,
   target: AttachTarget,
   signal: AbortSignal,

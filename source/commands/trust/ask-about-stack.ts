@@ -16,10 +16,10 @@ import { askAboutAppCertificates, findServerToCheck } from '../../trust/app-cert
 import { askAboutRefusedCertificates } from '../../trust/certificates.ts';
 import { isUseAllowed, needsQuestion } from '../../trust/found-file.ts';
 import type { FileUse } from '../../trust/reach.ts';
-import type { Flags } from '../flags.ts';
+import type { StartFlags } from '../flags.ts';
 
 export type StartContext = {
-  readonly flags: Flags;
+  readonly flags: StartFlags;
   readonly command: string | null;
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
@@ -62,7 +62,7 @@ export async function askAboutAddresses(context: StartContext): Promise<void> {
  * the stack's own containers, which a project file may use without the user's consent.
  */
 export async function noteSelectedStack(
-  flags: Flags,
+  flags: StartFlags,
   env: NodeJS.ProcessEnv,
   uses: readonly FileUse[],
 ): Promise<ProjectFile | null> {

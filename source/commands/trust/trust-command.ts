@@ -1,4 +1,5 @@
 /** `paws-top trust`: lists, saves and removes the user's decisions on trusting project files and certificates. */
+
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
@@ -17,6 +18,7 @@ import { formatServer, type Server } from '../../trust/own-addresses.ts';
 import { findTerminal, showControls } from '../../trust/terminal.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { invalidValueError } from '../flags.ts';
+import type { TrustFlags } from './declaration.ts';
 
 type Target = { readonly path: string } | Server;
 
@@ -67,12 +69,16 @@ function formatAnswer({ name, isAllowed, at, summary }: Answer): readonly string
   return [heading, ...summary.map((line) => `       ${line}`)];
 }
 
-function print({ flags, stdout }: CommandDependencies, fields: object, lines: readonly string[]): Promise<void> {
+function print(
+  { flags, stdout }: CommandDependencies<TrustFlags>,
+  fields: object,
+  lines: readonly string[],
+): Promise<void> {
   const text = flags.json ? JSON.stringify({ schema: 1, ...fields }, null, 2) : lines.map(showControls).join('\n');
   return stdout.write(`${text}\n`);
 }
 
-async function list(dependencies: CommandDependencies): Promise<number> {
+async function list(dependencies: CommandDependencies<TrustFlags>): Promise<number> {
   if (dependencies.args.length > 1) throw new StackError('usage.unexpected-argument', 'trust list takes no argument');
   const stored = await listAnswers(dependencies.env);
   const answers = stored.filter((entry) => 'kind' in entry).sort((a, b) => a.name.localeCompare(b.name));
@@ -87,7 +93,7 @@ async function list(dependencies: CommandDependencies): Promise<number> {
   return 0;
 }
 
-async function allow(dependencies: CommandDependencies): Promise<number> {
+async function allow(dependencies: CommandDependencies<TrustFlags>): Promise<number> {
   const { flags, args, env, stderr } = dependencies;
   const question = await createQuestion(parseTarget(args[1]), env);
   if (question.digests.length === 0) {
@@ -110,7 +116,7 @@ async function allow(dependencies: CommandDependencies): Promise<number> {
   return isAllowed ? 0 : 1;
 }
 
-async function forget(dependencies: CommandDependencies): Promise<number> {
+async function forget(dependencies: CommandDependencies<TrustFlags>): Promise<number> {
   const subject = toSubject(parseTarget(dependencies.args[1]));
   if (!(await removeAnswer(dependencies.env, subject))) {
     const message = `there is no answer about ${subject.name}; "paws-top trust" lists your answers`;
@@ -120,7 +126,7 @@ async function forget(dependencies: CommandDependencies): Promise<number> {
   return 0;
 }
 
-export function trustCommand(dependencies: CommandDependencies): Promise<number> {
+export function trustCommand(dependencies: CommandDependencies<TrustFlags>): Promise<number> {
   const [action = 'list'] = dependencies.args;
   const run = new Map(Object.entries({ list, allow, forget })).get(action);
   if (run === undefined) throw invalidValueError('the ACTION of trust must be list, allow or forget');

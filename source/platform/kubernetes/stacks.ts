@@ -22,10 +22,10 @@ export async function listStacks({ api, env }: Namespace): Promise<readonly Stac
   return [
     ...namespaces.map((name) => ({
       label: `namespace ${name}`,
-      flags: [...kubeconfigFlags, `--kube-context=${context}`, `--namespace=${name}`],
+      flags: [...kubeconfigFlags, `--context=${context}`, `--namespace=${name}`],
     })),
     ...[...config.context.keys()]
       .filter((name) => name !== context)
-      .map((name) => ({ label: `context ${name}`, flags: [...kubeconfigFlags, `--kube-context=${name}`] })),
+      .map((name) => ({ label: `context ${name}`, flags: [...kubeconfigFlags, `--context=${name}`] })),
   ];
 }

@@ -4,18 +4,20 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createOutputTail } from '../../../source/application/workload/output.ts';
 import { startWorkload } from '../../../source/application/workload/workload.ts';
 import { parseWorkloadFlags } from '../../../source/commands/drill/app-flags.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
 import { judgeWorkload } from '../../../source/drills/judge/workload.ts';
 import type { DrillRecorder } from '../../../source/drills/observe/recorder.ts';
 import type { SafetyNetContext } from '../../../source/drills/run/safety-net.ts';
 import type { WorkloadResult } from '../../../source/model/drills/app.ts';
+import { defaultFlagsOf } from '../../helpers/flags.ts';
 
 test.each([
   [{ workload: ' ' }, 'usage.invalid-value'],
   [{ workload: 'pytest', stopWorkload: '5' }, 'usage.invalid-value'],
   [{ stopWorkload: '5s' }, 'usage.conflicting-flags'],
 ])('the flags %j are refused', (flags, code) => {
-  expect(() => parseWorkloadFlags({ ...defaultFlags, ...flags }, {})).toThrow(expect.objectContaining({ code }));
+  expect(() => parseWorkloadFlags({ ...defaultFlagsOf('drill'), ...flags }, {})).toThrow(
+    expect.objectContaining({ code }),
+  );
 });
 
 test.each<readonly [Partial<WorkloadResult>, string | undefined]>([

@@ -9,7 +9,8 @@ const parse = (line: string) => parseArguments(line.split(' '), () => '0');
 
 test('the words after -- are left as they are', () => {
   expect(parse('break pause db --yes -- pytest -n 2 --json postgres://x --')).toMatchObject({
-    args: ['pause', 'db', '--', 'pytest', '-n', '2', '--json', 'postgres://x', '--'],
+    args: ['pause', 'db'],
+    userCommand: ['pytest', '-n', '2', '--json', 'postgres://x', '--'],
     flags: { yes: true, json: false, timeout: 600_000 },
   });
 });

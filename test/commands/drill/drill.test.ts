@@ -1,7 +1,6 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { runDrills } from '../../../source/commands/drill/drill.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';
 import type { DrillRunner } from '../../../source/drills/runner.ts';
@@ -9,6 +8,7 @@ import type { StackState } from '../../../source/model/view.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { DrillMonitor } from '../../../source/systems/contract/drills/types.ts';
 import { redisFailover } from '../../helpers/drill-reports.ts';
+import { defaultFlagsOf } from '../../helpers/flags.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const snapshot = healthySnapshot();
@@ -33,7 +33,7 @@ function drills(misses: (attempt: number) => boolean, missingCodes: readonly str
     run: async () => redisFailover,
   };
   return runDrills({
-    flags: { ...defaultFlags, yes: true, repeat: 3 },
+    flags: { ...defaultFlagsOf('drill'), yes: true, repeat: 3 },
     args: ['redis-switchover'],
     runner,
     monitor,

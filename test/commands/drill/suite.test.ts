@@ -5,7 +5,6 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { runDrills } from '../../../source/commands/drill/drill.ts';
 import { printDrillResults } from '../../../source/commands/drill/drill-results.ts';
-import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';
 import type { DrillRunner } from '../../../source/drills/runner.ts';
@@ -14,6 +13,7 @@ import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 import { rejudge } from '../../helpers/judge.ts';
 import { proxySnapshot } from '../../helpers/proxies.ts';
 import { healthySnapshot, stopped, withChanges, withMemberStatus } from '../../helpers/snapshots.ts';
@@ -49,7 +49,11 @@ function reportOf({ drill, predictions }: DrillPlan, { lost = 0, slowerByMs = 0 
   return rejudge(report, { limits: drill.limits ?? {}, baseline: drill.baseline ?? {} }, drill.expects);
 }
 
-async function runSuite(changes: Partial<Flags>, snapshot: Snapshot = healthySnapshot(), result: Outcome = {}) {
+async function runSuite(
+  changes: Partial<Flags<'drill'>>,
+  snapshot: Snapshot = healthySnapshot(),
+  result: Outcome = {},
+) {
   const state = { snapshot, report: assessSnapshot(snapshot) };
   const facts = { ...emptyDrillFacts, netem: true, etcdElectionMs: 1_000 };
   const refusal = { verdict: 'not-run', codes: result.codes ?? ['precondition.pod-security'], systems: [] } as const;
@@ -60,7 +64,7 @@ async function runSuite(changes: Partial<Flags>, snapshot: Snapshot = healthySna
     run: async (plan) => ({ ...reportOf(plan, result), ...(result.refused?.test(plan.drill.id) && refusal) }),
   };
   const monitor = { latest: () => state, until: async () => state, refresh: async () => {}, stop: async () => {} };
-  const flags = { ...defaultFlags, yes: true, json: true, ...changes };
+  const flags = { ...defaultFlagsOf('drill'), yes: true, json: true, ...changes };
   const written: string[] = [];
   const stdout = { color: false, width: 100, write: async (more: string) => void written.push(more) };
   const terminal = { stdout, stderr: { write: () => {} }, confirm: null, signal: new AbortController().signal };

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { parseArguments } from '../../../source/commands/arguments.ts';
 import { parseSince } from '../../../source/commands/logs/logs-flags.ts';
+import type { Flags } from '../../helpers/flags.ts';
 
 const now = new Date(2026, 10, 23, 21, 10, 57, 123).getTime();
 const flags = (...argv: string[]) => {
   const parsed = parseArguments(['logs', ...argv], () => '');
-  return 'flags' in parsed ? parsed.flags : expect.fail('text');
+  return 'flags' in parsed ? (parsed.flags as Flags<'logs'>) : expect.fail('text');
 };
 
 test.each([

@@ -5,12 +5,12 @@ import { PassThrough } from 'node:stream';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 import { createFakeLogStore } from '../../logs/fake-log-store.ts';
 
 const at = Date.UTC(2026, 10, 23, 21);
@@ -26,7 +26,11 @@ function createStack(web: ContainerDetails = details('web')) {
   return { store, ...fakeEngine([db, cache, web], undefined, store.logs) };
 }
 
-function run(connect: () => Promise<Platform>, flags: Partial<Flags> = {}, services: readonly string[] = ['web']) {
+function run(
+  connect: () => Promise<Platform>,
+  flags: Partial<Flags<'logs'>> = {},
+  services: readonly string[] = ['web'],
+) {
   const stdout = new PassThrough();
   const interrupted = new AbortController();
   onTestFinished(() => interrupted.abort());
@@ -35,7 +39,7 @@ function run(connect: () => Promise<Platform>, flags: Partial<Flags> = {}, servi
     result.out += chunk;
   });
   const code = (flags.archive === undefined ? logsCommand : archiveLogs)({
-    flags: { ...defaultFlags, project: 'paws', follow: false, ...flags },
+    flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, ...flags },
     services,
     connect,
     stdout,

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError, toProblem } from '../../../source/base/errors.ts';
-import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { LogRange, Platform } from '../../../source/platform/platform.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { buildLogFrame } from '../../logs/frame.ts';
 
@@ -65,7 +65,7 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
   };
 }
 
-function run(connect: () => Promise<Platform>, flags: Partial<Flags> = {}, services: readonly string[] = []) {
+function run(connect: () => Promise<Platform>, flags: Partial<Flags<'logs'>> = {}, services: readonly string[] = []) {
   const stdout = new PassThrough();
   const interrupted = new AbortController();
   const text = { out: '', notices: [] as string[] };
@@ -73,7 +73,7 @@ function run(connect: () => Promise<Platform>, flags: Partial<Flags> = {}, servi
     text.out += chunk;
   });
   const code = logsCommand({
-    flags: { ...defaultFlags, project: 'paws', follow: false, ...flags },
+    flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, ...flags },
     services,
     connect,
     stdout,
@@ -229,7 +229,7 @@ test('a full disk on the output is reported as an error', async () => {
     },
   });
   const code = logsCommand({
-    flags: { ...defaultFlags, project: 'paws', follow: false },
+    flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false },
     services: [],
     connect: engine.connect,
     stdout: full,
@@ -285,7 +285,7 @@ test('a stalled reader applies backpressure instead of filling memory, and Ctrl+
   const interrupted = new AbortController();
   const stuck = new Writable({ write: () => {} });
   const code = logsCommand({
-    flags: { ...defaultFlags, project: 'paws', follow: false },
+    flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false },
     services: [],
     connect: engine.connect,
     stdout: stuck,
@@ -319,7 +319,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
   const notices: string[] = [];
   const archive = async () =>
     archiveLogs({
-      flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir },
+      flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, archive: dir },
       services: [],
       connect: engineWith(services).connect,
       stdout: new PassThrough(),
@@ -333,7 +333,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
   services.web.push([4_000, 'INFO: at the same moment'], [3_999, 'INFO: late', 'err'], [9_000, 'INFO: later']);
   expect(await archive()).toBe(0);
   expect(await archive()).toBe(0);
-  const flags: Partial<Flags> = { timestamps: true };
+  const flags: Partial<Flags<'logs'>> = { timestamps: true };
   const [engine, archived] = [run(engineWith(services).connect, flags), run(expect.fail, { ...flags, from: dir })];
   expect([await engine.code, await archived.code]).toEqual([0, 0]);
   expect(archived.text.out.split('\n')).toHaveLength(9);
@@ -353,7 +353,7 @@ test('a resumed archive requests each service’s logs only from that service’
   });
   const archive = () =>
     archiveLogs({
-      flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir },
+      flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, archive: dir },
       services: [],
       connect: engine.connect,
       stdout: new PassThrough(),
@@ -381,7 +381,7 @@ test.each(['/dev/null/archive', import.meta.filename])(
   'the unwritable archive path %s is reported as an error',
   async (dir) => {
     const code = archiveLogs({
-      flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir },
+      flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, archive: dir },
       services: [],
       connect: engineWith(two).connect,
       stdout: new PassThrough(),
@@ -405,7 +405,7 @@ test('a multi-file archive resumes without duplicates, even if all lines fall wi
   );
   for (const flags of [{ archiveSize: 2 ** 20 }, {}]) {
     const code = archiveLogs({
-      flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir, ...flags },
+      flags: { ...defaultFlagsOf('logs'), project: 'paws', follow: false, archive: dir, ...flags },
       services: ['web'],
       connect: engineWith({ web: lines }).connect,
       stdout: new PassThrough(),

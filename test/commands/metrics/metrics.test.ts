@@ -1,11 +1,11 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import * as locks from '../../../source/base/process/lock.ts';
 import type { CommandDependencies } from '../../../source/commands/command-dependencies.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
 import { metricsCommand } from '../../../source/commands/metrics/metrics.ts';
 import { stopMetricsProcess } from '../../../source/commands/metrics/metrics-process.ts';
 import * as notifiers from '../../../source/commands/metrics/notifiers.ts';
 import * as monitors from '../../../source/commands/open-monitor.ts';
+import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -16,8 +16,12 @@ test('the monitor gets the program that removes its test writes if the process i
     throw opened;
   });
   const program = ['node', 'paws-top'];
-  const dependencies: Partial<CommandDependencies> = { flags: { ...defaultFlags, project: 'paws' }, env: {}, program };
-  await expect(metricsCommand(dependencies as CommandDependencies)).rejects.toBe(opened);
+  const dependencies: Partial<CommandDependencies<Flags<'metrics'>>> = {
+    flags: { ...defaultFlagsOf('metrics'), project: 'paws' },
+    env: {},
+    program,
+  };
+  await expect(metricsCommand(dependencies as CommandDependencies<Flags<'metrics'>>)).rejects.toBe(opened);
   expect(openMonitor).toHaveBeenCalledWith(expect.objectContaining({ program }));
 });
 

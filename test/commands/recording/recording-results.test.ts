@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { CommandDependencies } from '../../../source/commands/command-dependencies.ts';
-import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { createDrillReportWatcher } from '../../../source/commands/recording/recording-drills.ts';
 import { printRecordedDrills } from '../../../source/commands/recording/recording-results.ts';
 import { openReplay } from '../../../source/commands/recording/replay.ts';
@@ -8,6 +7,7 @@ import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { systemClock } from '../../../source/ui/frame/use-view.ts';
 import { patroniLeaderKill, redisFailover } from '../../helpers/drill-reports.ts';
+import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../../monitor/recordings.ts';
 
 /** Makes a recording during which these drill reports are saved, as a drill process would save them. */
@@ -29,14 +29,14 @@ const inAMoment = (report: DrillReport): DrillReport => {
   return { ...report, startedAt: at, endedAt: at };
 };
 
-async function printed(path: string, flags: Partial<Flags>, ...args: readonly string[]) {
+async function printed(path: string, flags: Partial<Flags<'drill'>>, ...args: readonly string[]) {
   const [out, err]: [string[], string[]] = [[], []];
   const dependencies = {
-    flags: { ...defaultFlags, ...flags },
+    flags: { ...defaultFlagsOf('drill'), ...flags },
     args,
     stdout: { color: false, width: 100, write: async (text: string) => void out.push(text) },
     stderr: { write: (text: string) => void err.push(text) },
-  } as unknown as CommandDependencies;
+  } as unknown as CommandDependencies<Flags<'drill'>>;
   return { code: await printRecordedDrills(path, dependencies), out: out.join(''), err: err.join('') };
 }
 
@@ -55,7 +55,7 @@ test('a recording contains the drills that ended during it, but not earlier ones
 test('replay shows the most recently ended drill, or the first one before any has ended', async () => {
   const [first, second] = [inAMoment(patroniLeaderKill), inAMoment(redisFailover)];
   const later = { ...second, endedAt: new Date(Date.parse(second.endedAt) + 1_000).toISOString() };
-  const { reportAt, close } = openReplay(await recorded(later, first), defaultFlags, systemClock);
+  const { reportAt, close } = openReplay(await recorded(later, first), defaultFlagsOf('replay'), systemClock);
   onTestFinished(close);
   const [begun, ended] = [Date.parse(first.endedAt), Date.parse(later.endedAt)];
   const shown = [begun - 1, begun, ended - 1, ended, ended + 1].map((at) => reportAt?.(at)?.drill);
@@ -64,7 +64,7 @@ test('replay shows the most recently ended drill, or the first one before any ha
 
 test('a recording without drills is reported as such', async () => {
   const path = await recorded();
-  const { reportAt, close } = openReplay(path, defaultFlags, systemClock);
+  const { reportAt, close } = openReplay(path, defaultFlagsOf('replay'), systemClock);
   onTestFinished(close);
   expect(reportAt).toBeNull();
   expect(await printed(path, { history: true })).toEqual({

@@ -1,12 +1,12 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { CommandDependencies } from '../../../source/commands/command-dependencies.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
 import { openTarget } from '../../../source/commands/target/open-target.ts';
 import * as engineStacks from '../../../source/commands/target/select.ts';
 import { listSubjects } from '../../../source/drills/plan/subjects.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { details } from '../../helpers/fake-engine.ts';
+import { defaultScreenFlags } from '../../helpers/flags.ts';
 import { healthySnapshot, stopped } from '../../helpers/snapshots.ts';
 
 // Test files share their modules, so `vi.mock` would miss those that another file has loaded.
@@ -22,7 +22,7 @@ function open(drill: string, here: Snapshot) {
     return { latest: () => state, until: async () => state, refresh: vi.fn(), stop: vi.fn() };
   }
 
-  const dependencies = { flags: defaultFlags, env: {}, stderr: { write: vi.fn() }, openDrillMonitor };
+  const dependencies = { flags: defaultScreenFlags, env: {}, stderr: { write: vi.fn() }, openDrillMonitor };
   const subjects = listSubjects([{ kind: 'drill', drill, limits: {} }]);
   return openTarget(dependencies as unknown as CommandDependencies, subjects, new AbortController().signal);
 }

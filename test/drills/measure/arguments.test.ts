@@ -11,7 +11,7 @@ test.each([
   const command = ['aws', '--json', '--json', '--help', '--version', '-n', 'redis://x', '--', '1e3', '', '--timeout'];
   expect(parse(...head, '--', ...command)).toMatchObject({
     command: 'measure',
-    args: command,
+    userCommand: command,
     startAddresses: ['db:5432'],
     flags: { json: false, timeout: 600_000, settle: '30s' },
   });

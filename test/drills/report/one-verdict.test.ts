@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type DrillRunResults, printDrillResults } from '../../../source/commands/drill/drill-results.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
 import { createDrillReportWatcher } from '../../../source/commands/recording/recording-drills.ts';
 import { type LoadSample, startHostLoadSampling, summarizeHostLoad } from '../../../source/drills/observe/host-load.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
@@ -13,6 +12,7 @@ import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { createMetricCounters } from '../../../source/metrics/counters.ts';
 import { drawDrillVerdict } from '../../../source/ui/drills/drill-result.ts';
 import { inconclusiveReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { defaultFlagsOf } from '../../helpers/flags.ts';
 import { rejudge } from '../../helpers/judge.ts';
 
 const options = { color: false, ascii: false, width: 200 };
@@ -67,7 +67,7 @@ describe('a drill file', () => {
         text += part;
       };
       return {
-        code: await printDrillResults(outcome, { ...defaultFlags, ...files, json }, { ...options, write }),
+        code: await printDrillResults(outcome, { ...defaultFlagsOf('drill'), ...files, json }, { ...options, write }),
         text,
       };
     };

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type ParsedArguments, parseArguments } from '../../../source/commands/arguments.ts';
-import type { Flags } from '../../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../../source/commands/hosts.ts';
 import { withoutSelectingFlags } from '../../../source/commands/stack-switcher.ts';
 import { targetAt } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';
+import type { Flags } from '../../helpers/flags.ts';
 import { allowFile } from '../../trust/allow-file.ts';
 import { folderWith, kubeconfigOf } from './mock-server.ts';
 
 const parse = (line: string): ParsedArguments => parseArguments(line.split(' '), () => '') as ParsedArguments;
 
-test.each<[string, Partial<Flags>]>([
+test.each<[string, Partial<Flags<'logs'>>]>([
   ['--context prod -n x', { kubeContext: 'prod', namespace: 'x' }],
   ['status --context=a=b -nx', { kubeContext: 'a=b', namespace: 'x' }],
   ['status --context 007 -n=1', { kubeContext: '007', namespace: '1' }],
@@ -79,10 +79,10 @@ test.each([
 ])('%s fails with %s', (line, code) => expect(select(line, project)).rejects.toMatchObject({ code }));
 
 test.each([
-  ['cli.js --context a -n b --kubeconfig=c --no-color', 'cli.js --no-color'],
-  ['cli.js --project a --compose-file a.yaml --read-only', 'cli.js --read-only'],
-  ['cli.js -nb --kube-context=a --cluster c --interval 500', 'cli.js --interval 500'],
-  ['cli.js --patroni-config -new.yml -n b', 'cli.js --patroni-config -new.yml'],
+  ['cli.js --context a -n b --kubeconfig=c --no-color', 'cli.js --color=false'],
+  ['cli.js --project a --compose-file a.yaml --read-only', 'cli.js --read-only=true'],
+  ['cli.js -nb --context=a --cluster c --interval 500', 'cli.js --interval=500'],
+  ['cli.js --patroni-config -new.yml -n b', 'cli.js --patroni-config=-new.yml'],
 ])('switching stacks turns %s into %s', (before, after) => {
   expect(withoutSelectingFlags(before.split(' ')).join(' ')).toBe(after);
 });

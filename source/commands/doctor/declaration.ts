@@ -1,0 +1,17 @@
+import { declareCommand, type FlagValues, text } from '../declare.ts';
+import { heartbeat, json } from '../flags.ts';
+
+const doctorFlags = {
+  json,
+  heartbeat,
+  bundle: text('FILE', 'also write a tar.gz archive for a bug report, without passwords', { completion: 'file' }),
+};
+export type DoctorFlags = FlagValues<typeof doctorFlags>;
+
+export const doctor = declareCommand({
+  description: 'check the machine and the stack for problems, and suggest fixes',
+  flags: doctorFlags,
+  details: 'Each finding says how the problem was detected and why it matters. This command changes nothing.',
+  exitCodes: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
+  examples: ['paws-top doctor', 'paws-top doctor --bundle report.tar.gz'],
+});
