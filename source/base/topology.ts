@@ -46,11 +46,12 @@ export type ServiceFacts = {
 /**
  * What a service's definition says about its kind.
  * - `awaited`: another service waits for it to complete.
- * - `server`: it starts a database, publishes a port, is kept running, or is a server that another service needs.
+ * - `server`: it starts a database, is kept running, or is a server that another service needs.
+ * - `published`: it publishes a port, as a test runner may too.
  * - `image-server`: it runs the command of an image that exposes a port.
  * - `health-check`: it has one, which a job may have inherited from a shared definition.
  */
-export type ServiceSign = 'awaited' | 'server' | 'image-server' | 'health-check';
+export type ServiceSign = 'awaited' | 'server' | 'published' | 'image-server' | 'health-check';
 
 /** The last run of a container that has exited. */
 type EndedRun = {
@@ -94,15 +95,13 @@ export function classifyService({ sign, run, hasDependents, hasProfile }: KindEv
   const { exitCode, wasStopped, ranMs } = run;
   if (wasStopped || stopExitCodes.includes(exitCode)) return 'server';
   if (hasDependents && ranMs >= longestJobMs) return 'server';
-  // The engine has forgotten whether it was asked to stop, and it ran for long enough to have been a working server.
-  const mayHaveBeenStopped = wasStopped === null && ranMs >= shortestServerMs;
-  if (sign === 'image-server') return mayHaveBeenStopped ? 'server' : 'unknown';
   if (exitCode === 0 && wasStopped === false) return 'job';
 
   // What remains has either failed, or exited with 0 without a record of whether it was asked to stop.
   const mayBeCrash = exitCode !== 0 && !hasProfile;
   if (mayBeCrash || ranMs >= longestJobMs) return 'server';
-  if (sign === 'health-check') return mayHaveBeenStopped ? 'server' : 'unknown';
+  // It looks like a server, and may have run for long enough to have been a working one that was stopped.
+  if (sign !== undefined) return wasStopped === null && ranMs >= shortestServerMs ? 'server' : 'unknown';
   return ranMs < usualJobMs ? 'job' : 'unknown';
 }
 

@@ -41,7 +41,7 @@ export async function applyEarlierEdits(change: PreparedChange, context: CatchUp
     const isReplaced = (name: string): boolean =>
       changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
     for (const name of services) activities.set([name], isReplaced(name) ? 'replacing' : 'watching');
-    // The plan also repeats the jobs that run every time. They have nothing to do if the build has changed nothing.
+    // The plan also repeats the jobs. They have nothing to do if the build has changed nothing.
     const onlyRepeatsJobs = changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes');
     if (onlyRepeatsJobs) return;
     await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });

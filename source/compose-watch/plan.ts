@@ -140,9 +140,7 @@ function describeBehaviour(pending: PreparedChange, version: string, deprecated:
   const stopping = pending.plan.changes.filter(({ kind }) => kind === 'replace' || kind === 'restart');
   return {
     listActions: ({ name }) => deprecated.get(name) ?? listActions(pending, name),
-    // The planner would keep a container with an unexplained setting, but Compose replaces it.
-    mayBeReplaced: ({ hasUnexplainedSetting, image }) =>
-      hasUnexplainedSetting || (image.isBuilt && isOlderVersion(version, firstVersionKeepingDependencies)),
+    mayBeReplaced: ({ image }) => image.isBuilt && isOlderVersion(version, firstVersionKeepingDependencies),
     isEdited: ({ name, differences }) => differences.length > 0 || stopping.some(({ service }) => service === name),
     replacesDependents: pending.facts.replacesDependents,
   };
@@ -168,7 +166,7 @@ function assertReproducible(converged: Services, watched: Services): void {
 
 /** Refuses if a rebuild could run a job that the user has marked `manual`, which may reset data. @throws StackError */
 function assertNoManualJob(converged: Services, watched: Services): void {
-  const jobs = converged.filter((service) => service.jobAnswer === 'manual' && !watched.includes(service));
+  const jobs = converged.filter((service) => service.isManual && !watched.includes(service));
   if (jobs.length === 0) return;
   const message = `cannot watch: a rebuild may run ${formatNames(jobs)}, which should run only when you choose it; use Compose 5 or later, or change "jobs" in .paws-top.yaml`;
   throw new StackError('precondition.side-effect', message);
@@ -212,7 +210,7 @@ function listNotices({ declaring, supported, watched, converged }: ServiceGroups
     (names) => `Earlier edits reach ${names} only with \`initial_sync\`, because there is no image to build.`,
   );
   add(
-    dependencies.filter(({ differences, hasUnexplainedSetting }) => differences.length > 0 || hasUnexplainedSetting),
+    dependencies.filter(({ differences }) => differences.length > 0),
     (names) => `The first rebuild also replaces ${names}, to match the Compose files.`,
   );
   add(

@@ -6,6 +6,7 @@
  * have lost their synced files, and Compose's copy of the project is out of date. The watch then *begins anew*, with a
  * new plan and a new Compose process. In turn, the session holds the stack's lock while Compose replaces a container.
  */
+import { remember } from '../actions/project/apply.ts';
 import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
@@ -165,7 +166,7 @@ export class WatchSession {
       watch.suspend();
       await this.#applyEarlierEdits(engine, plan);
       watch.resume();
-      await this.#superviseCompose(engine, watch);
+      await this.#superviseCompose(engine, watch, plan);
     } finally {
       await watch.stop();
     }
@@ -182,14 +183,19 @@ export class WatchSession {
   }
 
   /** Follows Compose's replacements, and suspends it during other changes. Returns when the watch must begin anew. */
-  async #superviseCompose(engine: ProjectEngine, watch: WatchProcess): Promise<void> {
+  async #superviseCompose(engine: ProjectEngine, watch: WatchProcess, { call }: WatchPlan): Promise<void> {
     for (;;) {
       this.#tickInterrupter = new AbortController();
       this.#setState('watching');
       this.#stopping.signal.throwIfAborted();
       watch.assertRunning();
       if (await this.#isBuildOutdated(engine)) return;
-      if (this.activities.listServices('replacing').length > 0) await this.#followReplacement(engine, watch);
+      if (this.activities.listServices('replacing').length > 0) {
+        await this.#followReplacement(engine, watch);
+        // The new containers do not show which of their values an earlier shell set.
+        if (Object.keys(call.input.values).length > 0)
+          await remember(engine, call.input, await this.#listContainers(engine), undefined, [call.input]);
+      }
 
       if (await this.#hasOtherChange()) {
         // A build or a sync in progress is ended instead of suspended. The new watch builds the services again.

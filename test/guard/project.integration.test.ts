@@ -61,7 +61,6 @@ test('no action that follows a plan loses data without consent', async () => {
   }
 
   await expectRefusal('stack.reset-variables');
-  // Otherwise the dialog would first ask whether the edit has changed this value too.
   project.write('.env', 'DIRECTORY=/data/mine');
   project.edit('compose.yaml', 'first:', 'second:');
   await expectRefusal('stack.apply');

@@ -1,11 +1,10 @@
 /**
- * Reads and stores the answers to the question of when a finished job runs again. The user's own answers are in the state
- * directory, and the team's are under `jobs` in the project file.
+ * Reads when each finished job runs again, from `jobs` in the project file. Releases before 2.0 also asked the user, and
+ * stored the answers in the state directory. Those still count.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../base/debug.ts';
-import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { type JobAnswers, jobAnswers } from '../../base/jobs.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
@@ -14,7 +13,7 @@ import { warnOnce } from '../../base/warnings.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
-import { stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
+import { stackStateDir } from '../../platform/state-dir.ts';
 import { readProjectFileIn } from '../../systems/find/project-config.ts';
 
 type Project = Pick<ComposeProject, 'name' | 'folder' | 'file'>;
@@ -33,8 +32,7 @@ const isStored = objectWith({
 
 const pathOf = (env: NodeJS.ProcessEnv, { name }: Project): string => join(stackStateDir(env, name), 'jobs.json');
 
-/** Returns null if the file cannot be read or understood. */
-function readStored(path: string): AnswersByFolder | null {
+function readStored(path: string): AnswersByFolder {
   if (!existsSync(path)) return {};
 
   try {
@@ -43,8 +41,10 @@ function readStored(path: string): AnswersByFolder | null {
   } catch (error) {
     logIgnoredError('read the answers about jobs', error);
   }
-  warnOnce(`${path} is ignored: it is unreadable, damaged or from a newer paws-top; remove it to keep new answers`);
-  return null;
+  warnOnce(
+    `${path} is ignored: it is unreadable, damaged or from a newer paws-top; remove it, and set "jobs" in .paws-top.yaml`,
+  );
+  return {};
 }
 
 async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: Project): Promise<JobAnswers> {
@@ -63,7 +63,7 @@ async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: P
 
 /** The project file wins, so that it can change a remembered answer. @throws StackError `usage` if its `jobs` cannot be read */
 export async function readJobAnswers(env: NodeJS.ProcessEnv, project: Project): Promise<JobAnswers> {
-  return { ...readStored(pathOf(env, project))?.[project.folder], ...(await readTeamAnswers(env, project)) };
+  return { ...readStored(pathOf(env, project))[project.folder], ...(await readTeamAnswers(env, project)) };
 }
 
 /** Lists the services under `jobs` in the project file, which always count as jobs. @throws StackError `usage` */
@@ -74,25 +74,7 @@ export const listDeclaredJobs = async (env: NodeJS.ProcessEnv, project: Project)
 export async function withDeclaredJobs(env: NodeJS.ProcessEnv, launch: ProjectLaunch): Promise<ProjectLaunch> {
   const declared = await listDeclaredJobs(env, launch.project);
   const services = launch.services.map((service) =>
-    declared.includes(service.declared.name) ? { ...service, isJob: true } : service,
+    declared.includes(service.declared.name) ? { ...service, isJob: true, sign: 'awaited' as const } : service,
   );
   return { ...launch, services };
-}
-
-/** Stores the user's answers. If that fails, the user is merely asked again next time, so it only warns. */
-export async function rememberJobAnswers(
-  env: NodeJS.ProcessEnv,
-  project: Project,
-  answers: JobAnswers | undefined,
-): Promise<void> {
-  if (answers === undefined) return;
-  const path = pathOf(env, project);
-  const stored = readStored(path);
-  if (stored === null) return;
-
-  const folders = { ...stored, [project.folder]: { ...stored[project.folder], ...answers } };
-  await writePrivateFile(path, `${JSON.stringify({ version, folders }, null, 2)}\n`).catch((error: unknown) => {
-    if (!(error instanceof StackError)) throw error;
-    warnOnce(`cannot remember when the jobs of "${project.name}" run: ${error.message}`);
-  });
 }

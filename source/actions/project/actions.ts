@@ -95,7 +95,7 @@ export const projectActions: readonly Action[] = [
     id: 'stack.up',
     label: 'Start all',
     description:
-      'Starts, unpauses and reconnects the services, those with the newest data first. Jobs run again as you have chosen.',
+      'Starts, unpauses and reconnects the services, those with the newest data first. Jobs run again, unless they are manual.',
     danger: 'safe',
     unavailable: (_, { report }) =>
       report.containers.length === 0 || report.containers.some(isStopped) || needsResuming(report)

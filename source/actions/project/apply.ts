@@ -5,6 +5,7 @@ import { formatList } from '../../base/format.ts';
 import { pause } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { parseComposeProgressLine, retryOnConflict } from '../../platform/compose/compose.ts';
+import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import {
   type ComposeInput,
   createInputRedactor,
@@ -16,7 +17,6 @@ import { readServiceContainers } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { type LaunchChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
-import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { StartContext, StartTask } from '../../systems/contract/actions/start-order.ts';
 import { isImageCall } from './calls.ts';
@@ -25,6 +25,7 @@ import type { PreparedChange } from './prepare.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
 import { type AwaitedContainer, assertNoneFailed, waitForContainers } from './readiness.ts';
 import { reconnect } from './recovery/networks.ts';
+import { exists } from './select.ts';
 import type { ComposeCall, PlanStep, ProjectPlan } from './types.ts';
 import { findDeviations, findOutcome } from './verify.ts';
 
@@ -62,12 +63,6 @@ export async function changeContainers(
   const listOutcomes = (after: readonly ContainerDetails[]) =>
     changes.map((planned) => findOutcome(planned, after)).filter((details) => details !== undefined);
 
-  // The plan keeps some values that came from an earlier shell. A new container does not show where a value came from,
-  // so their origin is stored, except where it is unclear.
-  const unclear = launch.services.flatMap(({ unclearVariables }) => unclearVariables);
-  const kept = change.inputs.flatMap(({ values }) => Object.keys(values)).filter((name) => !unclear.includes(name));
-  const origins: ValueOrigins = { ...Object.fromEntries(kept.map((name) => [name, 'shell'])), ...request.origins };
-
   progress.signal?.throwIfAborted();
   const isReplacing = changes.some(({ kind }) => kind === 'replace');
   const stepProgress = { ...progress, signal: isReplacing ? delayAbort(progress.signal) : progress.signal };
@@ -100,7 +95,7 @@ export async function changeContainers(
     const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
     const applied = request.replaces === 'none' ? [] : targets;
     const choice = { profiles: facts.profiles, applied, planned: change.services, hasFailed };
-    await remember(engine, launch, after, choice, origins);
+    await remember(engine, launch, after, choice, change.inputs);
   }
 
   const deviations = findDeviations(changes, before, after);
@@ -115,9 +110,20 @@ export async function changeContainers(
     .map((planned) => ({
       ...(findOutcome(planned, after) as ContainerDetails).container,
       mustComplete: planned.outcome === 'completes',
+      mayKeepRunning: planned.mayKeepRunning === true,
+      mayFinish: mayFinish(change, planned.service),
       // The health check of a paused or disconnected container has been failing, and needs time to pass again.
       mayRecover: planned.kind === 'resume' || planned.kind === 'reconnect',
     }));
+}
+
+/** Whether nothing needs the service to keep running, so that it has finished if it exits with 0. */
+function mayFinish({ facts, plan }: PreparedChange, name: string): boolean {
+  const started = facts.services.filter(
+    (service) => exists(service) || plan.changes.some((change) => change.service === service.name),
+  );
+  const needsIt = ({ service, isRequired }: ServiceDependency): boolean => service === name && isRequired;
+  return started.every((other) => (other.name === name ? other.sign !== 'server' : !other.dependsOn.some(needsIt)));
 }
 
 /** Returns a signal that aborts `replacementGraceMs` after the given one. */
@@ -203,17 +209,21 @@ async function runCall(
   throw new OutputError('rejected.command-failed', summary, lastLines);
 }
 
-/** Saves how a user's project now runs, for the next plan. The change has been made, so a failure is only a warning. */
+/**
+ * Saves how a user's project now runs, for the next plan. `inputs` are those with which Compose has run. The change has
+ * been made, so a failure is only a warning.
+ */
 export async function remember(
   engine: ProjectEngine,
   { project }: Pick<ProjectLaunch, 'project'>,
   containers: readonly ContainerDetails[],
   choice?: LaunchChoice,
-  origins?: ValueOrigins,
+  inputs: readonly ComposeInput[] = [],
 ): Promise<void> {
   if (!traitsOf(project).hasUserFiles) return;
   try {
-    const launch = await readLaunch(engine, project, containers, 'labels', origins);
+    const given = inputs.map(({ values }) => values);
+    const launch = await readLaunch(engine, project, containers, 'labels', given);
     await rememberLaunch(engine.env, launch, choice);
   } catch (error) {
     if (!(error instanceof StackError)) throw error;

@@ -61,6 +61,8 @@ function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSt
   if (service.isProvider) return []; // a program on this machine provides it, so it has no container
   const { created, replaced, removed, stopped } = dryRunSteps ?? predictSteps(draft, service);
   const mustRun = selection.running.has(service);
+  const isSelected = draft.request.services?.includes(service.name) === true;
+  const isCertainJob = service.sign === 'awaited' || (isSelected && service.sign === undefined);
 
   function findKind(container: ContainerFacts): PlannedChange['kind'] | null {
     if (removed.includes(container.name)) return 'remove';
@@ -74,7 +76,9 @@ function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSt
     const isStopped = kind === 'remove' || (kind === 'replace' && !mustRun);
     const outcomeOfStart = service.isJob ? 'completes' : 'runs';
     const differences = kind === 'replace' ? service.differences : [];
-    return { container, service: service.name, kind, outcome: isStopped ? 'stopped' : outcomeOfStart, differences };
+    const outcome = isStopped ? 'stopped' : outcomeOfStart;
+    const mayKeepRunning = outcome === 'completes' && !isCertainJob;
+    return { container, service: service.name, kind, outcome, differences, ...(mayKeepRunning && { mayKeepRunning }) };
   }
 
   const changes: PlannedChange[] = [];

@@ -5,11 +5,10 @@ import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
-import { describeJobs } from '../jobs/describe.ts';
 import { type Draft as CallDraft, findImageWork, isComposeCall } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';
-import type { PlannedChange, ProjectFacts, ProjectPlan, ServiceFacts } from './types.ts';
+import type { PlannedChange, ProjectPlan, ServiceFacts } from './types.ts';
 
 type Draft = CallDraft &
   Pick<ProjectPlan, 'changes' | 'possibleChanges' | 'calls' | 'reconnections'> & {
@@ -92,11 +91,11 @@ const formatNames = (services: readonly ServiceFacts[]): string => formatFullLis
 const formatUnique = (names: readonly string[]): string => formatFullList([...new Set(names)].sort());
 
 /**
- * Returns Compose's warnings, and our own about variables. Compose warns of every unset variable in the files. One that
+ * Returns Compose's warnings. Compose warns of every unset variable in the files. One that
  * belongs to a service is mentioned only if that service is about to be created or built.
  */
 function describeWarnings(draft: Draft): readonly string[] {
-  const { facts, previews, created, explained } = draft;
+  const { facts, previews, created } = draft;
   const { built, fetched } = findImageWork(draft);
   const unsetInServices = facts.services.flatMap(({ blankVariables }) => [
     ...blankVariables.container,
@@ -118,28 +117,7 @@ function describeWarnings(draft: Draft): readonly string[] {
       `Compose warns: nothing sets ${formatUnique(blank)}, so the value is blank. If a script usually sets it, add it to .env.`,
     );
 
-  const unclear = explained.filter(({ unclearVariables }) => unclearVariables.length > 0);
-  const variables = formatUnique(unclear.flatMap(({ unclearVariables }) => unclearVariables));
-  if (unclear.length > 0)
-    sentences.push(
-      `Warning: keeps the old value of ${variables} in ${formatNames(unclear)}, because it may have come from a shell. If you edited it, apply that with up --reset-variables.`,
-    );
-
-  const differing = created.filter(({ withheldVariables }) => withheldVariables.length > 0);
-  const withheld = formatUnique(differing.flatMap(({ withheldVariables }) => withheldVariables));
-  if (differing.length > 0)
-    sentences.push(
-      `Warning: does not give ${formatNames(differing)} the value of ${withheld} that other containers have, because you may have edited it. If a shell set it, set it again or add it to .env.`,
-    );
   return sentences;
-}
-
-/** Words the question about an "unclear" variable, whose value in a container may be a shell's or predate an edit. */
-export function describeUnclearValue({ services }: ProjectFacts, variable: string): string {
-  const users = formatNames(services.filter(({ unclearVariables }) => unclearVariables.includes(variable)));
-  return sanitizeLine(
-    `The value of ${variable} in ${users} differs from the files. Either you have edited them, or a shell set it.`,
-  );
 }
 
 function describeReconnections({ reconnections }: Draft): readonly string[] {
@@ -276,12 +254,6 @@ function describeLosses({ request, selection, created }: Draft): readonly string
       `If an earlier shell set ${formatUnique(lostVariables)}, that value is lost. To keep it, add it to .env.`,
     );
 
-  const unexplained = created.filter(({ hasUnexplainedSetting }) => hasUnexplainedSetting);
-  if (unexplained.length > 0)
-    sentences.push(
-      `A setting of ${formatNames(unexplained)} may change: it came from the shell or from another version of Compose.`,
-    );
-
   const withoutFiles = created.filter(({ droppedFiles }) => droppedFiles.length > 0);
   const droppedFiles = formatUnique(withoutFiles.flatMap((service) => service.droppedFiles));
   if (withoutFiles.length > 0) sentences.push(`${droppedFiles} will no longer apply to ${formatNames(withoutFiles)}.`);
@@ -308,7 +280,7 @@ function describeExceptions({ facts, request, selection, created, explained }: D
   const keptVariables = explained.flatMap((service) => service.keptVariables);
   if (keptVariables.length > 0)
     sentences.push(
-      `Keeps the containers' value of ${formatUnique(keptVariables)}, which is not the files' value. "Reset variables" or up --reset-variables changes that.`,
+      `Keeps the value of ${formatUnique(keptVariables)} that an earlier shell set. "Reset variables" or up --reset-variables changes that.`,
     );
 
   for (const service of explained.filter((candidate) => selection.scaleOf(candidate) !== candidate.declaredScale))
@@ -330,12 +302,22 @@ function describeExceptions({ facts, request, selection, created, explained }: D
     .filter((service) => !scope.includes(service) && !selection.replaced.has(service));
   const spared = dependencies.filter(isOutdated);
   if (spared.length > 0) sentences.push(`Does not update the running dependency ${formatNames(spared)}.`);
+  return sentences;
+}
 
-  const unexplained = scope.filter((service) => service.hasUnexplainedSetting && !selection.replaced.has(service));
-  if (unexplained.length > 0)
+function describeJobs({ request, selection: { keptJobs, skippedJobs, targets } }: Draft): readonly string[] {
+  const failed = keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
+  const repeated = request.repeatsJobs && !request.builds ? targets.filter(({ isJob }) => isJob) : [];
+  const unbuilt = repeated.filter(({ image }) => image.isBuilt && image.exists);
+  const sentences: string[] = [];
+  if (skippedJobs.length > 0)
     sentences.push(
-      `Keeps a setting of ${formatNames(unexplained)} that no edit explains. "Reset variables" or up --reset-variables changes that.`,
+      `Does not run the manual job ${formatNames(skippedJobs)}. To run it, use "Run again" or up --service.`,
     );
+  if (failed.length > 0)
+    sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
+  if (unbuilt.length > 0)
+    sentences.push(`Does not build ${formatNames(unbuilt)} again. To run the current code, use "Rebuild" or --build.`);
   return sentences;
 }
 
@@ -383,9 +365,10 @@ const participles: Readonly<Record<PlannedChange['kind'], string>> = {
 
 /** Says what an applied plan has done, such as `db and web started; migrate completed`. */
 export function summariseChanges(changes: readonly PlannedChange[]): string {
-  const groups = Map.groupBy(changes, ({ kind, outcome }) =>
-    outcome === 'completes' ? 'completed' : participles[kind],
-  );
+  const groups = Map.groupBy(changes, ({ kind, outcome, mayKeepRunning }) => {
+    if (outcome !== 'completes') return participles[kind];
+    return mayKeepRunning ? 'started' : 'completed';
+  });
   const nameOf = ({ kind, container, service }: PlannedChange): string => (kind === 'remove' ? container : service);
   return (
     [...groups].map(([participle, group]) => `${formatUnique(group.map(nameOf))} ${participle}`).join('; ') ||

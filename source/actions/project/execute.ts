@@ -8,7 +8,6 @@ import { type ComposeProject, loadComposeProject } from '../../platform/compose/
 import { haveFilesChanged } from '../../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { rememberJobAnswers } from '../jobs/answers.ts';
 import { waitUnlessLasting } from '../stack-healthy.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
@@ -67,8 +66,6 @@ export async function executeChanges(
   execution: Execution,
 ): Promise<readonly AppliedChange[]> {
   const { progress, mover, handover } = execution;
-  for (const { engine, launch, request } of confirmed)
-    await rememberJobAnswers(engine.env, launch.project, request.jobs);
   const hasWork = confirmed.some(({ plan }) => plan.calls.length > 0);
   const release = hasWork ? await execution.lock() : null;
   const results: AppliedChange[] = [];

@@ -17,8 +17,6 @@ type Context = {
   readonly request: ProjectRequest;
   /** Services with the same number have the same files and values, so one Compose command can serve them. */
   readonly input: number;
-  /** The variables of which some service keeps an *unclear* value: one from either a shell or earlier files. */
-  readonly unclear: readonly string[];
   readonly differences: readonly Difference[];
 };
 
@@ -53,12 +51,17 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
     containerName: resolved.container_name ?? null,
     ...findScale(service),
     isJob: service.isJob,
+    sign: service.sign,
     isNew: remembered === undefined && containers.length === 0,
     isProvider: resolved.provider !== undefined,
     usesModels: resolved.models !== undefined,
     syncsFiles: resolved.develop?.watch?.some(({ action }) => action.startsWith('sync')) === true,
-    ...explainDifferences(service, context),
-    ...findUnsetVariables(service, context),
+    differences: context.differences,
+    keptVariables: [...service.usedVariables, ...service.buildVariables].filter(
+      (name) => name in service.input.values && service.input.values[name] !== context.engine.env[name],
+    ),
+    lostVariables: findLostVariables(service, context),
+    ...findUnsetVariables(service),
     abandonedVolumes: rememberedVolumes.filter(
       (name) => !mounted.includes(name) && resolved.volumes_from === undefined,
     ),
@@ -122,42 +125,9 @@ function findScale({
   return { scale, editedScale: isEdited ? declaredScale : null, declaredScale };
 }
 
-/** Decides which differences from the files are a reason to replace the container, and which shell values it keeps. */
-function explainDifferences(
-  service: ResolvedLaunchService,
-  context: Context,
-): Pick<
-  ServiceFacts,
-  'differences' | 'hasUnexplainedSetting' | 'keptVariables' | 'lostVariables' | 'unclearVariables'
-> {
-  const { input, usedVariables, buildVariables } = service;
-  const { engine, request, differences } = context;
-  // The kind `settings` means that Compose's hash of the service differs, but the comparison cannot say in what.
-  const hasUnexplainedSetting =
-    differences.some(({ kind }) => kind === 'settings') && !canExplainSetting(service, request);
-  const kept = [...usedVariables, ...buildVariables].filter(
-    (name) => name in input.values && input.values[name] !== engine.env[name],
-  );
-  return {
-    differences: hasUnexplainedSetting ? differences.filter(({ kind }) => kind !== 'settings') : differences,
-    hasUnexplainedSetting,
-    keptVariables: kept.filter((name) => !service.unclearVariables.includes(name)),
-    unclearVariables: service.unclearVariables.filter((name) => name in input.values),
-    lostVariables: findLostVariables(service, context),
-  };
-}
-
 /** A *hidden* variable is unset now, and its earlier value cannot be read back from the container. */
 const listHidden = ({ hiddenVariables }: ResolvedLaunchService, names: readonly string[]): readonly string[] =>
   hiddenVariables.filter((name) => names.includes(name));
-
-/** Whether a reset of the values, newer files, or the request to take this shell's values explains a changed hash. */
-function canExplainSetting(service: ResolvedLaunchService, { values }: ProjectRequest): boolean {
-  if (values === 'reset' || service.hasNewerFiles) return true;
-  // With `volumes_from`, the hash includes container ids that `docker compose config` cannot be given.
-  if (service.resolved.volumes_from !== undefined) return false;
-  return values === 'update' && listHidden(service, service.usedVariables).length === 0;
-}
 
 /** Lists the variables that may have had a value from an earlier shell, and that a new container will lack. */
 function findLostVariables(
@@ -177,14 +147,8 @@ function findLostVariables(
   return [...containerVariables, ...buildArguments].filter((name) => !neverSet.includes(name) && !hasValue(name));
 }
 
-/**
- * Lists the variables that a new container would lack. It is not given a *withheld* one, whose value in other
- * containers is unclear. It cannot be created without a *missing* one. Compose gives a *blank* one an empty value.
- */
-function findUnsetVariables(
-  service: ResolvedLaunchService,
-  { unclear }: Context,
-): Pick<ServiceFacts, 'withheldVariables' | 'missingVariables' | 'blankVariables'> {
+/** A new container cannot be created without a *missing* variable. Compose gives a *blank* one an empty value. */
+function findUnsetVariables(service: ResolvedLaunchService): Pick<ServiceFacts, 'missingVariables' | 'blankVariables'> {
   const { resolved, config, input, project, usedVariables, buildVariables } = service;
   // A secret or a config may come from a variable. Since 2.37.3, Compose reads that only at the start, when the old
   // container is gone (pkg/compose/secrets.go).
@@ -192,14 +156,9 @@ function findUnsetVariables(
     (resolved[kind] ?? []).map(({ source }) => config[kind]?.[source]?.environment),
   );
   const isUnset = (name: string): boolean => (input.values[name] ?? project.variables[name]) === undefined;
-  const unsetSources = sources.filter((name) => name !== undefined).filter(isUnset);
-  const isUnclearElsewhere = (name: string): boolean => unclear.includes(name) && !(name in service.shellValues);
-  const isWithheld = (name: string): boolean =>
-    unclear.includes(name) && !(name in input.values) && !service.visibleVariables.includes(name);
   const blank = (config.warnings ?? []).map(findUnsetVariable);
   return {
-    withheldVariables: [...usedVariables, ...buildVariables].filter(isWithheld),
-    missingVariables: [...unsetSources, ...service.missingVariables.filter(isUnclearElsewhere)],
+    missingVariables: sources.filter((name) => name !== undefined).filter(isUnset),
     blankVariables: {
       container: usedVariables.filter((name) => blank.includes(name)),
       build: buildVariables.filter((name) => blank.includes(name)),

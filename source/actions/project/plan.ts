@@ -49,8 +49,6 @@ export async function planProjectChange(
     project: facts.name,
     ...steps,
     offeredJobs: selection.offeredJobs.map(({ name }) => name),
-    unansweredJobs: selection.skippedJobs.filter(({ jobAnswer }) => !jobAnswer).map(({ name }) => name),
-    unclearVariables: listUnclearVariables(explained, created),
     ...describePlan({ ...draft, ...steps, previews, created, explained }),
     blockers: blocker === null ? [] : [blocker],
   };
@@ -111,14 +109,7 @@ function listExplainedServices(
   created: readonly ServiceFacts[],
 ): readonly ServiceFacts[] {
   if (request.replaces === 'none') return created;
-  return [...new Set([...selection.open, ...selection.offeredJobs])];
-}
-
-/** Returns the variables about which to ask: those that a container keeps, and those that a new one does not get. */
-function listUnclearVariables(explained: readonly ServiceFacts[], created: readonly ServiceFacts[]): readonly string[] {
-  const kept = explained.flatMap(({ unclearVariables }) => unclearVariables);
-  const withheld = created.flatMap(({ withheldVariables }) => withheldVariables);
-  return [...new Set([...kept, ...withheld])].sort();
+  return [...selection.open];
 }
 
 /** Returns the first reason why the plan cannot run. */

@@ -83,18 +83,14 @@ export async function prepareChange(
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
-  const inferred = await readLaunch(reader, project, all, request.files, request.origins);
+  const inferred = await readLaunch(reader, project, all, request.files);
   const launch = await withDeclaredJobs(engine.env, inferred);
-  const jobs = { ...(await readJobAnswers(engine.env, launch.project)), ...request.jobs };
+  const jobs = await readJobAnswers(engine.env, launch.project);
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
-  // The variables whose kept values may have come either from a shell or from an earlier version of the files.
-  const unclear = services.flatMap(({ unclearVariables, input }) =>
-    unclearVariables.filter((name) => name in input.values),
-  );
   const [{ version }, recovery] = await Promise.all([engine.compose(), readRecoveryFacts(reader, services)]);
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
@@ -102,11 +98,10 @@ export async function prepareChange(
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) => ({
       ...recovery.describe(service),
-      jobAnswer: service.isJob ? jobs[service.declared.name] : undefined,
+      isManual: service.isJob && jobs[service.declared.name] === 'manual',
       ...toServiceFacts(service, {
         engine,
         request,
-        unclear,
         input: inputs.indexOf(service.input),
         differences: differences.get(service.declared.name) ?? [],
       }),

@@ -106,7 +106,7 @@ function isComplete(draft: Draft, { steps }: Preview): boolean {
 function replacesToReconnect({ facts, selection }: Draft, { steps }: Preview): boolean {
   if (steps === null || replacesResource(steps)) return false;
   return facts.services
-    .filter((service) => !selection.replaced.has(service) && !service.hasUnexplainedSetting)
+    .filter((service) => !selection.replaced.has(service))
     .flatMap(({ reconnections = [] }) => reconnections)
     .some(({ container }) => steps.replaced.includes(container));
 }
@@ -122,11 +122,7 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
   if (call.args.includes('--no-recreate')) return false;
 
   // With `replaces: 'none'`, only jobs were compared with their files, so any service may differ.
-  const mayDiffer =
-    request.replaces === 'none' ||
-    service.differences.length > 0 ||
-    service.hasUnexplainedSetting ||
-    service.isUninspected === true;
+  const mayDiffer = request.replaces === 'none' || service.differences.length > 0 || service.isUninspected === true;
   const mayFollow = selection.dependenciesOf([service]).some((other) => selection.replaced.has(other));
   // `replacesDependents` marks Compose before 2.29.4. There, the configuration hash of a service with dependencies also
   // depends on how its container was created, for example with `--no-deps`.

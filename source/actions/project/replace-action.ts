@@ -25,7 +25,7 @@ import { describeToGuard } from './guard.ts';
 import type { PreparedChange } from './prepare.ts';
 import { waitForContainers } from './readiness.ts';
 import { createPlanStore, prepareForTargets, toExecution } from './run-action.ts';
-import { findQuestion, listOptionChoices } from './variants.ts';
+import { listOptionChoices } from './variants.ts';
 
 type Replacements = ReadonlyMap<ActionTarget, PreparedChange>;
 
@@ -67,9 +67,6 @@ export async function listReplacements(
 
 export async function previewReplacement(context: ActionContext, builds: boolean): Promise<ActionPreview> {
   const replacements = await plans.renew(context, builds);
-  // An open question, such as whether to run a job, is shown in place of the plan.
-  const question = findQuestion([...replacements.values()], context.input);
-  if (question !== null) return question;
   for (const [{ name }, { plan, facts, request }] of replacements) {
     if (plan.blockers[0] !== undefined) return refusedPreview(plan.blockers[0].message);
     const isBuilt = facts.services.some((service) => request.services?.includes(service.name) && service.image.isBuilt);

@@ -15,7 +15,7 @@ import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
 import type { ProjectRequest } from './types.ts';
-import { findQuestion, listOptionChoices, parseChosenOptions } from './variants.ts';
+import { listOptionChoices, parseChosenOptions } from './variants.ts';
 
 type Request = Omit<ProjectRequest, 'services'>;
 
@@ -65,17 +65,12 @@ const plans = createPlanStore(prepareForTargets);
 export async function previewChange(context: ActionContext, request: Request, label: string): Promise<ActionPreview> {
   const change = await plans.renew(context, request);
   const { calls, effects, losses, table, blockers } = change.plan;
-  const question = findQuestion([change], context.input);
-  if (question !== null) return question;
   const inTheWay = listStacksInTheWay(blockers);
   if (blockers[0] !== undefined && inTheWay.length === 0) return refusedPreview(blockers[0].message);
 
   const optionChoices = listOptionChoices([change], context.input);
   if (calls.length === 0) {
-    // The user's answers about variables or jobs are saved only when the plan is applied, even if it runs nothing.
-    const hasAnswer = (change.request.origins ?? change.request.jobs) !== undefined;
-    const first = hasAnswer ? { id: 'go', label: 'remember the answer' } : { ...cancelChoice, label: 'close' };
-    const choices = [first, ...optionChoices];
+    const choices = [{ ...cancelChoice, label: 'close' }, ...optionChoices];
     return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
   }
   return createActionPreview({

@@ -6,13 +6,10 @@
  * | -------------------------------------------- | ------------------------------ | ---------------------- |
  * | a manual scale, a profile that is on by hand | stays                          | `--scale`, `--profile` |
  * | a dependency that runs                       | is not restarted               | leaving it out         |
- * | a finished job that nothing waits for        | is not repeated                | leaving it out         |
- * | a finished job that a service waits for      | runs only if it has changed    | leaving it out         |
- * | a value from an earlier shell                | stays                          | the environment        |
+ * | a finished job that is marked `manual`       | is not repeated                | leaving it out         |
+ * | a value that paws-top saw a shell set        | stays                          | the environment        |
  * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
  *
- * The user may have answered whether a job should run at each start (`jobAnswer`). That overrides the table: `always`
- * runs it, and `manual` leaves it out even if it has changed.
  * `recovery/` adds the order of members, and lost networks.
  */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
@@ -52,11 +49,8 @@ export const isEnabled = ({ profiles }: ServiceFacts, active: readonly string[])
 /** A job has *ended* if all its containers have exited, and has *finished* if they all did so with status 0. */
 const hasEnded = (service: ServiceFacts): boolean =>
   service.isJob && exists(service) && service.containers.every(({ state }) => state === 'exited');
-const runsAlways = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'always';
 const hasFinished = (service: ServiceFacts): boolean =>
   hasEnded(service) && service.containers.every(({ exitCode }) => exitCode === 0);
-/** Compose must not decide to replace a container that has a setting of unknown origin, or that cannot be inspected. */
-const isProtected = (service: ServiceFacts): boolean => service.hasUnexplainedSetting || service.isUninspected === true;
 
 export function selectServices(facts: ProjectFacts, request: ProjectRequest): Selection {
   const dependenciesOf = createDependencyFinder(facts);
@@ -66,37 +60,25 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   // Compose alone would not include a service whose profile is off, even if it has a container.
   const isComposeTarget = (service: ServiceFacts): boolean =>
     request.services?.includes(service.name) ?? isEnabled(service, facts.profiles);
-  const isDeclined = ({ jobAnswer }: ServiceFacts): boolean => jobAnswer === 'manual' && request.runsJobs !== true;
 
-  /** A job is *done* if it need not run for its own sake. */
+  /** Whether the service is a job that need not run for its own sake. */
   function isDone(service: ServiceFacts): boolean {
-    if (request.repeatsJobs && targets.includes(service)) return false;
-    if (runsAlways(service) && isComposeTarget(service)) return false;
-    // A failed job is tried again only if its profile is on.
-    return isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service);
+    if (!hasEnded(service) || (request.repeatsJobs && targets.includes(service))) return false;
+    // A manual job that has failed is tried again if its profile is on.
+    if (service.isManual) return hasFinished(service) || !isEnabled(service, facts.profiles);
+    return !isComposeTarget(service);
   }
 
   const wanted = targets.filter((service) => !isDone(service));
   const dependencies = dependenciesOf(wanted);
-  // A job that is done is *kept* as it is, unless it has failed and a wanted service waits for it.
+  const isDeclined = (job: ServiceFacts): boolean => job.isManual === true && hasFinished(job) && !request.runsJobs;
   const isKept = (service: ServiceFacts): boolean =>
-    isDone(service) && (hasFinished(service) || !dependencies.includes(service));
+    isDone(service) && (isDeclined(service) || !dependencies.includes(service));
   const scope = [...new Set([...targets, ...dependencies.filter((service) => service.isJob || !isUp(service))])];
-  // A finished job is replaced, and so runs again, only if a service waits for it and the user has not declined that.
-  const awaitedJobs = dependencies.filter(isKept);
-  const mayRunAgain = (job: ServiceFacts): boolean => awaitedJobs.includes(job) && !isDeclined(job);
-  const replaceable = scope.filter((service) => !isKept(service) || mayRunAgain(service));
+  const replaceable = scope.filter((service) => !isKept(service));
   const replaced = selectReplaced(facts, request, targets, replaceable);
 
-  // A job runs again if a job that it depends on runs, because that may undo its work. For example, a job that resets
-  // the database deletes the rows of the job that seeds it.
-  const followsJob = (job: ServiceFacts): boolean =>
-    dependenciesOf([job]).some(
-      (other) => other.isJob && (replaced.has(other) || !hasFinished(other) || runsAlways(other)),
-    );
-  const dueJobs = awaitedJobs
-    .filter((job) => !isDeclined(job))
-    .filter((job) => request.runsJobs || runsAlways(job) || replaced.has(job) || followsJob(job));
+  const dueJobs = dependencies.filter((service) => hasEnded(service) && !isKept(service));
   const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
   const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
   const needed = dependenciesOf(starting).filter((service) => !isKept(service));
@@ -104,7 +86,7 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const keptJobs = scope.filter((service) => isKept(service) && !running.has(service));
 
   const isOpen = (service: ServiceFacts): boolean =>
-    !keptJobs.includes(service) && !isProtected(service) && (exists(service) || running.has(service));
+    !keptJobs.includes(service) && !service.isUninspected && (exists(service) || running.has(service));
   const restartsWithReplaced = ({ dependsOn }: ServiceFacts): boolean =>
     [...replaced].some(
       (other) => running.has(other) && dependsOn.some(({ service, restarts }) => restarts && service === other.name),
@@ -120,8 +102,8 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     replaced,
     restarted: new Set(servers.filter(restartsWithReplaced)),
     keptJobs,
-    skippedJobs: keptJobs.filter((job) => isComposeTarget(job) || awaitedJobs.includes(job)),
-    offeredJobs: keptJobs.filter((job) => awaitedJobs.includes(job)),
+    skippedJobs: keptJobs.filter((job) => isComposeTarget(job) || dependencies.includes(job)),
+    offeredJobs: keptJobs.filter((job) => dependencies.includes(job)),
     scaleOf: (service) => (appliesScale(service) ? service.editedScale : null) ?? service.scale,
     dependenciesOf,
   };
@@ -151,13 +133,13 @@ function createDependencyFinder({ services, profiles }: ProjectFacts): Selection
 
 /**
  * Whether a stopped service starts with `starts: 'new'`, which otherwise leaves it stopped. It does if it is new, if it is a
- * job that always runs, or if a replacement may cure the crash that has stopped it or has kept it from ever starting.
+ * job that is not manual, or if a replacement may cure the crash that has stopped it or has kept it from ever starting.
  */
 function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
   // A status of 128 or more means that a signal has ended the container, as after `docker stop`.
   const hasCrashed = ({ containers }: ServiceFacts): boolean =>
     containers.some(({ exitCode }) => exitCode !== null && exitCode > 0 && exitCode < 128);
-  if (service.isNew || runsAlways(service)) return true;
+  if (service.isNew || (service.isJob && !service.isManual)) return true;
   if (replaced.has(service) && hasCrashed(service)) return true;
   const hasNeverStarted = service.containers.some(({ state }) => state === 'created');
   return hasNeverStarted && [...replaced].some(hasCrashed);
@@ -179,7 +161,7 @@ function selectReplaced(
   const replaced = new Set(candidates.filter(exists).filter((service) => isForced(service) || isOutdated(service)));
 
   const cascades = facts.replacesDependents && replaces !== 'none';
-  const mayFollow = cascades ? candidates.filter((service) => !isProtected(service)) : [];
+  const mayFollow = cascades ? candidates.filter(({ isUninspected }) => !isUninspected) : [];
   // The loop also visits the services that it adds.
   for (const { name } of replaced) {
     const attached = facts.services.filter((other) => other.attachedTo.includes(name) && !hasEnded(other));

@@ -99,9 +99,7 @@ const listServices = (departures: readonly Departure[]): readonly string[] => [
 function keepShellValues({ engine, launch }: PreparedChange, removed: readonly Departure[]): ProjectEngine {
   const values = launch.services
     .filter(({ declared }) => listServices(removed).includes(declared.name))
-    .flatMap(({ shellValues, unclearVariables }) =>
-      Object.entries(shellValues).filter(([name]) => !unclearVariables.includes(name)),
-    );
+    .flatMap(({ shellValues }) => Object.entries(shellValues));
   const kept = Object.fromEntries(values);
   return {
     ...engine,

@@ -4,13 +4,11 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
-import type { JobAnswer, JobAnswers } from '../../base/jobs.ts';
-import type { ContainerRole, ContainerState } from '../../base/topology.ts';
+import type { ContainerRole, ContainerState, ServiceSign } from '../../base/topology.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
-import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { NetworkAttachment } from '../../platform/faults/undo-steps.ts';
 import type { StartOrder, StartTask } from '../../systems/contract/actions/start-order.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
@@ -33,10 +31,8 @@ export type ProjectRequest = {
   readonly renewsVolumes?: boolean;
   /** A finished job among `services` runs again. */
   readonly repeatsJobs?: boolean;
-  /** The jobs that the services wait for run again, even if they are unchanged. `unless-manual` spares the `manual` ones. */
-  readonly runsJobs?: boolean | 'unless-manual';
-  /** The answers that the user has just given. They are remembered when the plan is applied. */
-  readonly jobs?: JobAnswers | undefined;
+  /** The `manual` jobs that the services wait for run too. */
+  readonly runsJobs?: boolean;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
   /**
@@ -46,15 +42,10 @@ export type ProjectRequest = {
   readonly removes?: 'all' | { readonly profiles: readonly string[]; readonly includesServers: boolean };
   /** What becomes of the values that containers got from an earlier shell. */
   readonly values?: ValueChoice;
-  /** The user's answers on whether a variable's value came from a shell or from the files. */
-  readonly origins?: ValueOrigins | undefined;
   readonly files?: FileChoice;
   /** The member that has the newest data, according to the user. */
   readonly leader?: string | undefined;
 };
-
-/** What the user has answered to a plan's questions. */
-export type Answers = Pick<ProjectRequest, 'jobs' | 'origins'>;
 
 /** `removed`: the container refers to a network that was removed. `misconfigured`: it lacks its address or its name. */
 export type Reconnection = {
@@ -100,7 +91,9 @@ export type ServiceFacts = {
   readonly editedScale: number | null;
   readonly declaredScale: number;
   readonly isJob: boolean;
-  readonly jobAnswer?: JobAnswer | undefined;
+  readonly sign?: ServiceSign | undefined;
+  /** The user has marked the job `manual`, so it runs again only if it is selected. */
+  readonly isManual?: boolean;
   /** The service was not in the file at the last start, as far as is known. */
   readonly isNew: boolean;
   /** A program on this machine provides it, instead of a container. */
@@ -110,18 +103,12 @@ export type ServiceFacts = {
   /** It has a `develop.watch` rule that copies files into its container. */
   readonly syncsFiles: boolean;
   readonly differences: readonly Difference[];
-  /** Its container has a setting that neither an edit nor this shell explains, which is no reason to replace it. */
-  readonly hasUnexplainedSetting: boolean;
   /** One of its containers cannot be inspected, and the user lets the change go on around it. */
   readonly isUninspected?: true;
   /** The variables whose values from the shell of an earlier start are kept. */
   readonly keptVariables: readonly string[];
   /** The variables whose values from such a shell cannot be kept. */
   readonly lostVariables: readonly string[];
-  /** The variables whose values may come from a shell or from before an edit. They are kept for this container alone. */
-  readonly unclearVariables: readonly string[];
-  /** The variables that this service uses, but does not get, because their values in other containers are unclear. */
-  readonly withheldVariables: readonly string[];
   /** The variables without which it cannot get a new container. */
   readonly missingVariables: readonly string[];
   /** The variables that Compose calls unset, by where they are used. */
@@ -159,6 +146,8 @@ export type PlannedChange = {
   readonly kind: 'create' | 'replace' | 'start' | 'restart' | 'resume' | 'reconnect' | 'remove';
   /** What the container does afterwards. */
   readonly outcome: 'runs' | 'completes' | 'stopped';
+  /** Only its last exit suggests that it completes, and that may have been a server's. */
+  readonly mayKeepRunning?: true;
   readonly differences: readonly Difference[];
 };
 
@@ -209,10 +198,6 @@ export type ProjectPlan = {
   readonly reconnections: readonly Reconnection[];
   /** The jobs that `runsJobs` would add. */
   readonly offeredJobs: readonly string[];
-  /** The skipped jobs about which to ask the user. */
-  readonly unansweredJobs: readonly string[];
-  /** The variables about which to ask the user. Without an answer, their values stay. */
-  readonly unclearVariables: readonly string[];
   /** Sentences for the user: what cannot be kept, every change, then what is kept. */
   readonly effects: readonly string[];
   /** The `effects` that say that something cannot be kept. */

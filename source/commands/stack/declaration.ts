@@ -12,7 +12,7 @@ const upFlags = {
     ...oneOf('[WHEN]', 'pull the images: always (if WHEN is omitted), missing or never', pullPolicies),
     implied: 'always',
   },
-  runJobs: toggle('also run the unchanged jobs that the services wait for'),
+  runJobs: toggle('also run the manual jobs that the services wait for'),
   renewAnonVolumes: toggle('replace the anonymous volumes with new ones'),
   watch: toggle('then sync or rebuild at each save, as develop.watch declares'),
   service,
@@ -36,7 +36,7 @@ export const up = declareCommand({
   completion: 'profile',
   flags: upFlags,
   details:
-    'It asks before it replaces a container or repeats a job. With --project paws, or outside any project, it starts the included stack, whose PROFILE is minimal, backend, full (the default) or proxy.',
+    'It asks before it replaces a container or repeats a manual job. With --project paws, or outside any project, it starts the included stack, whose PROFILE is minimal, backend, full (the default) or proxy.',
   exitCodes: mutatingExitCodes,
   examples: ['paws-top up', 'paws-top up --build --service web', 'paws-top up minimal --project paws'],
 });

@@ -2,7 +2,6 @@ import { guardProfilePlan } from '../../actions/project/guard.ts';
 import type { PreparedProfileChange, ProfilePlan } from '../../actions/project/profile/plan.ts';
 import { waitForUnblockedProfilePlan } from '../../actions/project/profile/ready.ts';
 import { runProfileChange } from '../../actions/project/profile/run.ts';
-import type { Answers } from '../../actions/project/types.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
 import { findRemoteName } from '../../platform/platform.ts';
@@ -40,10 +39,10 @@ export async function profileCommand(context: CommandDependencies<ProfileFlags>)
     const profile = parseProfileRequest(context, compose.project);
     const print = (text: string) => void context.stderr.write(`${text}\n`);
 
-    const makePlan: PlanMaker = (answers) =>
+    const makePlan: PlanMaker = () =>
       runUntilAborted(signal, async () => {
         const waitOptions = { timeoutMs: readyTimeoutMs, signal, print };
-        const unguarded = await waitForUnblockedProfilePlan(dependencies, profile, waitOptions, answers);
+        const unguarded = await waitForUnblockedProfilePlan(dependencies, profile, waitOptions);
         return { ...unguarded, plan: await guardProfilePlan(unguarded, dependencies, flags.allowDataLoss) };
       });
 
@@ -51,7 +50,7 @@ export async function profileCommand(context: CommandDependencies<ProfileFlags>)
     async function askQuestions(proposed: PreparedProfileChange): Promise<PreparedProfileChange> {
       if (proposed.start === null || flags.yes || flags.yesRemote || flags.dryRun || !hasTerminal()) return proposed;
       const answered = await askPlanQuestions(proposed.start, { stderr: context.stderr, signal });
-      return answered === proposed.start ? proposed : makePlan(answered.request);
+      return answered === proposed.start ? proposed : makePlan();
     }
 
     const change = await askQuestions(await makePlan());
@@ -74,7 +73,7 @@ export async function profileCommand(context: CommandDependencies<ProfileFlags>)
   }
 }
 
-type PlanMaker = (answers?: Answers) => Promise<PreparedProfileChange>;
+type PlanMaker = () => Promise<PreparedProfileChange>;
 type ProfileChangeContext = CommandDependencies<ProfileFlags> &
   PreparedProfileChange & {
     readonly dependencies: ActionDependencies;
@@ -115,7 +114,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     const refusal = await requireConsent(flags, { remote, saveSnapshot, signal }).catch(toRefusal);
     if (refusal) return fail(refusal.code, refusal.message, signal.aborted ? shellExitCodes.interrupted : 1);
     // The stack may have changed while the prompt was open.
-    const { plan: latest } = await context.makePlan(context.start?.request);
+    const { plan: latest } = await context.makePlan();
     if (latest.missing.length > 0) return failBlocked(latest);
     const outdated = 'the plan is out of date and was not applied; run the command again to get a new plan';
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);

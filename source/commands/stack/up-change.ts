@@ -53,8 +53,7 @@ function readRequestFlags(context: Context): Partial<ProjectRequest> {
     skipsCache: noCache,
     pull,
     renewsVolumes: renewAnonVolumes,
-    // `up --compose-file` runs the jobs too, because scripts rely on it to run their migrations.
-    runsJobs: runJobs || (context.composeFile !== null && 'unless-manual'),
+    runsJobs: runJobs,
     values: context.resetVariables ? 'reset' : 'update',
     files,
     leader: context.leader,

@@ -62,7 +62,8 @@ export function findServiceSign(subject: Subject): ServiceSign | undefined {
   if (isAwaitedJob(file, declared.name)) return 'awaited';
   if (details !== undefined && startsServer?.(details)) return 'server';
   const isKeptRunning = declared.restart === 'always' || declared.restart === 'unless-stopped';
-  if (isKeptRunning || declared.ports.length > 0 || isNeededRunning(subject)) return 'server';
+  if (isKeptRunning || isNeededRunning(subject)) return 'server';
+  if (declared.ports.length > 0) return 'published';
 
   const [program] = declared.argv;
   // A command that begins with an option only adds to the image's own program.

@@ -96,13 +96,13 @@ function judgeCleanExit(input: ServiceInput): ServiceJudgement {
   const { container, observed, dependents = [], isProjectStopped } = input;
   const isPublished = observed?.isPublished ?? container.ports !== undefined;
   // A sign is a hint at whether the container is a job or a server.
-  const sign = isPublished ? 'server' : container.sign;
+  const sign = container.sign ?? (isPublished ? 'published' : undefined);
   const exit = observed?.exits.at(-1);
   if (exit === undefined) return { state: sign === undefined ? 'finished' : 'stopped', remarks: [] };
 
   const ranMs = exit.ranMs ?? stableMs;
   const hasEndedByItself = exit.wasRequested === null ? ranMs < stableMs : !exit.wasRequested;
-  if (isPublished && hasEndedByItself) {
+  if (isPublished && hasEndedByItself && (sign === 'server' || dependents.length > 0)) {
     const text = `exited with 0 after ${formatDuration(ranMs)}, so nothing serves its published port`;
     const loggedError = observed?.lastWords?.error;
     const asJob = `If it is meant to exit, add \`jobs: { ${container.service ?? container.name}: manual }\` to .paws-top.yaml.`;

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readJobAnswers, rememberJobAnswers } from '../../../source/actions/jobs/answers.ts';
+import { readJobAnswers } from '../../../source/actions/jobs/answers.ts';
 import { redirectWarnings } from '../../../source/base/warnings.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
@@ -18,10 +18,10 @@ function createShop() {
   };
 }
 
-test('answers add up, belong to their folder, and yield to the project file', async () => {
+test('stored answers belong to their folder, and yield to the project file', async () => {
   const { env, project, writeProjectFile } = createShop();
-  await rememberJobAnswers(env, project, { migrate: 'always' });
-  await rememberJobAnswers(env, project, { seed: 'always' });
+  const folders = { [project.folder]: { migrate: 'always', seed: 'always' } };
+  await writePrivateFile(join(stackStateDir(env, 'shop'), 'jobs.json'), JSON.stringify({ version: 1, folders }));
   expect(await readJobAnswers(env, project)).toEqual({ migrate: 'always', seed: 'always' });
   expect(await readJobAnswers(env, createShop().project)).toEqual({});
 
@@ -37,13 +37,12 @@ test('a mistake in a project file stops a change only if the file has answers', 
   expect(await readJobAnswers(env, project)).toEqual({});
 });
 
-test("a newer version's answers are neither used nor overwritten", async () => {
+test("a newer version's answers are not used", async () => {
   const { env, project } = createShop();
   const path = join(stackStateDir(env, 'shop'), 'jobs.json');
   const text = JSON.stringify({ version: 2, folders: { [project.folder]: { seed: 'always' } } });
   await writePrivateFile(path, text);
-  await rememberJobAnswers(env, project, { migrate: 'always' });
-  expect([await readJobAnswers(env, project), readFileSync(path, 'utf8')]).toEqual([{}, text]);
+  expect(await readJobAnswers(env, project)).toEqual({});
 });
 
 test('answers that cannot be read are reported, instead of being taken for none', async () => {

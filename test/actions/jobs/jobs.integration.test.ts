@@ -1,7 +1,8 @@
-/** A project's jobs: the question at a terminal, the answers that scripts follow, and what is no job. */
+/** A project's jobs: when they run again, and what is no job. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Finding } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
+import { reserveAddresses } from '../../helpers/addresses.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { expectChange, projectOf } from '../project/expect-change.ts';
 import { after, created, job, type OwnProject, replaced, server } from '../project/own-project.ts';
@@ -28,53 +29,30 @@ async function startShop(): Promise<OwnProject> {
   return project;
 }
 
-test('up asks once about each job, and scripts follow the answers or the project file', async () => {
+test('up repeats every job that is not manual', async () => {
   const services = { migrate: job, seed: job, web: { ...server, ...after('migrate') } };
-  const project = projectOf({ 'compose.yaml': { services } });
+  const project = projectOf({ 'compose.yaml': { services }, '.paws-top.yaml': { jobs: { migrate: 'manual' } } });
   await project.compose('up -d');
   await project.waitForExit('seed');
-  await expectChange(project, 'up .', {});
-
-  const press = open(project, 'up', '.');
-  await press([], /job migrate[\s\S]*\[Y\/n\]/);
-  await press(['Enter'], /job seed[\s\S]*\[Y\/n\]/);
-  const { events } = await project.watch(() => press(['n', 'Enter'], /is up/));
-  expect(events).toEqual({ 'migrate-1': 'start' });
-  expect(await expectChange(project, 'up .', { 'migrate-1': 'start' })).not.toContain('seed');
-
-  project.write('.paws-top.yaml', { jobs: { migrate: 'manual', seed: 'always' } });
   project.write('compose.override.yaml', { services: { migrate: { environment: { EDIT: '1' } } } });
-  await expectChange(project, 'up . --yes', { 'seed-1': 'start' });
+  expect(await expectChange(project, 'up .', { 'seed-1': 'start' })).toContain('manual job migrate');
 });
 
-test('profile asks about a job that its service waits for, and scripts follow the answer', async () => {
-  const tool = { ...server, ...after('migrate'), profiles: ['tools'] };
-  const project = projectOf({ 'compose.yaml': { services: { migrate: job, web: server, tool } } });
-  await project.compose('up -d');
-  await project.waitForExit('migrate');
-
-  const press = open(project, 'profile', '--add', 'tools');
-  await press([], /job migrate[\s\S]*\[Y\/n\]/);
-  const { events } = await project.watch(() => press(['Enter'], /✓ await/));
-  expect(events).toEqual({ 'migrate-1': 'start', 'tool-1': created });
-  await expectChange(project, 'up .', { 'migrate-1': 'start' });
-});
-
-test('the screen asks, and Enter applies the new migration', async () => {
+test('U applies the new migration', async () => {
   const project = await startShop();
   await project.compose('build');
   const press = open(project, '--project', project.name);
   await press([], /migrate .*not run with its current image/);
-  await press(['U'], /› every time, as Compose does/);
-  await press(['Enter'], /› apply/);
+  await press(['U'], /› apply/);
   const { events } = await project.watch(() => press(['Enter'], /Done after/));
   expect(events).toEqual({ 'migrate-1': repeated, 'web-1': replaced });
   expect((await project.compose('logs migrate')).stdout).toContain('v2');
   await expectChange(project, 'up .', { 'migrate-1': 'start' });
 });
 
-test('status names a job that a script has skipped, until its advice is followed', async () => {
+test('status names a manual job with a new image, until its advice is followed', async () => {
   const project = await startShop();
+  project.write('.paws-top.yaml', { jobs: { migrate: 'manual' } });
   async function findNote(): Promise<Finding | undefined> {
     const { verdict }: Report = JSON.parse((await project.paws(`status --json --project ${project.name}`)).stdout);
     return verdict.reasons.find(({ code }) => code === 'containers.job-outdated');
@@ -100,4 +78,19 @@ test('a server that has exited with 0 while another needs it is degraded, and up
   expect((await project.paws(`status --project ${project.name}`)).code).toBe(1);
   await expectChange(project, 'up .', { 'api-1': 'start' });
   expect((await project.paws(`status --project ${project.name}`)).code).toBe(0);
+});
+
+test('a tool that publishes a port and exits with 0 is finished, unless another service needs it', async () => {
+  const { firstPort } = await reserveAddresses();
+  const e2e = { ...job, ports: [`127.0.0.1:${firstPort}:9323`] };
+  const project = projectOf({ 'compose.yaml': { services: { web: server, e2e } } });
+  await expectChange(project, 'up .', { 'web-1': created, 'e2e-1': created });
+  expect((await project.paws('status')).code).toBe(0);
+  await expectChange(project, 'up .', { 'e2e-1': 'start' });
+  await expectChange(project, 'up --compose-file compose.yaml', { 'e2e-1': 'start' });
+
+  await project.compose('down');
+  project.write('compose.override.yaml', { services: { web: { depends_on: ['e2e'] } } });
+  await expectChange(project, 'up .', { 'web-1': created, 'e2e-1': created }, 1);
+  expect((await project.paws('status')).code).toBe(1);
 });

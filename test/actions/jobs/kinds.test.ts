@@ -38,7 +38,7 @@ function judge({ api, web, argv = ['node', '.'], exposed = [[], []], ranMs = 25_
 
   const topology = { containers: all.map(({ container }) => ({ ...container, role: null })) } as unknown as Topology;
   const [container, dependent] = withServiceFacts(topology, file, () => ({}), all);
-  const observed = { isPublished: false, exits: [{ code: 0, ranMs, wasRequested: wasStopped }] };
+  const observed = { isPublished: declared.ports.length > 0, exits: [{ code: 0, ranMs, wasRequested: wasStopped }] };
   const dependents = dependent?.dependencies?.includes('api') ? ['web'] : [];
   const { state, remarks } = judgeService({ container, observed, dependents } as unknown as ServiceInput);
   const knownCause = wasStopped ? 'stopped' : 'ended-by-itself';
@@ -74,6 +74,8 @@ test.for<[string, Situation]>([
     { exposed: [[4000], []], web: { depends_on: { api: { condition: 'service_completed_successfully' } } } },
   ],
   ['nothing needs, and that ran for hours', { web: { depends_on: [] }, ranMs: 5 * hourMs }],
+  ["runs a shared image's own command", { api: { command: undefined }, exposed: [[80], [80]] }],
+  ['nothing needs, and that publishes a port', { api: { ports: ['9323:9323'] }, web: { depends_on: [] } }],
   ['ran briefly, long ago', { wasStopped: null }],
 ])('a service that %s is a finished job', ([, situation]) => {
   expect(judge(situation)).toEqual({ isJob: true, state: 'finished', isDegraded: false });
@@ -81,7 +83,7 @@ test.for<[string, Situation]>([
 
 test.for<[string, Situation]>([
   ['ran for an hour, long ago', { ranMs: hourMs, wasStopped: null }],
-  ["runs a shared image's own command", { api: { command: undefined }, exposed: [[80], [80]] }],
+  ['publishes a port, and was stopped', { api: { ports: ['80:80'] }, web: { depends_on: [] }, wasStopped: true }],
 ])('a service that %s is started again, and is not missed', ([, situation]) => {
   expect(judge(situation)).toEqual({ isJob: false, state: 'stopped', isDegraded: false });
 });

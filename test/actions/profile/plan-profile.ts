@@ -48,8 +48,6 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
         reconnections: [],
         possibleChanges: [],
         offeredJobs: [],
-        unansweredJobs: [],
-        unclearVariables: [],
         calls,
         commands: calls.map(({ profiles, args, services }) =>
           formatComposeCommand(project, profiles, [...args, ...services]),

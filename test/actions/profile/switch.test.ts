@@ -4,9 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stringify } from 'yaml';
-import { readJobAnswers } from '../../../source/actions/jobs/answers.ts';
 import { guardProfilePlan } from '../../../source/actions/project/guard.ts';
-import { profileActions } from '../../../source/actions/project/profile/actions.ts';
 import { prepareProfileChange } from '../../../source/actions/project/profile/plan.ts';
 import { runProfileChange } from '../../../source/actions/project/profile/run.ts';
 import * as recovery from '../../../source/actions/project/recovery/members.ts';
@@ -188,19 +186,13 @@ test('a service that is in the way, and that stays, blocks the change', async ()
   expect(plan.missingCodes).toEqual(['precondition.port-in-use']);
 });
 
-test('the dialog of a profile asks about a finished job, and its run remembers the answer', async () => {
-  const { dependencies, project, events, runContext } = await openProject(['migrate']);
-  const action = profileActions(project).find(({ id }) => id === 'profile-only.tools');
-  const open = (input: string) =>
-    runContext([{ name: 'shop', system: null, member: null, container: null }], { dependencies, input });
-
-  const question = await action?.preview(open(''));
-  expect(question?.choices.map(({ id }) => id)).toEqual(['job-always', 'job-manual']);
-  const answered = open(question?.choices[1]?.input ?? '');
-  expect((await action?.preview(answered))?.choices.map(({ id }) => id)).toEqual(['go']);
-  await action?.run(answered);
-  expect(events).toEqual(['create tool']);
-  expect(await readJobAnswers(dependencies.env, project)).toEqual({ migrate: 'manual' });
+test('a profile repeats the finished job that its service waits for', async () => {
+  const { dependencies } = await openProject(['migrate']);
+  const { start } = await prepareProfileChange(dependencies, 'tools');
+  expect(start?.plan.changes.map(({ kind, service }) => `${kind} ${service}`)).toEqual([
+    'start migrate',
+    'create tool',
+  ]);
 });
 
 function spyOnStartOrder() {

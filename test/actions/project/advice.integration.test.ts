@@ -79,20 +79,3 @@ test('a port that one variable sets on both sides, in an override, moves only on
   await project.compose('up -d');
   expect((await project.compose(`port db ${firstPort}`)).stdout).toMatch(new RegExp(`:${hostPort}$`));
 });
-
-test('a tool that publishes a port and exits is a job once the advice is followed', async () => {
-  const { firstPort } = await reserveAddresses();
-  const tool = { ...server, command: 'true', ports: [`127.0.0.1:${firstPort}:9323`] };
-  const project = projectOf({ 'compose.yaml': { services: { web: server, e2e: tool } } });
-  const failed = await project.paws('up .');
-  expect(failed.code).toBe(1);
-
-  project.write('.paws-top.yaml', /`(jobs: [^`]+)`/.exec(failed.stderr.replaceAll(/\s+/g, ' '))?.[1] ?? '');
-  await expectChange(project, 'up . --yes', {});
-  await expectChange(project, 'status', {});
-  for (const command of ['up .', 'up --compose-file compose.yaml --yes']) {
-    await project.compose('down');
-    const { code, stderr } = await project.paws(command);
-    expect(code, stderr).toBe(0);
-  }
-});

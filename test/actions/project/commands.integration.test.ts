@@ -44,7 +44,11 @@ test('a day of commands: start, rebuild, switch profiles, take down and start ag
   expect(await shop.exec('web', 'cat', '/version')).toBe('v2');
 
   await shop.compose('up -d --no-deps --no-recreate --scale web=2 web');
-  await expectChange(shop, 'profile --add tools --add debug --yes', { 'admin-1': created, 'debug-1': created });
+  await expectChange(shop, 'profile --add tools --add debug --yes', {
+    'migrate-1': 'start',
+    'admin-1': created,
+    'debug-1': created,
+  });
   await expectChange(shop, 'profile --remove debug --yes', { 'debug-1': removed });
 
   await expectChange(shop, 'down', {}, 64);
@@ -73,7 +77,7 @@ test('--compose-file leaves the override out and says so, and the folder brings 
   expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).toContain('variable MODE');
 });
 
-test("a profile changes this folder's project, and keeps its configured profiles, its scale and its finished job", async () => {
+test("a profile changes this folder's project, and keeps its configured profiles, its scale and its manual job", async () => {
   const services = {
     migrate: job,
     worker: server,
@@ -83,7 +87,11 @@ test("a profile changes this folder's project, and keeps its configured profiles
   const larger = projectOf({
     'compose.yaml': { services: { ...services, cache: { image: 'paws-top/redis', command: 'redis-server' } } },
   });
-  const project = projectOf({ 'compose.yaml': { services }, '.env': 'COMPOSE_PROFILES=store' });
+  const project = projectOf({
+    'compose.yaml': { services },
+    '.env': 'COMPOSE_PROFILES=store',
+    '.paws-top.yaml': { jobs: { migrate: 'manual' } },
+  });
   await Promise.all([larger.compose('up -d'), project.compose('up -d --scale worker=2')]);
   await project.waitForExit('migrate');
 
@@ -106,8 +114,7 @@ test('a value that cannot be kept is announced, and a taken port is refused befo
   const project = projectOf({
     'compose.yaml': { services: { web: { ...server, environment: ['FLAG'], mem_limit: variable('LIMIT:-64m') } } },
   });
-  await project.compose('up -d', { FLAG: 'on', LIMIT: '128m' });
-  await expectChange(project, 'up .', {});
+  expect((await project.paws('up .', { FLAG: 'on', LIMIT: '128m' })).code).toBe(0);
 
   const { firstPort } = await reserveAddresses();
   const listener = createServer().listen(firstPort, '127.0.0.1');

@@ -59,8 +59,7 @@ test('B rebuilds the selected service, and runs its changed migration', async ()
   screen.press('/');
   await press('web', /\/ ?web/);
   screen.press('Enter');
-  await press('B', /Rebuild ── web[\s\S]*› every time/);
-  await press('Enter', /Rebuild ── web[\s\S]*› rebuild/);
+  await press('B', /Rebuild ── web[\s\S]*› rebuild/);
   expect(await confirm()).toEqual({ 'migrate-1': 'create destroy start', 'web-1': replaced });
   expect(await shop.exec('web', 'cat', '/version')).toBe('v2');
 });

@@ -23,76 +23,43 @@ function open(project: OwnProject, ...args: string[]) {
   };
 }
 
-async function startEditedProject(): Promise<OwnProject> {
-  const environment = { API: variable('API:-sandbox'), TAG: variable('TAG:-v1'), FLAG: variable('FLAG:-off') };
-  const project = projectOf({ 'compose.yaml': { services: { web: { ...server, environment } } }, '.env': 'API=live' });
-  await project.compose('up -d', { FLAG: 'on' });
-  project.write('.env', '');
-  project.edit('compose.yaml', 'v1', 'v2');
-  return project;
-}
-
-test('a job that a service waits for runs when its image has changed, or on request', async () => {
+test('a mounted migration and a rebuilt job run again, as with Compose', async () => {
   const services = {
-    migrate: { build: '.', command: 'cat /version' },
-    web: { build: '.', ...after('migrate') },
+    migrate: { ...job, command: 'ls /migrations', volumes: ['./migrations:/migrations'] },
+    web: { ...server, ...after('migrate') },
     seed: { build: '.', command: 'cat /version' },
   };
-  const project = projectOf({ 'compose.yaml': { services }, Dockerfile: dockerfile, version: 'v1' });
+  const project = projectOf({
+    'compose.yaml': { services },
+    Dockerfile: dockerfile,
+    version: 'v1',
+    'migrations/1': '',
+  });
   await project.compose('up -d');
   await project.waitForExit('seed');
 
+  project.write('migrations/second', '');
+  await expectChange(project, 'up .', { 'migrate-1': 'start', 'seed-1': 'start' });
+  expect((await project.compose('logs migrate')).stdout).toContain('second');
   project.write('version', 'v2\n');
-  await expectChange(project, 'up . --build --yes', { 'migrate-1': repeated, 'web-1': replaced });
-  expect((await project.compose('logs migrate')).stdout).toContain('v2');
-  expect(await expectChange(project, 'up . --build --yes', {})).toContain('--run-jobs');
-  await expectChange(project, 'up . --run-jobs --yes', { 'migrate-1': 'start' });
+  await expectChange(project, 'up . --build', { 'migrate-1': 'start', 'seed-1': repeated });
+  expect((await project.compose('logs seed')).stdout).toContain('v2');
 });
 
-test('up asks about each value that an edit or a shell may explain, and remembers the answers', async () => {
-  const project = await startEditedProject();
-  expect(await expectChange(project, 'up .', {})).toMatch(/Warning: .*API, FLAG and TAG.*--reset-variables/);
-
-  const press = open(project, 'up', '.');
-  await press([], /value of API\?/);
-  await press(['y', 'Enter'], /value of FLAG\?/);
-  await press(['n', 'Enter'], /value of TAG\?/);
-  await press(['y', 'Enter'], /Apply this plan/);
-  await press(['y', 'Enter'], /is up/);
-  expect(await project.variablesOf('web')).toEqual(expect.arrayContaining(['API=sandbox', 'FLAG=on', 'TAG=v2']));
-  expect(await expectChange(project, 'up .', {})).not.toContain('Warning');
-});
-
-test('an unclear value stays in its own container, also after a replacement', async () => {
-  const web = { ...server, environment: { URL: variable('STAGING') } };
-  const project = projectOf({ 'compose.yaml': { services: { web } }, '.env': 'STAGING=staging\nLOCAL=local' });
-  await project.compose('up -d');
-
-  const environment = { URL: variable('LOCAL'), MODE: 'new' };
-  project.write('compose.yaml', { services: { web: { ...web, environment } } });
-  await expectChange(project, 'up . --yes', { 'web-1': replaced });
-  project.write('compose.override.yaml', { services: { migrate: { ...job, environment } } });
-  await expectChange(project, 'up . --yes', { 'migrate-1': created });
-  expect(await project.variablesOf('web')).toContain('URL=staging');
-  expect(await project.variablesOf('migrate')).toContain('URL=local');
-});
-
-test('up asks or warns before a new container goes without the unclear value of another', async () => {
+test("a variable gets Compose's value, unless paws-top has seen a shell set another", async () => {
   const web = { ...server, environment: { FLAG: variable('FLAG:-off') } };
-  const services = { web, tool: { ...web, profiles: ['tools'] }, plain: { ...server, profiles: ['plain'] } };
-  const project = projectOf({ 'compose.yaml': { services } });
+  const project = projectOf({ 'compose.yaml': { services: { web, tool: { ...web, profiles: ['tools'] } } } });
   await project.compose('up -d', { FLAG: 'on' });
-  project.write('compose.yaml', { services });
+  expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).toContain('variable FLAG');
+  expect(await project.variablesOf('web')).toContain('FLAG=off');
 
-  const plan = (flags: string) => expectChange(project, `up . --dry-run ${flags}`, {});
-  expect(await plan('--service tool')).toMatch(/Warning: .*tool .*FLAG/);
-  expect(await plan('--service tool --reset-variables')).not.toContain('Warning');
-  expect(await plan('--service plain')).not.toContain('Warning');
-
-  const press = open(project, 'up', '.', '--service', 'tool');
-  await press([], /value of FLAG\?/);
-  await press(['n', 'Enter'], /tool started/);
+  expect((await project.paws('up . --yes', { FLAG: 'on' })).code).toBe(0);
+  expect(await expectChange(project, 'up .', {})).toContain('Keeps the value of FLAG');
+  await expectChange(project, 'up . --service tool', { 'tool-1': created });
   expect(await project.variablesOf('tool')).toContain('FLAG=on');
+  project.write('.env', 'FLAG=edited');
+  await expectChange(project, 'up . --yes', { 'web-1': replaced, 'tool-1': replaced });
+  expect(await project.variablesOf('web')).toContain('FLAG=edited');
 });
 
 if (runsLongScenarios()) {
@@ -113,19 +80,19 @@ if (runsLongScenarios()) {
     expect(await project.variablesOf('reset')).toContain('DB=local');
   });
 
-  test('the screen asks about unclear values, and J adds the job to the plan', async () => {
+  test('J adds a manual job to the plan', async () => {
     const web = { ...server, ...after('migrate'), environment: { API: variable('API:-sandbox') } };
-    const project = projectOf({ 'compose.yaml': { services: { migrate: job, web } }, '.env': 'API=live' });
+    const project = projectOf({
+      'compose.yaml': { services: { migrate: job, web } },
+      '.env': 'API=live',
+      '.paws-top.yaml': { jobs: { migrate: 'manual' } },
+    });
     await project.compose('up -d');
     rmSync(join(project.folder, '.env'));
 
     const press = open(project, '--project', project.name);
     await press([], /web .*running/);
-    await press(['U'], /› keep the container's value of API/);
-    await press(['\x1b[B'], /› use the files' value/);
-    await press(['Enter'], /› every time/);
-    await press(['\x1b[B'], /› only when I choose it/);
-    await press(['Enter'], /› apply/);
+    await press(['U'], /› apply/);
     await press(['J'], /migrate +run again +not running/);
     const { events } = await project.watch(() => press(['Enter'], /Done after/));
     expect(events).toEqual({ 'migrate-1': 'start', 'web-1': replaced });
@@ -254,7 +221,8 @@ if (runsLongScenarios()) {
     await project.compose('up -d');
     project.write('compose.override.yaml', { networks: { default: { labels: { team: 'shop' } } } });
     const { stderr } = await project.compose('--dry-run up --no-start');
-    await expectChange(project, 'up . --yes', /Network \S+ +Remov/.test(stderr) ? { 'web-1': 'kill start' } : {});
+    const restarted = /Network \S+ +Remov/.test(stderr) ? { 'web-1': 'kill start' } : {};
+    await expectChange(project, 'up . --yes', { 'migrate-1': 'start', 'seed-1': 'start', ...restarted });
     await expectChange(project, 'up . --service seed --yes', { 'seed-1': 'start' });
   });
 }

@@ -75,10 +75,7 @@ const quiet = { note: () => {}, detail: () => {}, log: () => {}, signal: new Abo
 
 async function change(dependencies: ActionDependencies, request: ProjectRequest): Promise<readonly Promised[]> {
   const { project } = await dependencies.compose();
-  let prepared = await prepareChange(dependencies.engine, project, request);
-  // The screen shows no plan until the user has answered this question.
-  if (prepared.plan.unclearVariables.includes('FLAG'))
-    prepared = await prepareChange(dependencies.engine, project, { ...request, origins: { FLAG: 'shell' } });
+  const prepared = await prepareChange(dependencies.engine, project, request);
   await makeImages(prepared, quiet);
   const context = { progress: quiet, openDependencies: async () => ({ dependencies, close: () => {} }) };
   await waitForContainers(dependencies.platform, await changeContainers(prepared, context), quiet);
@@ -120,6 +117,9 @@ test.each(shapes)('project %#: five actions do exactly what their plans say', { 
   const scales = started.filter(({ isJob }) => !isJob).map(({ name, scale }) => ` --scale ${name}=${scale}`);
   await project.compose(`up -d${scales.join('')}`, flag);
   await Promise.all(started.filter(({ isJob }) => isJob).map(({ name }) => project.waitForExit(name)));
+
+  // Only a value that paws-top has seen in a shell is kept.
+  expect((await project.paws('up . --service anchor', flag)).code).toBe(0);
 
   const edits: Record<string, object> = {};
   await withActionDependencies(async (dependencies) => {

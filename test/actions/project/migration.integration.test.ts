@@ -1,8 +1,5 @@
 /** An application that waits for Knex's migrations on PostgreSQL. Each test continues from the previous one. */
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { stackStateDir } from '../../../source/platform/state-dir.ts';
 import { ensureNpmPackages, freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { after, createProject, replaced } from './own-project.ts';
@@ -67,8 +64,6 @@ test('after B and Enter, the application answers from the column of a new migrat
   await screen.waitFor(/\/ ?api/);
   screen.press('Enter');
   screen.press('B');
-  await screen.waitFor(/› every time/, timeoutMs);
-  screen.press('Enter');
   await screen.waitFor(/Rebuild ── api[\s\S]*› rebuild/, timeoutMs);
   const plan = screen.screen();
   const { events } = await project.watch(() => {
@@ -82,8 +77,7 @@ test('after B and Enter, the application answers from the column of a new migrat
   expect(plan).toMatch(/Rebuild ── api[\s\S]*migrate[\s\S]*› rebuild/);
 });
 
-test('up --compose-file applies a migration that Compose has built, without an answer', async () => {
-  rmSync(join(stackStateDir(process.env, project.name), 'jobs.json'));
+test('up --compose-file applies a migration that Compose has built', async () => {
   addColumn(3, 'country', 'NL');
   await project.compose('build');
   const { code, stdout, stderr } = await project.paws('up --compose-file compose.yaml --yes');

@@ -29,7 +29,7 @@ const project = createProject({
 
 beforeAll(async () => {
   project.write('.paws-top.yaml', { project: project.name });
-  await project.compose('-f compose.yaml -f extra.yaml up -d anchor crashed looping', { FLAG: 'on' });
+  await project.compose('-f compose.yaml -f extra.yaml up -d anchor crashed looping');
   await project.compose('stop store');
 });
 afterAll(project.remove);
@@ -48,14 +48,14 @@ async function select(service: string, ...args: string[]): Promise<PtyTerminal> 
   return screen;
 }
 
-async function checkShell(screen: PtyTerminal, service: string, flag = 'on'): Promise<void> {
+async function checkShell(screen: PtyTerminal, service: string): Promise<void> {
   await screen.waitFor(new RegExp(`one-off container of ${service}[\\s\\S]*root@\\w+:/#`));
   screen.press('echo $FLAG $MODE $(cat /note); false\r');
-  await screen.waitFor(new RegExp(`${flag} extra mounted\nroot@`));
+  await screen.waitFor(/off extra mounted\nroot@/);
   expect(await project.running()).not.toContain('store-1');
 }
 
-test("e opens a shell with a crashed service's files and values, and exit removes it", async () => {
+test("e opens a shell with a crashed service's files, and exit removes it", async () => {
   const before = await listContainers();
   const screen = await select('crashed');
   screen.press('e');
@@ -73,8 +73,7 @@ test('the menu opens it for a service without a container, and closing the termi
   screen.press('shell');
   await screen.waitFor(/: shell/);
   screen.press('Enter');
-  // Nothing shows that a shell gave the other services their value.
-  await checkShell(screen, 'absent', 'off');
+  await checkShell(screen, 'absent');
   screen.hangUp();
   await screen.exit;
   await expect.poll(listContainers).toEqual(before);

@@ -30,27 +30,29 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
     return planProjectChange(facts, request, async ({ args, services }) => answers[[...args, ...services].join(' ')]);
   }
 
-  const dependents = version === '5' ? '' : ', replace migrate-1, replace worker-1, replace worker-2, replace web-1';
+  const dependents =
+    version === '5' ? ', start migrate-1' : ', replace migrate-1, replace worker-1, replace worker-2, replace web-1';
   test.each([
     ['first start', 'create db-1, create migrate-1, create worker-1, create web-1'],
-    ['nothing to apply', ''],
-    ['scaled dependency', 'replace web-1'],
-    ['scaled service', 'replace worker-1, replace worker-2'],
-    ['edited dependency', 'replace web-1'],
+    ['nothing to apply', 'start migrate-1'],
+    ['scaled dependency', 'start migrate-1, replace web-1'],
+    ['scaled service', 'start migrate-1, replace worker-1, replace worker-2'],
+    ['edited dependency', 'start migrate-1, replace web-1'],
     ['edited variable', `replace db-1${dependents}`],
     ['renamed volume', `replace db-1${dependents}`],
-    ['edited network', version === '5' ? 'precondition.side-effect' : 'replace web-1'],
-    ['stopped and removed', 'start db-1, create web-1'],
+    ['edited network', version === '5' ? 'precondition.side-effect' : 'start migrate-1, replace web-1'],
+    ['stopped and removed', 'start db-1, start migrate-1, create web-1'],
   ])('%s', async (situation, expected) => {
     expect(summarise(await replay(situation))).toBe(expected);
   });
 
   test('the table has one row for each service, with its reason', async () => {
     const scaled = await replay('scaled service');
-    expect(scaled.table.rows).toMatchObject([{ service: 'worker ×2', action: 'replace' }]);
+    expect(scaled.table.rows).toMatchObject([{ service: 'migrate' }, { service: 'worker ×2', action: 'replace' }]);
     expect(scaled.effects).toEqual(expect.arrayContaining([...scaled.table.sentences]));
     expect((await replay('stopped and removed')).table.rows).toEqual([
       { service: 'db', action: 'start', reason: 'not running' },
+      { service: 'migrate', action: 'run again', reason: 'not running' },
       { service: 'web', action: 'create, start', reason: 'shop-web-1 not yet created' },
     ]);
   });
@@ -83,13 +85,14 @@ const needs = (service: string, condition: ServiceDependency['condition'] = 'sta
 const withoutDryRun: DryRun = async () => ({ hasSucceeded: false, output: 'unknown flag: --dry-run' });
 const plan = (services: readonly ServiceFacts[], request: Partial<ProjectRequest> = {}, dryRun = withoutDryRun) =>
   planProjectChange(projectWith(services), { services: null, starts: 'all', replaces: 'none', ...request }, dryRun);
+const manualJob = { isJob: true, isManual: true };
 const apply = { starts: 'new', replaces: 'changed' } as const;
 const edited = { differences: [{ kind: 'command' }] } as const;
 
 test('a service behind a finished job still waits for the database of that job', async () => {
   const { calls } = await plan([
     serviceWith('db', [0]),
-    serviceWith('migrate', [0], { isJob: true, ...needs('db', 'healthy') }),
+    serviceWith('migrate', [0], { ...manualJob, ...needs('db', 'healthy') }),
     serviceWith('web', [143], needs('migrate', 'completed')),
   ]);
   expect(calls).toMatchObject([
@@ -98,12 +101,12 @@ test('a service behind a finished job still waits for the database of that job',
   ]);
 });
 
-test('applying the file starts only what is new, and leaves stopped services stopped and finished jobs alone', async () => {
+test('applying the file starts only what is new, and leaves stopped services stopped and manual jobs alone', async () => {
   const services = [
     serviceWith('left-out', []),
     serviceWith('added', [], { isNew: true }),
     serviceWith('stopped', [143], edited),
-    serviceWith('job', [0], { isJob: true, ...edited }),
+    serviceWith('job', [0], { ...manualJob, ...edited }),
   ];
   expect((await plan(services, apply)).changes).toMatchObject([
     { service: 'added', outcome: 'runs' },
@@ -133,22 +136,14 @@ describe('a job that a service waits for', () => {
   });
 
   test.each([
-    ['is offered if it is unchanged', {}, {}, 'replace web-1', ['migrate']],
-    ['runs on request', {}, { runsJobs: true }, 'start migrate-1, replace web-1', []],
-    ['runs if it has changed', edited, {}, 'replace migrate-1, replace web-1', []],
-    ['runs even in a plain start if it has changed', edited, { replaces: 'none' }, 'replace migrate-1', []],
+    ['is offered if it is manual', manualJob, {}, 'replace web-1', ['migrate']],
+    ['runs on request', manualJob, { runsJobs: true }, 'start migrate-1, replace web-1', []],
+    ['is replaced if it has changed', edited, {}, 'replace migrate-1, replace web-1', []],
+    ['is replaced even in a plain start if it has changed', edited, { replaces: 'none' }, 'replace migrate-1', []],
   ] as const)('%s', async (_, job, request, changes, offered) => {
     const result = await plan(shop(job), { ...recreate, ...request });
     expect([summarise(result), result.offeredJobs]).toEqual([changes, offered]);
   });
-});
-
-test('a chain of jobs runs to its end, or not at all', async () => {
-  const reset = serviceWith('reset', [0], { isJob: true, ...edited });
-  const seed = serviceWith('seed', [0], { isJob: true, ...needs('reset', 'completed') });
-  const web = serviceWith('web', ['running'], needs('seed', 'completed'));
-  expect(summarise(await plan([reset, seed], { ...apply, runsJobs: true }))).toBe('');
-  expect(summarise(await plan([reset, seed, web], apply))).toBe('replace reset-1, start seed-1');
 });
 
 test('a job that keeps failing is no running dependency', async () => {
@@ -173,9 +168,9 @@ test("a policy's build takes place even without a dry run, and the plan allows f
   expect(isCovered(confirmed.possibleChanges, current.changes)).toBe(false);
 });
 
-test('a finished job gets its new image, but does not run', async () => {
+test('a manual job gets its new image, but does not run', async () => {
   const image = { name: 'migrate', exists: true, isBuilt: true, pullPolicy: 'never' };
-  const { calls, changes } = await plan([serviceWith('migrate', [0], { isJob: true, image })], {
+  const { calls, changes } = await plan([serviceWith('migrate', [0], { ...manualJob, image })], {
     replaces: 'changed',
     builds: true,
   });

@@ -72,7 +72,7 @@ test('a watched project is remembered through its removal, by paths and names al
   const folder = folderWith({
     'dev.yaml': 'services: { web: { environment: [TOKEN] }, admin: { profiles: [tools] } }',
   });
-  const env = { XDG_STATE_HOME: join(folder, 'state') };
+  const env = { XDG_STATE_HOME: join(folder, 'state'), TOKEN: 'hush' };
   const labels = { 'com.docker.compose.project.config_files': join(folder, 'dev.yaml') };
   const containers = ['web', 'admin'].map((service) =>
     containerWith({ labels, createdAt: 5, env: { TOKEN: 'hush' }, container: { project: 'custom', service } }),
@@ -133,9 +133,7 @@ test('a last start without the optional fields keeps its profiles, scale and she
     profiles: ['app'],
     services: [{ remembered: { scale: 2 } }],
   });
-  expect((await readLaunch(engine, project, [container])).services).toMatchObject([
-    { shellValues: { TOKEN: 'hush' }, unclearVariables: [] },
-  ]);
+  expect((await readLaunch(engine, project, [container])).services).toMatchObject([{ shellValues: { TOKEN: 'hush' } }]);
 });
 
 test('the variables that were unset are known only for a container that paws-top has created', async () => {

@@ -115,7 +115,9 @@ test.each<[string, Partial<ServiceObservation>, string]>([
 });
 
 test.each<[ServiceExit, Partial<ServiceInput>, string]>([
-  [exit(0, 9_999, null), {}, 'failing not-running:degraded'],
+  [exit(0, 9_999, null), { dependents: ['web'] }, 'failing not-running:degraded'],
+  [exit(0, 9_999, null), {}, 'stopped'],
+  [exit(0, 300, false), {}, 'finished'],
   [exit(0, 10_000, null), {}, 'stopped stopped:ok'],
   [exit(0, 5_000, true), {}, 'stopped stopped:ok'],
   [exit(0, 5_000, true), { isProjectStopped: true }, 'stopped not-running:degraded'],
@@ -123,11 +125,12 @@ test.each<[ServiceExit, Partial<ServiceInput>, string]>([
   expect(summarize({ ...exited(0), observed: { isPublished: true, exits: [last] }, input })).toBe(expected);
 });
 
-test('a server that gives up is shown with its error, or else with a fix', () => {
+test('a needed server that gives up is shown with its error, or else with a fix', () => {
   const observed = { isPublished: true, exits: [exit(0, 300)] };
   const withError = { ...observed, lastWords: { error: 'boom' } };
-  expect(judge({ ...exited(0), observed }).remarks).toMatchObject([{ fix: expect.any(String) }]);
-  expect(judge({ ...exited(0), observed: withError }).remarks).toMatchObject([{ loggedError: 'boom' }]);
+  const input = { dependents: ['web'] };
+  expect(judge({ ...exited(0), observed, input }).remarks).toMatchObject([{ fix: expect.any(String) }]);
+  expect(judge({ ...exited(0), observed: withError, input }).remarks).toMatchObject([{ loggedError: 'boom' }]);
 });
 
 const crash = exit(1, 4_000);

@@ -176,7 +176,11 @@ test.for<[string, string, Situation]>([
     'starting',
     { log: ['Starting'], container: { restarts: 1 }, observed: { exits: [exit(1, 30_000)] } },
   ],
-  ['a server that exits with 0', 'failing', { container: exited, observed: { exits: [exit(0, 300)] } }],
+  [
+    'a needed server that exits with 0',
+    'failing',
+    { container: { ...exited, sign: 'server' }, observed: { exits: [exit(0, 300)] } },
+  ],
   [
     'a shell that is restarted for ever',
     'failing',

@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest';
-import { previewJobQuestion } from '../../../source/actions/jobs/describe.ts';
 import { resolveChord } from '../../../source/keys/resolve.ts';
 import { span } from '../../../source/text/spans.ts';
 import { ConfirmActionDialog } from '../../../source/ui/actions/ActionDialogs.tsx';
@@ -90,8 +89,8 @@ test('a plan begins with its losses, which alone are warnings, and has a row for
   ]);
 });
 
-test('the question about a job has no sign of a loss, unlike the plan of the same action', () => {
-  const question = previewJobQuestion('migrate', {});
+test('a question has no sign of a loss, unlike the plan of the same action', () => {
+  const question = { ...layer.preview, effects: ['one', 'two', 'three'], isQuestion: true };
   function listBullets(shown: typeof question): readonly string[] {
     const { lines } = show(<ConfirmActionDialog layer={{ ...layer, index: 0, preview: shown }} />);
     return (

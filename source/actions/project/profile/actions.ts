@@ -10,7 +10,6 @@ import { guardAction } from '../../guarded.ts';
 import { selectDeparting } from '../departures.ts';
 import { describeToGuard } from '../guard.ts';
 import { createPlanStore } from '../run-action.ts';
-import { findQuestion, parseChosenOptions } from '../variants.ts';
 import { type ProfilePlan, prepareProfileChange } from './plan.ts';
 import { runProfileChange } from './run.ts';
 import type { ProfileRequest } from './selection.ts';
@@ -78,9 +77,9 @@ function createProfileAction(
   // those of its first plan.
   const firstMemoryEstimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
   // `renew` makes a new plan for each preview, and `get` returns the plan that the last preview showed.
-  const plans = createPlanStore(async ({ dependencies, input }, _: null) => {
+  const plans = createPlanStore(async ({ dependencies }, _: null) => {
     const request = await findRequest(dependencies);
-    const change = await prepareProfileChange(dependencies, request, parseChosenOptions(input));
+    const change = await prepareProfileChange(dependencies, request);
     // A switch is requested by the profile's name, and a toggle by the lists `add` and `remove`.
     const isSwitch = typeof request === 'string';
     if (isSwitch) return { ...change, label: 'change the profile', result: `switched to profile ${name}` };
@@ -102,10 +101,7 @@ function createProfileAction(
       return [...starts, describeRemoval(selectDeparting(departures, await context.dependencies.containers()))];
     },
     async preview(context) {
-      const { plan, start, label } = await plans.renew(context, null);
-      // Starting services may need an answer first, such as whether to repeat a job.
-      const question = start && findQuestion([start], context.input);
-      if (question !== null) return question;
+      const { plan, label } = await plans.renew(context, null);
       const memory = await firstMemoryEstimates.get(context, plan);
       return toPreview({ ...plan, memory }, label);
     },

@@ -17,7 +17,7 @@ import { describeContainer, planDepartures } from '../departures.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
 import { isAlive } from '../select.ts';
-import type { Answers, Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
+import type { Blocker, Departure, PrintablePlan, ProjectRequest } from '../types.ts';
 import { findUninspectedBlockers } from '../uninspected.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { checkDependents, type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
@@ -55,7 +55,6 @@ export type ProfilePlanInput = {
 export async function readProfilePlanInput(
   dependencies: ActionDependencies,
   request: ProfileRequest,
-  { jobs, origins }: Answers,
 ): Promise<{ readonly input: ProfilePlanInput; readonly start: PreparedChange | null }> {
   const { engine, platform } = dependencies;
   const compose = await dependencies.compose();
@@ -73,8 +72,6 @@ export async function readProfilePlanInput(
   const existing = listServiceContainers(listed, project.name).map(describeContainer);
   const services = servicesToStart(selection.wanted, existing);
   const projectRequest: ProjectRequest = {
-    jobs,
-    origins,
     services: services.map(({ name }) => name),
     profiles: selection.profiles,
     removes: selection.removes,
@@ -136,9 +133,9 @@ async function planPorts(
   return { choices, conflicts: await findPortConflicts({ ...check, services }) };
 }
 
-/** Whether the plan has a warning, a question or a notice that the user should read before the start. */
+/** Whether the plan has a warning or a notice that the user should read before the start. */
 const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
-  Boolean(plan.sharesNetwork || plan.mayShareData) || plan.unclearVariables.length + facts.notices.length > 0;
+  Boolean(plan.sharesNetwork || plan.mayShareData) || facts.notices.length > 0;
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(

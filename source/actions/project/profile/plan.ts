@@ -16,7 +16,7 @@ import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import { sortInRemovalOrder } from '../departures.ts';
 import type { PreparedChange } from '../prepare.ts';
 import { formatRemoveCommands } from '../remove-services.ts';
-import type { Answers, Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
+import type { Blocker, Departure, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects, estimateMemory, type MemoryEstimate } from './effects.ts';
 import { isChangeStillSettling, type ProfilePlanInput, readProfilePlanInput } from './plan-input.ts';
 import { planLeadershipMoves } from './plan-switchovers.ts';
@@ -38,9 +38,8 @@ export type PreparedProfileChange = {
 export async function prepareProfileChange(
   dependencies: ActionDependencies,
   request: ProfileRequest,
-  answers: Answers = {},
 ): Promise<PreparedProfileChange> {
-  const { input, start } = await readProfilePlanInput(dependencies, request, answers);
+  const { input, start } = await readProfilePlanInput(dependencies, request);
   const isSettled = input.stackState?.report.verdict.level !== 'unknown' && !isChangeStillSettling(input);
   const plan = planProfileChange(input, request);
   const removed = plan.steps.filter(({ kind }) => kind === 'remove').flatMap(({ names }) => names);

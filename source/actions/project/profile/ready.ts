@@ -1,6 +1,5 @@
 import { ignoreError } from '../../../base/debug.ts';
 import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
-import type { Answers } from '../types.ts';
 import { type PreparedProfileChange, prepareProfileChange } from './plan.ts';
 import type { ProfileRequest } from './selection.ts';
 
@@ -9,13 +8,12 @@ export async function waitForUnblockedProfilePlan(
   dependencies: ActionDependencies,
   profile: ProfileRequest,
   options: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly print: (reason: string) => void },
-  answers?: Answers,
 ): Promise<PreparedProfileChange> {
   const { timeoutMs, signal, print } = options;
   let hasPrintedReason = false;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const change = await prepareProfileChange(dependencies, profile, answers);
+    const change = await prepareProfileChange(dependencies, profile);
     const { plan } = change;
     // `missing` lists the blockers. Settled means that the verdict is known, and earlier changes have taken effect.
     const isReady = plan.missing.length === 0 && change.isSettled;

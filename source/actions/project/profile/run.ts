@@ -9,7 +9,6 @@ import { systemNames } from '../../../systems/by-system.ts';
 import { undoLeftoverChanges } from '../../../systems/contract/actions/rollback.ts';
 import type { ForgetMembersStep, ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
-import { rememberJobAnswers } from '../../jobs/answers.ts';
 import { loadSystemOperations } from '../../operable-systems.ts';
 import { waitForOkVerdict } from '../../stack-healthy.ts';
 import { isCovered } from '../changes.ts';
@@ -50,8 +49,6 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   const { engine } = dependencies;
   const [{ project }, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
   const rememberNewProfiles = () => rememberProfiles(engine, project, plan.profiles.after);
-  // The answers about jobs are stored here, because an answer such as `manual` may have left the plan without steps.
-  if (start !== null) await rememberJobAnswers(engine.env, start.launch.project, start.request.jobs);
   if (plan.steps.length === 0) return rememberNewProfiles();
 
   // Later plans estimate from these figures how much memory the services need.

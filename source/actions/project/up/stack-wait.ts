@@ -45,6 +45,7 @@ export async function waitForStack(context: Context): Promise<void> {
     const awaited = started.map(({ container: { id, name, service } }) => ({
       id,
       name,
+      mayFinish: true,
       mustComplete: declaredJobs.includes(service ?? '') || isAwaitedJob({ services }, service ?? ''),
     }));
     const acceptance = createAcceptanceCheck(project.name, context.openDependencies);

@@ -106,7 +106,7 @@ function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) =
 /**
  * Groups the services that can be resolved with the same files and shell variables, so that Compose runs once for each
  * group. A service keeps the shell values that its container shows. For other variables, it borrows the values of the
- * other services, if these certainly came from a shell. A borrowed value that the service does not use is harmless.
+ * other services. A borrowed value that the service does not use is harmless.
  */
 function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env: NodeJS.ProcessEnv) {
   const isKept = (name: string): boolean =>
@@ -116,25 +116,14 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     (a, b) => (a.containers[0]?.createdAt ?? 0) - (b.containers[0]?.createdAt ?? 0),
   );
   const withValues = oldestFirst.filter(({ shellValues }) => Object.keys(shellValues).length > 0);
-  const missing = services.flatMap(({ missingVariables }) => missingVariables);
   const groups = new Map<string, { input: ComposeInput; services: LaunchedService[] }>();
 
   for (const service of services) {
     const { project, shellValues, visibleVariables } = service;
     const neighbours = withValues.filter((other) => other.project.path === project.path);
-    const used = [...service.usedVariables, ...service.buildVariables];
-    // An env file's variable may also reach a service through another variable, or through the name of an `env_file`.
-    const mayUse = (name: string): boolean => used.includes(name) || project.variables[name] !== undefined;
-    function canBorrow(name: string, lender: LaunchedService): boolean {
-      if (visibleVariables.includes(name)) return false;
-      // Compose cannot read the files without a required variable. A plan refuses to create a container with this value.
-      if (missing.includes(name)) return true;
-      // An unclear value may come from older files instead of a shell, so it is borrowed only where it has no effect.
-      return !lender.unclearVariables.includes(name) || !mayUse(name);
-    }
-    const borrowed = neighbours.flatMap((lender) =>
-      Object.entries(lender.shellValues).filter(([name]) => canBorrow(name, lender)),
-    );
+    const borrowed = neighbours
+      .flatMap((lender) => Object.entries(lender.shellValues))
+      .filter(([name]) => !visibleVariables.includes(name));
     const entries = [...borrowed, ...Object.entries(shellValues)];
     const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));
 
@@ -286,9 +275,8 @@ async function findOutdatedImages(
 }
 
 /**
- * Returns the services whose containers differ from their files. A hash that differs although no file was edited does
- * not count: it comes from another version of Compose, or from a value that cannot be read back. `retagged` has all
- * services whose files name another image, finished jobs included. @throws StackError
+ * Returns the services whose containers differ from their files. `retagged` has all services whose files name another
+ * image, finished jobs included. @throws StackError
  */
 export async function findChangedServices(
   engine: ProjectEngine,
@@ -309,10 +297,7 @@ export async function findChangedServices(
     const { declared, containers, appliedScale } = service;
     if (!needed.has(service)) return false;
     const isScaleEdited = containers.length > 0 && appliedScale !== declared.scale;
-    const mayHaveEditedValue = service.unclearVariables.some((name) => !service.uneditedVariables.includes(name));
-    const comesFromFiles = ({ kind }: Difference): boolean =>
-      kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image';
-    return isScaleEdited || mayHaveEditedValue || (differences.get(declared.name) ?? []).some(comesFromFiles);
+    return isScaleEdited || (differences.get(declared.name) ?? []).some(({ kind }) => kind !== 'newer-image');
   };
   const retagged = [...differences.keys()].filter((name) =>
     differences.get(name)?.some(({ kind }) => kind === 'image'),

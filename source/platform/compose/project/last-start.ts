@@ -22,10 +22,6 @@ export type RememberedService = {
   readonly files?: ComposeFilePaths | undefined;
   /** The variables whose values in that container came from the shell. */
   readonly shellVariables: readonly string[];
-  /** The `shellVariables` whose values could equally have come from an earlier version of the files. */
-  readonly unclearVariables?: readonly string[];
-  /** The `unclearVariables` that differed before any file was edited. */
-  readonly uneditedVariables?: readonly string[];
   /** For each of `shellVariables`, a digest of the value that the env files gave it. */
   readonly fileDigests?: Readonly<Record<string, string>>;
   /** The variables whose values cannot be read back from that container, and were unset when paws-top created it. */
@@ -81,7 +77,6 @@ const isLastStart = objectWith({
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
-      uneditedVariables: optional(isTextList),
       fileDigests: optional(objectWith({})),
       unsetVariables: optional(isTextList),
       files: optional(isFilePaths),
@@ -101,12 +96,20 @@ export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStar
 
   try {
     const stored = JSON.parse(text);
-    if (isLastStart(stored)) return stored;
+    if (isLastStart(stored)) return { ...stored, services: stored.services.map(omitGuesses) };
   } catch (error) {
     logIgnoredError('parse the last start', error);
   }
   warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
   return null;
+}
+
+/** Releases before 2.0 also stored the variables that may have come from a shell, and marked them as unclear. */
+function omitGuesses({
+  unclearVariables = [],
+  ...service
+}: RememberedService & { readonly unclearVariables?: readonly string[] }): RememberedService {
+  return { ...service, shellVariables: service.shellVariables.filter((name) => !unclearVariables.includes(name)) };
 }
 
 /** Returns the files last applied to a container. Its labels may be outdated: Compose does not relabel an unchanged one. */

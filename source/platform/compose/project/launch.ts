@@ -5,6 +5,7 @@
  */
 
 import { existsSync } from 'node:fs';
+import type { ServiceSign } from '../../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../container.ts';
 import { listOmitted } from '../../listing.ts';
 import { readOrAbsent } from '../../platform.ts';
@@ -12,15 +13,16 @@ import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
 import type { ComposeFilePaths } from '../compose-files.ts';
-import { findExitCause, isJob } from '../jobs.ts';
+import type { ComposeVariables } from '../compose-variables.ts';
+import { findExitCause, findServiceSign, isJob } from '../jobs.ts';
 import type { ComposeInput, ProjectEngine } from './config.ts';
-import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
+import { createDefinitionLoader, type Definition, type FileChoice } from './definitions.ts';
 import { type FileTimes, isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
 import { findContainerFiles, type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
-import { describeVariables, type ServiceVariables, type ValueOrigins } from './value-origins.ts';
+import { describeVariables, type ServiceVariables } from './value-origins.ts';
 
 export type LaunchedService = ServiceVariables & {
   /** The project as the files of this service's containers define it. Worktrees and `-f` can make these differ. */
@@ -36,8 +38,7 @@ export type LaunchedService = ServiceVariables & {
   readonly recordedFiles: ComposeFilePaths | null;
   readonly exit: RememberedService['exit'];
   readonly isJob: boolean;
-  /** True if the container was created from different files, or if its files have been edited since. */
-  readonly hasNewerFiles: boolean;
+  readonly sign: ServiceSign | undefined;
   /** The file's number of containers when the existing ones were started. Any other number was set by hand. */
   readonly appliedScale: number;
 };
@@ -51,19 +52,21 @@ export type ProjectLaunch = {
   /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */
   readonly droppedProfiles: readonly string[];
   readonly lastStart: LastStart | null;
+  /** The stored start as JSON, also if it is that of other files. */
+  readonly stored: string;
   readonly fileTimes: FileTimes;
 };
 
 /**
- * `found` is the selected project, and `all` may have the containers of other projects too. Starts Compose only for files
- * that use `include` or `extends`. @throws StackError
+ * `found` is the selected project, and `all` may have the containers of other projects too. `given` has the values with
+ * which paws-top has just run Compose. @throws StackError
  */
 export async function readLaunch(
   engine: ProjectEngine,
   found: ComposeProject,
   all: readonly ContainerDetails[],
   fileChoice: FileChoice = 'labels',
-  origins: ValueOrigins = {},
+  given: readonly ComposeVariables[] = [],
 ): Promise<ProjectLaunch> {
   const containers = listServiceContainers(all, found.name).toSorted((a, b) => createdAtOf(b) - createdAtOf(a));
   const byService = Map.groupBy(containers, ({ container }) => container.service ?? '');
@@ -95,7 +98,7 @@ export async function readLaunch(
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
     timesByDefinition.set(definition, times);
     const changedAt = Math.max(...times.values());
-    const evidence = { events, origins, changedAt, env, startsServer, all: containers };
+    const evidence = { events, shells: [env, ...given], changedAt, startsServer, all: containers };
     const known = {
       containers: replicas,
       omitted: listOmitted(engine.platform, name),
@@ -111,6 +114,7 @@ export async function readLaunch(
     orphans,
     ...findProfiles(main.project, services, lastStart),
     lastStart,
+    stored: JSON.stringify(stored),
     fileTimes: new Map([...timesByDefinition.values()].flatMap((times) => [...times])),
   };
 }
@@ -189,38 +193,29 @@ async function readExitEvents(
 }
 
 type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'omitted' | 'remembered' | 'recordedFiles'>;
-type Evidence = Pick<ProjectEngine, 'env' | 'startsServer'> & {
+type Evidence = Pick<ProjectEngine, 'startsServer'> & {
   readonly all: readonly ContainerDetails[];
   readonly events: readonly ContainerEvent[];
-  readonly origins: ValueOrigins;
+  readonly shells: readonly ComposeVariables[];
   /** When one of the service's files last changed, in epoch ms. */
   readonly changedAt: number;
 };
 
 function describeService(definition: Definition, known: KnownService, evidence: Evidence): LaunchedService {
   const { project } = definition;
-  const { declared, containers, remembered, recordedFiles: recorded } = known;
+  const { declared, containers, remembered } = known;
   const [newest] = containers;
-  const hasOtherFiles = !recorded || identifyFiles(recorded) !== identifyFiles(project);
-  const hasOtherEnvFiles =
-    identifyFiles({ ...project, envFiles: recorded?.envFiles ?? null }) !== identifyFiles(project);
-  const hasNewerFiles = hasOtherFiles || evidence.changedAt > (containers.at(-1)?.createdAt ?? 0);
   const exit = newest === undefined ? null : findExit(newest, evidence.events, remembered);
   // The service has ended only if all its replicas have.
   const representative = containers.find(({ container }) => container.state !== 'exited') ?? newest;
+  const subject = { ...evidence, file: project.file, declared, details: representative };
   return {
     ...known,
-    ...describeVariables(definition, declared.name, {
-      ...evidence,
-      newest,
-      remembered,
-      hasOtherEnvFiles,
-      hasNewerFiles,
-    }),
+    ...describeVariables(definition, declared.name, { ...evidence, newest, remembered }),
     project,
     exit,
-    isJob: isJob({ ...evidence, file: project.file, declared, details: representative }, exit?.cause),
-    hasNewerFiles,
+    isJob: isJob(subject, exit?.cause),
+    sign: findServiceSign(subject),
     appliedScale: findAppliedScale(known, evidence.changedAt),
   };
 }

@@ -5,7 +5,7 @@
 import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import type { ResolvedLaunchService } from './compare.ts';
-import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
+import { type LastStart, type RememberedService, readLastStart, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 import { listConfiguredProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
@@ -86,8 +86,6 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
     lastScale,
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(service.shellValues),
-    unclearVariables: service.unclearVariables,
-    uneditedVariables: service.uneditedVariables,
     fileDigests: service.fileDigests,
     volumes: volumes ?? remembered?.volumes ?? [],
     exit: service.exit,
@@ -132,7 +130,9 @@ function findUnlabelledFiles(
 
 /** Saves a launch seen while monitoring. A project that only lost containers is skipped: `compose down` may be under way. */
 export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: ProjectLaunch): Promise<void> {
-  const { services, lastStart } = launch;
+  const { project, services, lastStart } = launch;
+  // A change may have stored its start in the meantime, and only it knows which values its shell has set.
+  if (launch.stored !== JSON.stringify(readLastStart(env, project.name))) return;
   const hasNewContainer = services.some(
     ({ containers, remembered }) => (containers[0]?.createdAt ?? 0) > (remembered?.createdAt ?? 0),
   );

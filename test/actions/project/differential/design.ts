@@ -32,8 +32,8 @@ export type Service = {
 
 export type Design = {
   services: Service[];
-  /** The project file answers "as Compose does" for every job. */
-  readonly runsJobsAlways: boolean;
+  /** The number of files in the folder that every job mounts. */
+  migrations: number;
   readonly override: Record<string, object>;
   readonly dotEnv: Record<string, string | undefined>;
   /** If `.env` is a link: the file that it points to, and the LEVEL in the other one. */
@@ -66,7 +66,7 @@ const rivalSettings = { network_mode: 'bridge', ports: ['127.0.0.1:HOST_PORT:80'
 
 export function generateDesign(
   { chance, pick }: Random,
-  { runsJobsAlways, hasLink, hasHooks }: Readonly<Record<'runsJobsAlways' | 'hasLink' | 'hasHooks', boolean>>,
+  { hasLink, hasHooks }: Readonly<Record<'hasLink' | 'hasHooks', boolean>>,
 ): Design {
   const shared = { LEVEL: variable('LEVEL'), SHARED: variable('SHARED:-off') };
   const follows = pick(['restart', undefined] as const);
@@ -106,7 +106,7 @@ export function generateDesign(
   const link = hasLink ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
   return {
     services,
-    runsJobsAlways,
+    migrations: 0,
     link,
     override: {},
     dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' },
@@ -131,7 +131,7 @@ function defineService(design: Design, service: Service): object {
       return [other.name, { condition, restart: follows !== undefined }];
     });
   const networkMode = follows === 'network' ? `service:${needs[0]}` : 'none';
-  const jobScript = `echo ${name} $$(cat /version) >> /journal/runs; test ! -e /journal/broken`;
+  const jobScript = `echo ${name} $$(cat /version) $$(ls /migrations) >> /journal/runs; test ! -e /journal/broken`;
   return {
     ...(service.source === undefined ? { image: 'REPOSITORY:v0' } : { build: name }),
     // With status 0, nothing durable would tell a stopped server from a finished job.
@@ -141,7 +141,7 @@ function defineService(design: Design, service: Service): object {
     profiles: service.profile && [service.profile],
     depends_on: needs.length > 0 ? Object.fromEntries(dependencies) : undefined,
     environment: service.environment,
-    volumes: isJob ? ['./journal:/journal'] : volumes,
+    volumes: isJob ? ['./journal:/journal', './migrations:/migrations:ro'] : volumes,
     ...settings,
   };
 }
@@ -167,8 +167,7 @@ export function renderFiles(design: Design, project: string, registry: string, p
     [design.link?.target ?? '.env']: formatVariables(design.dotEnv),
     'app.env': formatVariables(design.envFile),
   };
-  const answers = design.services.filter(({ isJob }) => isJob).map(({ name }) => [name, 'always']);
-  if (design.runsJobsAlways) files['.paws-top.yaml'] = stringify({ jobs: Object.fromEntries(answers) });
+  for (let number = 0; number <= design.migrations; number++) files[`migrations/${number}.sql`] = '';
   if (design.link) files[design.link.other] = formatVariables({ ...design.dotEnv, LEVEL: design.link.otherLevel });
   for (const { name, source } of design.services.filter(({ source }) => source !== undefined)) {
     files[`${name}/Dockerfile`] = `FROM ${tinyImage}\nCOPY version /version\n`;

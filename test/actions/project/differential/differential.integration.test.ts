@@ -5,7 +5,6 @@
  * PAWS_TEST_STEPS  the number of commands, ten to a day
  * PAWS_TEST_SEED   other days
  * PAWS_TEST_DAYS   only these days, such as 3,17
- * PAWS_TEST_JOBS   `always` answers every job "as Compose does", and `unanswered` none; by default, the days alternate
  * PAWS_TEST_CLI    the absolute path of another build's cli.js
  */
 import { rmSync } from 'node:fs';
@@ -25,7 +24,7 @@ import {
   hookSettings,
   withDependencies,
 } from './design.ts';
-import { Reference } from './reference.ts';
+import { Reference, type Variables } from './reference.ts';
 import { type Command, chooseCommand, makeEdits } from './steps.ts';
 import {
   containersOf,
@@ -151,9 +150,7 @@ test.each(days)(
   { timeout: 900_000 },
   async ({ day, steps }) => {
     const random = createRandom(`${seed} ${day}`);
-    const jobs = process.env.PAWS_TEST_JOBS ?? (day % 2 === 0 ? 'always' : 'unanswered');
-    expect(['always', 'unanswered']).toContain(jobs);
-    const design = generateDesign(random, { runsJobsAlways: jobs === 'always', hasLink: day % 3 === 0, hasHooks });
+    const design = generateDesign(random, { hasLink: day % 3 === 0, hasHooks });
     const ours = createTwin(design, registry.address, firstPort);
     const theirs = createTwin(design, registry.address, firstPort + 1);
     const twins = [ours, theirs];
@@ -162,10 +159,7 @@ test.each(days)(
     const shape = design.services.map(
       ({ name, needs, follows }) => `${name}(${needs}${follows ? `; ${follows}` : ''})`,
     );
-    const diary = [
-      `PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day} PAWS_TEST_JOBS=${jobs}`,
-      `services and their needs: ${shape.join(' ')}`,
-    ];
+    const diary = [`PAWS_TEST_SEED=${seed} PAWS_TEST_DAYS=${day}`, `services and their needs: ${shape.join(' ')}`];
     const output: string[] = [];
     const log = (line: string) => output.push(line);
     const reference = new Reference(design, theirs, log);
@@ -180,9 +174,12 @@ test.each(days)(
     const untouched = await readBystander();
     let before = await observe();
     let isSeen = false;
+    let exported: Variables = {};
     for (let number = 1; number <= steps; number++) {
       const situation = { design, random, number, isSeen, publish, containers: before.theirs.containers };
-      const command: Command = chooseCommand(situation);
+      const chosen = chooseCommand(situation);
+      exported = chosen.exported ?? exported;
+      const command: Command = { ...chosen, shell: { ...exported, ...chosen.shell } };
       const { request, shell = {} } = command;
       const edits = await makeEdits(situation, command);
       diary.push(...edits.map((edit) => `   edit: ${edit}`), `${number}. ${formatCommand(command)}`);

@@ -2,14 +2,9 @@
  * What a user would type into Compose instead of a command of paws-top. It is the same command, except that:
  *
  * 1. A manual scale and profiles that were switched on by hand stay; after `down`, as paws-top last saw them.
- * 2. A value from an earlier shell stays while a container has it.
- * 3. The running dependencies of a named service are left alone. `profile --add` leaves all servers alone.
- * 4. A finished job that nothing waits for runs only if it is named.
- * 5. A finished job that a service waits for runs if Compose replaces it, if it is named, or with `--run-jobs`.
- * 6. A service follows a replaced one whose network it shares, or on which it has `restart: true`.
- * 7. `down` covers the whole project: every profile, and the containers of deleted services.
- *
- * If every job is answered "as Compose does", 4 and 5 do not exist.
+ * 2. The running dependencies of a named service are left alone. `profile --add` leaves all servers alone.
+ * 3. A service follows a replaced one whose network it shares, or on which it has `restart: true`.
+ * 4. `down` covers the whole project: every profile, and the containers of deleted services.
  */
 import type { ContainerInspectInfo } from 'dockerode';
 import { type Design, hookedService, manualProfiles, rivalProfiles, type Service, withDependencies } from './design.ts';
@@ -17,13 +12,7 @@ import { containersOf, inspectProject, type Twin } from './twin.ts';
 
 type Containers = readonly ContainerInspectInfo[];
 export type Variables = Readonly<Record<string, string>>;
-export type UpFlag =
-  | '--build'
-  | '--no-cache'
-  | '--pull always'
-  | '--renew-anon-volumes'
-  | '--run-jobs'
-  | '--reset-variables';
+export type UpFlag = '--build' | '--no-cache' | '--pull always' | '--renew-anon-volumes' | '--reset-variables';
 export type Request =
   | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
   | { readonly kind: 'add' | 'remove'; readonly service: Service }
@@ -36,14 +25,6 @@ const namesOf = (services: readonly Service[]): string[] => services.map(({ name
 const isRunning = (all: Containers, { name }: Service): boolean =>
   containersOf(all, name).some(({ State }) => State.Running);
 const hasExited = ({ State }: ContainerInspectInfo): boolean => State.Status === 'exited';
-const isFinished = (all: Containers, { name, isJob }: Service): boolean =>
-  isJob === true && containersOf(all, name).some(({ State }) => State.Status === 'exited' && State.ExitCode === 0);
-
-/** Exception 2. The generator marks the values that it gives to a shell. */
-function readShellValues(all: Containers): Variables {
-  const entries = all.flatMap(({ Config }) => Config.Env).filter((entry) => entry.includes('=shell'));
-  return Object.fromEntries(entries.map((entry) => entry.split('=')));
-}
 
 export class Reference {
   readonly #design: Design;
@@ -64,8 +45,7 @@ export class Reference {
 
   async perform(request: Request, shell: Variables): Promise<void> {
     this.#before = await inspectProject(this.#twin.name);
-    const isReset = request.kind === 'up' && request.flags.includes('--reset-variables');
-    this.#values = isReset ? shell : { ...readShellValues(this.#before), ...shell };
+    this.#values = shell;
     this.#remember(this.#before);
 
     try {
@@ -104,11 +84,6 @@ export class Reference {
     return this.#scale !== 1 && namesOf(services).includes('web') ? [`--scale web=${this.#scale}`] : [];
   }
 
-  /** Whether exception 4 or 5 may leave the service out. */
-  #isExcepted(all: Containers, service: Service): boolean {
-    return !this.#design.runsJobsAlways && isFinished(all, service);
-  }
-
   async #remove({ name }: Service): Promise<void> {
     if (containersOf(this.#before, name).length > 0) await this.#compose('rm --stop --force', name);
     this.#profiles.delete(name);
@@ -117,10 +92,10 @@ export class Reference {
   async #add(service: Service): Promise<void> {
     const needed = withDependencies(this.#design, [service]);
     const jobs = needed.filter(({ name, isJob }) => isJob && containersOf(this.#before, name).some(hasExited));
-    // Exception 3.
+    // Exception 2.
     const spared = withDependencies(this.#design, jobs).filter(({ isJob }) => !isJob);
     if (jobs.length > 0) await this.#replaceOutdated(jobs, jobs, spared, []);
-    await this.#createAndStart([service], ['--no-recreate'], []);
+    await this.#start([service], ['--no-recreate']);
   }
 
   async #up(named: Service | null, flags: readonly UpFlag[]): Promise<void> {
@@ -129,7 +104,7 @@ export class Reference {
     const selected = named
       ? withDependencies(this.#design, [named])
       : services.filter(({ profile }) => profiles.includes(profile));
-    // Exception 3.
+    // Exception 2.
     const spared = selected.filter((service) => named && service !== named && isRunning(this.#before, service));
     const targets = selected.filter((service) => !spared.includes(service));
 
@@ -141,14 +116,10 @@ export class Reference {
     if (flags.includes('--pull always') && pulled.length > 0) await this.#compose('pull', ...pulled);
     else if (spared.length > 0 && pulled.length > 0) await this.#compose('pull --policy missing', ...pulled);
 
-    // Exception 4.
-    const isWanted = (service: Service) =>
-      !this.#isExcepted(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
-    const roots = named ? [named] : targets.filter(isWanted);
-    const repeated = targets.filter((service) => service === named || flags.includes('--run-jobs'));
+    const roots = named ? [named] : targets;
     const options = flags.filter((flag) => flag === '--renew-anon-volumes');
     if (spared.length > 0) await this.#replaceOutdated(roots, targets, spared, options);
-    await this.#createAndStart(roots, spared.length > 0 ? ['--no-recreate --pull never'] : options, repeated);
+    await this.#start(roots, spared.length > 0 ? ['--no-recreate --pull never'] : options);
     await this.#moveFollowers(targets);
   }
 
@@ -176,29 +147,12 @@ export class Reference {
     );
   }
 
-  /** One `up -d`, unless that would repeat a job (exception 5). */
-  async #createAndStart(
-    roots: readonly Service[],
-    options: readonly string[],
-    repeated: readonly Service[],
-  ): Promise<void> {
-    const services = withDependencies(this.#design, roots);
-    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !this.#isExcepted(all, service);
-    const startsAll = services.every((service) => isDue(this.#before, service));
-    await this.#compose(
-      startsAll ? 'up -d' : 'up --no-start',
-      ...options,
-      ...this.#scaleFlags(services),
-      ...namesOf(roots),
-    );
-    if (startsAll) return;
-
-    const created = await inspectProject(this.#twin.name);
-    const due = services.filter((service) => isDue(created, service));
-    await this.#compose('up -d --no-deps --no-recreate --pull never', ...this.#scaleFlags(due), ...namesOf(due));
+  async #start(roots: readonly Service[], options: readonly string[]): Promise<void> {
+    const scales = this.#scaleFlags(withDependencies(this.#design, roots));
+    await this.#compose('up -d', ...options, ...scales, ...namesOf(roots));
   }
 
-  /** Exception 6. */
+  /** Exception 3. */
   async #moveFollowers(targets: readonly Service[]): Promise<void> {
     const after = await inspectProject(this.#twin.name);
     const isReplaced = (name: string) =>

@@ -28,7 +28,10 @@ export type Command = {
   readonly line: string;
   /** Absent from a plain command of Compose, which both twins get. */
   readonly request?: Request;
+  /** The variables of this one command. */
   readonly shell?: Variables;
+  /** The variables that the user's shell exports from this command on. */
+  readonly exported?: Variables;
   readonly breaksJobs?: boolean;
   /** The hooks fail during this command, and so must the command. */
   readonly breaksHooks?: boolean;
@@ -55,11 +58,15 @@ const switchLink: Edit = ({ design }) => {
   return `the link .env, to ${other}`;
 };
 
+const addMigration: Edit = ({ design }) => `add the mounted migration ${++design.migrations}`;
+
 const edits: readonly Edit[] = [
   editSource,
   editSource,
   switchLink,
   switchLink,
+  addMigration,
+  addMigration,
   ({ design, random, number }) => {
     const service = random.pick(design.services);
     service.environment.EDIT = String(number);
@@ -111,15 +118,14 @@ const edits: readonly Edit[] = [
     settings.networks = random.pick([['default'], ['back'], ['default', 'back']]);
     return `the networks of ${name}: ${settings.networks}`;
   },
-  // In containers that paws-top has not seen, nothing tells the next two edits from --scale and from a shell's value.
+  // In containers that paws-top has not seen, nothing tells this edit from --scale.
   ({ design, random, isSeen }) => {
     if (!isSeen) return null;
     const replicas = random.pick([1, 2, 3]);
     serviceNamed(design, 'worker').settings.deploy = { replicas };
     return `the replicas of worker: ${replicas}`;
   },
-  ({ design, number, isSeen }) => {
-    if (!isSeen) return null;
+  ({ design, number }) => {
     design.dotEnv.THEME = undefined;
     serviceNamed(design, 'web').environment.THEME = variable(`THEME:-default${number}`);
     return "the default of web's THEME, which .env no longer sets";
@@ -171,7 +177,6 @@ const upFlags: readonly (readonly UpFlag[])[] = [
   ['--build', '--renew-anon-volumes'],
   ['--renew-anon-volumes'],
   ['--pull always'],
-  ['--run-jobs'],
 ];
 
 function up(service: Service | null, flags: readonly UpFlag[]): Command {
@@ -217,8 +222,8 @@ export function chooseCommand(situation: Situation): Command {
       request: { kind: 'switch', service, rival },
     };
   }
-  if (chance(0.1)) return { ...up(null, []), shell: { SHARED: `shell${number}` } };
-  if (chance(0.08)) return up(null, ['--reset-variables']);
+  if (chance(0.1)) return { ...up(null, []), exported: { SHARED: `shell${number}` } };
+  if (chance(0.08)) return { ...up(null, ['--reset-variables']), exported: {} };
   if (chance(containers.length > 0 ? 0.4 : 0.85)) return up(null, pick(upFlags));
 
   const names = ['web', 'web', 'web', 'worker', 'store', 'migrate', 'seed', 'tools'];

@@ -18,7 +18,8 @@ const root = mkdtempSync(join(tmpdir(), 'paws-watch-'));
 const cwd = join(root, 'docker');
 const path = join(cwd, 'compose.yaml');
 const debugLog = join(root, 'screen.log');
-const env = { XDG_CACHE_HOME: join(root, 'cache'), XDG_STATE_HOME: join(root, 'state') };
+const shell = { FLAG: 'on', JOB_EXIT: '0' };
+const env = { XDG_CACHE_HOME: join(root, 'cache'), XDG_STATE_HOME: join(root, 'state'), ...shell };
 
 const app = {
   image: 'paws-top/nettools',
@@ -52,7 +53,7 @@ const services = {
 const text = stringify({ name, services });
 
 const compose = (args: string, variables = {}) =>
-  execa('docker', ['compose', ...args.split(' ')], { cwd, env: { FLAG: 'on', JOB_EXIT: '0', ...variables } });
+  execa('docker', ['compose', ...args.split(' ')], { cwd, env: { ...shell, ...variables } });
 const status = async (args: readonly string[] = [], folder = cwd): Promise<Report> =>
   JSON.parse((await runCli(['status', '--json', ...args], { cwd: folder, env })).stdout);
 const findReason = ({ verdict }: Report, condition: string) =>
