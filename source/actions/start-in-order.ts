@@ -61,18 +61,16 @@ export async function startInOrder(
   await assertNoUnfinishedRestore(dependencies.env, dependencies.project, dependencies.platform.address);
   const proven = await orderContainers(dependencies, names);
   const leader = leaders.find((name) => proven.candidates.includes(name));
-  const { stages, dangers, overwritten, journal } =
+  const { stages, dangers, overwritten, damagedFiles, journal } =
     leader === undefined ? proven : await orderContainers(dependencies, names, leader);
   // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
   // yields a danger and no stages, and going on would start all members at once.
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
 
+  const { saveBeforeStart, toTaskContext } = await import('./snapshots/before-start.ts');
   // `leaders` come from a snapshot, which has that data already.
-  if (overwritten.length > 0 && leaders.length === 0) {
-    const { saveBeforeStart } = await import('./snapshots/before-start.ts');
-    await saveBeforeStart(context, overwritten);
-  }
+  if (overwritten.length > 0 && leaders.length === 0) await saveBeforeStart(context, overwritten, damagedFiles);
 
   const rows = dependencies.stackState()?.report.containers ?? [];
   async function resume(containers: readonly string[]): Promise<void> {
@@ -89,7 +87,7 @@ export async function startInOrder(
   await resume(namesWithoutStage);
   for (const { containers, task } of stages) {
     await resume(containers);
-    await task?.run(context);
+    await task?.run(toTaskContext(context));
   }
   await journal?.end();
 }

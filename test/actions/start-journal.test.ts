@@ -8,9 +8,9 @@ import type { StackState } from '../../source/model/view.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import {
   anyOrder,
-  type StartContext,
   type StartOrder,
   type StoredMember,
+  type TaskContext,
 } from '../../source/systems/contract/actions/start-order.ts';
 import { patroniDataRules } from '../../source/systems/patroni/data.ts';
 
@@ -57,7 +57,7 @@ test('the members that were to wait still wait for a leader, until a start has e
   expect(listStages(next)).toEqual(['', 'p2']);
   const states = [null, 'p1'].map((leader) => ({ report: { patroni: { leader } } }) as StackState);
   const waitUntil = vi.fn(async (isReady: (state: StackState) => boolean) => states.map(isReady));
-  await next.stages[0]?.task?.run({ dependencies: { refresh: async () => {}, waitUntil } } as unknown as StartContext);
+  await next.stages[0]?.task?.run({ dependencies: { refresh: async () => {}, waitUntil } } as unknown as TaskContext);
   expect(waitUntil).toHaveResolvedWith([false, true]);
 
   await next.journal?.begin();

@@ -1,7 +1,7 @@
 /** The start order passes on the question of Redis's start scripts, and the user's answer. */
 import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../source/model/access.ts';
-import type { StartContext, StartOrder, StoredMember } from '../../source/systems/contract/actions/start-order.ts';
+import type { StartOrder, StoredMember, TaskContext } from '../../source/systems/contract/actions/start-order.ts';
 import { orderIncludedStart } from '../../source/systems/redis/included/order.ts';
 import { eventually } from '../helpers/stack.ts';
 import { describeStoppedMember } from '../helpers/stored-member.ts';
@@ -38,7 +38,7 @@ function planUp(stack: LocalRedis, leader: string | null = null): Promise<StartO
 async function apply(stack: LocalRedis, { stages }: StartOrder): Promise<void> {
   const access = async () => nodes.map((name) => findAccess(stack, name));
   const dependencies = { refresh: async () => {}, stackState: () => null, access };
-  const context = { dependencies, log: () => {}, signal: new AbortController().signal } as unknown as StartContext;
+  const context = { dependencies, log: () => {}, signal: new AbortController().signal } as unknown as TaskContext;
   for (const { containers, task } of stages) {
     stack.start(...containers);
     await task?.run(context);

@@ -173,7 +173,8 @@ async function runTask(project: string, task: StartTask, context: StepContext): 
   progress.note(`waiting until ${task.what}`);
   const { dependencies, close } = await openDependencies(project);
   const signal = progress.signal ?? new AbortController().signal;
-  await task.run({ dependencies, log: progress.note, signal, isAccepted }).finally(close);
+  const { toTaskContext } = await import('../snapshots/before-start.ts');
+  await task.run(toTaskContext({ dependencies, log: progress.note, signal, isAccepted })).finally(close);
 }
 
 /** Runs one Compose command, and shows its progress and new warnings. @throws OutputError with its last lines */

@@ -46,6 +46,7 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
     ...(facts.order?.overwritten.length
       ? ['Saves the data that it may overwrite as an automatic snapshot first.']
       : []),
+    ...(facts.order?.damagedFiles.length ? ['Then deletes the damaged files, with which a server cannot start.'] : []),
     ...tabulated,
     ...describeExceptions(draft),
     ...describeJobs(draft),

@@ -106,7 +106,11 @@ async function saveOverwritten(
   const { saveBeforeStart } = await import('../snapshots/before-start.ts');
   const { dependencies, close } = await openDependencies(plan.project);
   const { signal = new AbortController().signal, report = progress.note } = progress;
-  await saveBeforeStart({ dependencies, log: report, signal, isAccepted }, containers).finally(close);
+  await saveBeforeStart(
+    { dependencies, log: report, signal, isAccepted },
+    containers,
+    facts.order?.damagedFiles,
+  ).finally(close);
 }
 
 export const createOutdatedError = (): StackError =>

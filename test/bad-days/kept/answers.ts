@@ -6,19 +6,16 @@ export type Answer =
   | { readonly kind: 'failover'; readonly member: string };
 
 const memberName = /\b(?:redis|patroni|sentinel)\d\b/g;
-const sizeUnits = ['B', 'K', 'M', 'G'];
 
-/** A higher list is the better choice: sound data, then the later data, then more of it. */
+/** A higher list is the better choice: sound data, then the later data. Sizes are ignored, so some choices are wrong. */
 function scoreHolding(text: string): readonly number[] {
   const [, timeline = 0, high = '0', low = '0'] = /timeline (\d+)(?: up to (\w+)\/(\w+))?/.exec(text) ?? [];
-  const [, size = 0, unit = 'B'] = /([\d.]+) ?([BKMG])/.exec(text) ?? [];
   return [
     /no data/.test(text) ? 0 : 1,
     /damaged|truncated|cannot/.test(text) ? 0 : 1,
     Number(/(\d+) keys/.exec(text)?.[1] ?? 0),
     Date.parse(/\d{4}-\d\d-\d\dT[\d:.]+Z/.exec(text)?.[0] ?? '') || Number(timeline),
     Number.parseInt(high, 16) * 2 ** 32 + Number.parseInt(low, 16),
-    Number(size) * 1_024 ** sizeUnits.indexOf(unit),
   ];
 }
 

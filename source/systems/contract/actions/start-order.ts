@@ -44,8 +44,11 @@ export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'sign
   readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
 };
 
+/** `saveData` keeps what the containers have now as an automatic snapshot. */
+export type TaskContext = StartContext & { saveData(containers: readonly string[]): Promise<void> };
+
 /** Work between two stages. `what` completes "waiting until". */
-export type StartTask = { readonly what: string; run(context: StartContext): Promise<void> };
+export type StartTask = { readonly what: string; run(context: TaskContext): Promise<void> };
 
 /** Containers that start together. The next stage begins when the task is done. */
 export type StartStage = { readonly containers: readonly string[]; readonly task?: StartTask | undefined };
@@ -62,6 +65,8 @@ export type StartOrder = {
   readonly candidates: readonly string[];
   /** The containers whose different data the start may overwrite. That data is first saved as an automatic snapshot. */
   readonly overwritten: readonly string[];
+  /** Files with which a server could not start. They are deleted once that snapshot has them. */
+  readonly damagedFiles: readonly { readonly container: string; readonly path: string }[];
   /** Records in the journal that the start has begun and ended. A system leaves this out. */
   readonly journal?: { begin(): Promise<void>; end(): Promise<void> };
 };
@@ -75,6 +80,7 @@ export const anyOrder: StartOrder = {
   doubts: [],
   candidates: [],
   overwritten: [],
+  damagedFiles: [],
 };
 
 /** `members` has the members of all systems. `leader` is the one with the newest data, according to the user. */
@@ -111,6 +117,7 @@ export function mergeStartOrders(orders: readonly StartOrder[]): StartOrder {
     doubts: orders.flatMap(({ doubts }) => doubts),
     candidates: orders.flatMap(({ candidates }) => candidates),
     overwritten: orders.flatMap(({ overwritten }) => overwritten),
+    damagedFiles: orders.flatMap(({ damagedFiles }) => damagedFiles),
   };
 }
 
@@ -119,7 +126,7 @@ function mergeStages(stages: readonly StartStage[]): StartStage {
   const tasks = stages.map(({ task }) => task).filter((task) => task !== undefined);
   if (tasks.length === 0) return { containers };
 
-  async function run(context: StartContext): Promise<void> {
+  async function run(context: TaskContext): Promise<void> {
     // A task that fails must not leave another running after the plan has ended.
     const results = await Promise.allSettled(tasks.map((task) => task.run(context)));
     const failure = results.find((result) => result.status === 'rejected');

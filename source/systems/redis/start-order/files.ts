@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import type { FileEntry } from '../../../platform/files.ts';
 import type { StoredMember } from '../../contract/actions/start-order.ts';
 import type { DataSetup, ReadDataFiles } from '../../contract/data-rules.ts';
+import { isDamagedSnapshot } from '../snapshot-checksum.ts';
 import { type ReplicationPosition, readPosition, readSavedAt } from '../snapshot-keys.ts';
 import { hasData, listLogNames, readLog } from '../stored-data.ts';
 import { type CommandLog, parseCommands } from './append-only.ts';
@@ -16,9 +17,10 @@ export type NodeFiles = {
   readonly position: (ReplicationPosition & { readonly isCurrent: boolean }) | null;
   /** Null without an append-only file, or if that is too large to read. */
   readonly log: CommandLog | null;
+  readonly paths: readonly string[];
 };
 
-const noFiles: NodeFiles = { kind: 'empty', bytes: 0, changedAt: 0, position: null, log: null };
+const noFiles: NodeFiles = { kind: 'empty', bytes: 0, changedAt: 0, position: null, log: null, paths: [] };
 /** The data directories of the official images and Bitnami's (docker-library/redis, Dockerfile; bitnami/containers). */
 const usualDirectories = ['/data', '/bitnami/redis/data', '/bitnami/valkey/data'];
 /** The defaults in redis.conf. */
@@ -40,28 +42,6 @@ export async function readNodeFiles(member: StoredMember, setup: DataSetup): Pro
   return { ...noFiles, kind: mayHaveFiles ? 'unknown' : 'empty' };
 }
 
-/** CRC-64 with the Jones polynomial, reflected (src/crc64.c). Each entry is split into its low and its high half. */
-const crcTable = Array.from({ length: 256 }, (_, byte) => {
-  let crc = BigInt(byte);
-  for (let bit = 0; bit < 8; bit++) crc = (crc >> 1n) ^ (crc & 1n ? 0x95ac9329ac4bc9b5n : 0n);
-  return { low: Number(BigInt.asIntN(32, crc)), high: Number(BigInt.asIntN(32, crc >> 32n)) };
-});
-
-/** A snapshot ends with the opcode EOF and its checksum, which is 0 with `rdbchecksum no` (src/rdb.c, rdbSaveRio). */
-function isDamagedSnapshot({ head, isWhole }: FileEntry): boolean {
-  if (!isWhole) return false;
-  if (head.at(-9) !== 0xff) return true;
-  const end = head.length - 8;
-  let low = 0;
-  let high = 0;
-  for (let index = 0; index < end; index++) {
-    const entry = crcTable[(low ^ (head[index] as number)) & 0xff] as (typeof crcTable)[number];
-    low = ((low >>> 8) | (high << 24)) ^ entry.low;
-    high = (high >>> 8) ^ entry.high;
-  }
-  return head.readBigUInt64LE(end) !== 0n && (head.readInt32LE(end) !== low || head.readInt32LE(end + 4) !== high);
-}
-
 /** Returns null if the directory has no data files. */
 async function readDirectory(member: StoredMember, directory: string, setup: DataSetup): Promise<NodeFiles | null> {
   const { loads = usualFiles.loads, snapshot = usualFiles.snapshot } = setup;
@@ -70,8 +50,11 @@ async function readDirectory(member: StoredMember, directory: string, setup: Dat
     if (file === null || file.isWhole || file.size > maxFileBytes) return file;
     return (await member.readFiles([toPath(name)], 2 * maxFileBytes))[0] ?? null;
   }
-  const read: ReadDataFiles = async (names) =>
-    Promise.all((await member.readFiles(names.map(toPath))).map((file, index) => complete(file, names[index])));
+  const paths: string[] = [];
+  const read: ReadDataFiles = async (names) => {
+    paths.push(...names.map(toPath));
+    return Promise.all((await member.readFiles(names.map(toPath))).map((file, index) => complete(file, names[index])));
+  };
 
   const [saved = null, ...entries] = await read([snapshot, ...(loads === snapshot ? [] : listLogNames(loads))]);
   const position = saved && readPosition(saved.head);
@@ -79,7 +62,7 @@ async function readDirectory(member: StoredMember, directory: string, setup: Dat
     const files = describeLog(await readLog(loads, entries, read), entries[0] ?? null);
     // A clean shutdown saves the snapshot after the last command (src/server.c, finishShutdown).
     const isCurrent = member.run?.isCleanExit !== false && (saved?.modifiedAt ?? 0) >= files.changedAt;
-    return { ...files, position: position && { ...position, isCurrent } };
+    return { ...files, paths, position: position && { ...position, isCurrent } };
   }
   if (saved === null) return null;
 
@@ -88,7 +71,7 @@ async function readDirectory(member: StoredMember, directory: string, setup: Dat
   const soundKind = hasData(saved) ? 'sound' : 'empty';
   const kind = isDamagedSnapshot(saved) || isIgnored ? 'damaged' : soundKind;
   const current = position && { ...position, isCurrent: true };
-  return { kind, bytes: saved.size, changedAt: saved.modifiedAt, position: current, log: null };
+  return { kind, bytes: saved.size, changedAt: saved.modifiedAt, position: current, log: null, paths };
 }
 
 function describeLog(entries: readonly (FileEntry | null)[], manifest: FileEntry | null): NodeFiles {

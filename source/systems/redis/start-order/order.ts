@@ -94,7 +94,11 @@ async function orderGroup(group: Group, leader: string | null): Promise<StartOrd
   const isFirstStart = nodes.every((node) => isEmpty(node) && node.live === null && node.files.changedAt === 0);
   if (chosen === undefined && isFirstStart) return anyOrder;
   const order = chosen === undefined ? await prove() : orderAfter(chosen, group, 'chosen');
-  if (order.dangers.length === 0) return chosen ? { ...order, overwritten: await listOverwritten(chosen) } : order;
+  const damagedFiles = holders
+    .filter((node) => node !== chosen && node.state === 'stopped' && node.files.kind === 'damaged')
+    .flatMap(({ container, files }) => files.paths.map((path) => ({ container, path })));
+  if (order.dangers.length === 0)
+    return chosen ? { ...order, overwritten: await listOverwritten(chosen), damagedFiles } : order;
 
   // The user may override the refusal. One node must lead even then, or an empty one could overwrite them all.
   const isFit = (node: NodeFacts): boolean => isReadable(node) && !isEmpty(node) && !hasConflict(node);

@@ -4,7 +4,7 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { shell } from '../../../base/quoting.ts';
 import { requireCapability } from '../../../platform/platform.ts';
-import type { StartContext } from '../../contract/actions/start-order.ts';
+import type { TaskContext } from '../../contract/actions/start-order.ts';
 import { type RedisNodeHandle, readReplicationStatus } from '../actions/nodes.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { readOwnSuccesses } from '../probes/own-commands.ts';
@@ -20,7 +20,7 @@ type ReturnedMaster = {
 };
 
 /** Stops the node's writes, and resolves if it may copy the leader. Otherwise stops the node. @throws StackError */
-export async function releaseReturnedMaster(context: StartContext, request: ReturnedMaster): Promise<void> {
+export async function releaseReturnedMaster(context: TaskContext, request: ReturnedMaster): Promise<void> {
   const { node, facts, leader, isChosen } = request;
   const { name, container } = node.member;
   // A Sentinel may have demoted the node since the poll. Its statistics would then include its master's writes.
@@ -29,8 +29,7 @@ export async function releaseReturnedMaster(context: StartContext, request: Retu
   if (!(await hasClientWrites(request).catch(() => true))) return;
 
   const problem = `${name} returned as a master, and may have accepted writes that ${leader} lacks`;
-  if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem }))
-    return context.log(`warning: ${problem}; it now copies ${leader}, as you chose`);
+  if (isChosen || context.isAccepted?.({ harm: 'data-loss', text: problem })) return context.saveData([container]);
 
   // The Sentinels would make a running node copy their master.
   const outcome = await node.session

@@ -11,10 +11,10 @@ import { isAnswer } from '../../../base/reading.ts';
 import { createObstacleReporter, waitUntil } from '../../../base/wait.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import {
-  type StartContext,
   type StartTask,
   type StoredMember,
   startTaskTimeoutMs,
+  type TaskContext,
 } from '../../contract/actions/start-order.ts';
 import { openRedisNodes, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
@@ -106,7 +106,7 @@ export class RoleKeeper {
   }
 
   /** Returns what the source still waits for. `silence` describes a Sentinel that has yet to answer. */
-  async #establishSource(context: StartContext, view: View, silence: string | null): Promise<string | null> {
+  async #establishSource(context: TaskContext, view: View, silence: string | null): Promise<string | null> {
     const source = this.#source;
     const isDisputed = view.opinions.some(({ named, listed }) => named !== source && listed.includes(source));
     const objection = silence ?? (isDisputed ? `a Sentinel has yet to switch to ${source.name}` : null);
@@ -170,7 +170,7 @@ export class RoleKeeper {
   }
 
   /** Addresses, logins and connections are prepared first, so that the pause of writes is short. */
-  async #swap(context: StartContext, view: View, node: NodeFacts): Promise<boolean> {
+  async #swap(context: TaskContext, view: View, node: NodeFacts): Promise<boolean> {
     return this.#withNode(context, this.#leader, (master) =>
       this.#withNode(context, node, async (heir) => {
         const command = await prepareToFollow(view, master, heir);
@@ -180,7 +180,7 @@ export class RoleKeeper {
     );
   }
 
-  async #makeReplica(context: StartContext, view: View, facts: NodeFacts, master: NodeFacts): Promise<void> {
+  async #makeReplica(context: TaskContext, view: View, facts: NodeFacts, master: NodeFacts): Promise<void> {
     await this.#withNode(context, facts, async (node) => {
       const command = await this.#withNode(context, master, (handle) => prepareToFollow(view, node, handle));
       // The statistics of a node that was only paused have the writes of its whole run, which the plan has judged.
@@ -198,7 +198,7 @@ export class RoleKeeper {
   }
 
   async #withNode<Result>(
-    context: StartContext,
+    context: TaskContext,
     node: NodeFacts,
     use: (handle: RedisNodeHandle) => Promise<Result>,
   ): Promise<Result> {
@@ -210,8 +210,8 @@ export class RoleKeeper {
   }
 
   /** Creates a task that polls the stack and repeats `step`, until that returns no obstacle or the time is up. */
-  #createTask(what: string, step: (view: View, context: StartContext) => Promise<string | null>): StartTask {
-    const run = async (context: StartContext): Promise<void> => {
+  #createTask(what: string, step: (view: View, context: TaskContext) => Promise<string | null>): StartTask {
+    const run = async (context: TaskContext): Promise<void> => {
       const { dependencies, signal } = context;
       const report = createObstacleReporter(context.log);
       let obstacle: string | null = 'no poll has ended';

@@ -123,6 +123,19 @@ test('a truncated master does not overwrite its replicas', { timeout }, async ()
   await stack.expectRecovery('key9', '--leader redis2');
 });
 
+test('a master that cannot load its files copies the chosen node', { timeout }, async () => {
+  const stack = await startProject();
+  for (let index = 0; index < 10; index++) await stack.write('redis1', `key${index}`, 2);
+  await stack.compose('kill');
+  await stack.editVolume(
+    'redis1',
+    'dd if=/dev/zero of=$(ls /data/appendonlydir/*.incr.aof) bs=1 seek=90 count=99 conv=notrunc',
+  );
+
+  expect(await stack.expectRefusal('up . --yes')).toMatch(/redis1 has .* truncated or damaged files/s);
+  expect(await stack.expectRecovery('key9', '--leader redis2')).toMatch(/saved the data of redis1/);
+});
+
 test('a former master that was paused is not accused of writes', { timeout }, async () => {
   const stack = await startProject();
   await waitForSentinels(stack);
