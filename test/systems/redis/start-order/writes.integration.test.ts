@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../../source/base/errors.ts';
-import type { StartContext } from '../../../../source/systems/contract/actions/start-order.ts';
+import type { TaskContext } from '../../../../source/systems/contract/actions/start-order.ts';
 import { readReplicationStatus } from '../../../../source/systems/redis/actions/nodes.ts';
 import { openRedisWriteTest } from '../../../../source/systems/redis/heartbeat.ts';
 import { readOwnSuccesses } from '../../../../source/systems/redis/probes/own-commands.ts';
@@ -50,11 +50,11 @@ describe('a node that has returned as a master', () => {
 
   function release(node: Node, { isChosen = false, isAccepted = false, isEmpty = false, logBytes = 0 }: Options = {}) {
     const stop = vi.fn();
-    const log = vi.fn();
-    const context = { dependencies: { platform: { control: { stop } } }, log, isAccepted: () => isAccepted };
+    const saveData = vi.fn();
+    const context = { dependencies: { platform: { control: { stop } } }, saveData, isAccepted: () => isAccepted };
     const facts = { project: 'shop', files: { kind: isEmpty ? 'empty' : 'sound', bytes: logBytes } } as NodeFacts;
     const request = { node, facts, leader: 'r2', isChosen };
-    return { stop, log, result: releaseReturnedMaster(context as unknown as StartContext, request) };
+    return { stop, saveData, result: releaseReturnedMaster(context as unknown as TaskContext, request) };
   }
 
   test('may copy the leader after our test writes, expiries, hello messages, reads and a replayed log', async () => {
@@ -70,9 +70,9 @@ describe('a node that has returned as a master', () => {
     onTestFinished(() => writeTest.close());
     expect(await writeTest.write()).toEqual({ outcome: 'acked' });
 
-    const { result, stop, log } = release(node);
+    const { result, stop, saveData } = release(node);
     await result;
-    expect([...stop.mock.calls, ...log.mock.calls]).toEqual([]);
+    expect([...stop.mock.calls, ...saveData.mock.calls]).toEqual([]);
     await expect(node.call('set', 'a', 2)).rejects.toThrow('READONLY');
   });
 
@@ -168,13 +168,13 @@ describe('a node that has returned as a master', () => {
     expect(stop).not.toHaveBeenCalled();
   });
 
-  test.each(['isChosen', 'isAccepted'])('gives up its writes with a warning if %s', async (consent) => {
+  test.each(['isChosen', 'isAccepted'])('gives up its writes after a snapshot if %s', async (consent) => {
     const node = await startNode('r1');
     await node.call('set', 'key', 'lost');
-    const { result, stop, log } = release(node, { [consent]: true });
+    const { result, stop, saveData } = release(node, { [consent]: true });
     await result;
     expect(stop).not.toHaveBeenCalled();
-    expect(log).toHaveBeenCalledWith(expect.stringContaining('accepted writes'));
+    expect(saveData).toHaveBeenCalledWith([node.member.container]);
   });
 });
 
@@ -215,7 +215,7 @@ describe('the tasks of a start', () => {
     const source = facts.find(({ name }) => name === 'r2') as NodeFacts;
     const sentinels = [{ name: 's1', container: 's1' } as SentinelFacts];
     const roles = new RoleKeeper({ nodes: facts, sentinels, strays: [] }, source, isChosen ? 'chosen' : 'proven');
-    const context = { dependencies, log: vi.fn() } as unknown as StartContext;
+    const context = { dependencies, log: vi.fn() } as unknown as TaskContext;
     return { lead: () => roles.lead(sentinels).run(context), join: () => roles.join(facts).run(context) };
   }
   const refusal = { code: 'precondition.conflicting-writes' };
