@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { pause } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { parseComposeProgressLine, retryOnConflict } from '../../platform/compose/compose.ts';
+import { parseComposeProgressLine, requireZeroExitCode, retryOnConflict } from '../../platform/compose/compose.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import {
   type ComposeInput,
@@ -159,12 +159,25 @@ const gerunds: Readonly<Record<ComposeCall['step'], string>> = {
 
 async function runStep(change: PreparedChange, step: PlanStep, context: StepContext): Promise<void> {
   if (step.step === 'settle') return runTask(change.plan.project, step.task, context);
+  if (step.step === 'remove') return removeOrphans(change.engine, step.containers, context.progress);
   if (step.step !== 'reconnect') return runCall(change, step, context.progress);
 
   context.progress.note(
     `reconnecting ${formatList([...new Set(step.reconnections.map(({ container }) => container))])}`,
   );
   await reconnect(change.engine.platform, step.reconnections);
+}
+
+/** Compose's own flag would also remove the containers of other files with this project name, which no plan has shown. */
+async function removeOrphans(
+  { cli }: ProjectEngine,
+  names: readonly string[],
+  { note, signal }: ChangeProgress,
+): Promise<void> {
+  const what = `removing ${formatList(names)}`;
+  note(what);
+  for (const verb of ['stop', 'rm'])
+    requireZeroExitCode(await cli([verb, ...names], { signal, timeoutMs: callTimeoutMs }), what);
 }
 
 /** Runs the task between two stages of an ordered start, which waits until the next members may start. */

@@ -79,7 +79,9 @@ function explainChange({ kind, service, differences }: PlannedChange, names: str
   if (kind === 'replace' && differences.length > 0) return describeDifferences(differences);
   return {
     replace: isForced(service, draft) ? 'as requested' : 'a dependency or a network changes',
-    remove: `no longer needs ${names}`,
+    remove: draft.facts.services.some(({ name }) => name === service)
+      ? `no longer needs ${names}`
+      : 'no longer in the files',
     create: `${names} not yet created`,
     start: 'not running',
     resume: 'paused',
@@ -333,15 +335,22 @@ function describeUntouched(draft: Draft): readonly string[] {
   );
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
-  // Leftover containers are mentioned only if the whole project starts and gains a service, which may be their successor.
+  if (
+    facts.orphans.length > 0 &&
+    !request.removesOrphans &&
+    (request.services === null || request.replaces === 'changed')
+  )
+    sentences.push(
+      `Warning: leaves ${formatFullList(facts.orphans.map(({ container }) => container))} alone, which the files no longer define. To remove such orphans, use up --remove-orphans.`,
+    );
+
+  // A dropped profile is mentioned only if the whole project starts and gains a service, which may be its successor.
   const gainsService = created.some((service) => !exists(service));
   if (request.services !== null || !gainsService) return sentences;
   if (facts.droppedProfiles.length > 0)
     sentences.push(
       `Leaves the containers of the profile ${formatFullList(facts.droppedProfiles)} alone, which COMPOSE_PROFILES does not name. To remove them, use profile --remove.`,
     );
-  if (facts.orphans.length > 0)
-    sentences.push(`Leaves ${formatFullList(facts.orphans)} alone, which the files no longer define.`);
   return sentences;
 }
 

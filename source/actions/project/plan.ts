@@ -39,8 +39,14 @@ export async function planProjectChange(
     changes.length > 0 ? changes : possibleChanges,
     reconnections,
   );
-  const calls = [...imageCalls.flat(), ...containerCalls];
-  const steps = { changes, possibleChanges, calls, reconnections };
+  // Orphans go first, as with Compose, because a successor may need their port, their name or their volume.
+  const orphans = request.removesOrphans ? facts.orphans : [];
+  const removals = orphans.map(
+    (orphan): PlannedChange => ({ ...orphan, kind: 'remove', outcome: 'stopped', differences: [] }),
+  );
+  const removal = { step: 'remove', containers: orphans.map(({ container }) => container) } as const;
+  const calls = [...imageCalls.flat(), ...(orphans.length > 0 ? [removal] : []), ...containerCalls];
+  const steps = { changes: [...removals, ...changes], possibleChanges, calls, reconnections };
 
   const created = findServices(facts, [...changes, ...possibleChanges].filter(makesContainer));
   const explained = listExplainedServices(draft, created);

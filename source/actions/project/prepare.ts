@@ -28,6 +28,7 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { readJobAnswers, withDeclaredJobs } from '../jobs/answers.ts';
 import { planDepartures } from './departures.ts';
 import { toServiceFacts } from './facts.ts';
+import { describeIgnoredEdits } from './ignored-edits.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
 import { readRecoveryFacts } from './recovery/facts.ts';
@@ -124,9 +125,12 @@ export async function prepareChange(
   const plan = await planProjectChange(facts, request, dryRun);
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
-  const dataInUse = await findDataInUse(engine.platform, starting, all, launch.orphans);
+  const removed = request.removesOrphans ? launch.orphans : [];
+  const staying = all.filter((details) => !removed.includes(details));
+  const ignoredEdits = await describeIgnoredEdits(engine.platform, services, plan.changes, request);
+  const dataInUse = await findDataInUse(engine.platform, starting, staying, launch.orphans);
   const takenNames = await findTakenNames(plan, services, all);
-  const start = { ...plan, services, containers: all, networks: recovery.networks };
+  const start = { ...plan, services, containers: staying, networks: recovery.networks };
   const leaving = planDepartures(launch, request, start);
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
@@ -135,7 +139,7 @@ export async function prepareChange(
     ...plan.blockers,
     ...dataInUse.blockers,
     ...findTakenAddresses(start),
-    ...(await findTakenPorts(engine, plan, services, all)),
+    ...(await findTakenPorts(engine, plan, services, all, removed)),
     ...leaving.blockers,
   ];
   const commands = plan.calls.flatMap((step) => formatStep(step, inputs));
@@ -143,7 +147,10 @@ export async function prepareChange(
     plan: {
       ...plan,
       ...leaving,
+      // Like a loss, these must be read. Unlike one, they do not keep a script from starting a project that is down.
+      losses: [...(plan.changes.some(({ kind }) => kind === 'replace') ? ignoredEdits : []), ...plan.losses],
       effects: [
+        ...ignoredEdits,
         ...takenNames.warnings,
         ...dataInUse.doubts,
         ...plan.effects,
@@ -168,6 +175,7 @@ export async function prepareChange(
 
 function formatStep(step: PlanStep, inputs: readonly ComposeInput[]): readonly string[] {
   if (step.step === 'settle') return [sanitizeLine(`# wait until ${step.task.what}`)];
+  if (step.step === 'remove') return ['stop', 'rm'].map((verb) => joinShellWords(['docker', verb, ...step.containers]));
   if (step.step === 'reconnect') return step.reconnections.flatMap(formatReconnection).map(joinShellWords);
   const { project } = inputs[step.input] as ComposeInput;
   return [formatComposeCommand(project, step.profiles, [...step.args, ...step.services])];
@@ -189,7 +197,9 @@ function describeProject(
     profiles,
     profilesByHand: hasOneProfile ? [] : profiles.filter((profile) => !configured.includes(profile)),
     droppedProfiles,
-    orphans: orphans.map(({ container }) => container.name).sort(),
+    orphans: (hasOneProfile ? [] : orphans)
+      .map(({ container }) => ({ container: container.name, service: container.service ?? '' }))
+      .sort((a, b) => a.container.localeCompare(b.container)),
     notices: project.notices ?? [],
     replacesDependents: isOld && !hasOneProfile,
     namesReplacements: hasOneProfile,

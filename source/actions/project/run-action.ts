@@ -15,7 +15,7 @@ import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
 import type { ProjectRequest } from './types.ts';
-import { listOptionChoices, parseChosenOptions } from './variants.ts';
+import { listOptionChoices, orphansChoiceId, parseChosenOptions } from './variants.ts';
 
 type Request = Omit<ProjectRequest, 'services'>;
 
@@ -66,12 +66,14 @@ export async function previewChange(context: ActionContext, request: Request, la
   const change = await plans.renew(context, request);
   const { calls, effects, losses, table, blockers } = change.plan;
   const inTheWay = listStacksInTheWay(blockers);
-  if (blockers[0] !== undefined && inTheWay.length === 0) return refusedPreview(blockers[0].message);
-
+  const blocker = inTheWay.length === 0 ? blockers[0] : undefined;
   const optionChoices = listOptionChoices([change], context.input);
-  if (calls.length === 0) {
+  // An orphan may be what blocks the plan, by holding a port or a volume.
+  if (blocker && !optionChoices.some(({ id }) => id === orphansChoiceId)) return refusedPreview(blocker.message);
+  if (blocker || calls.length === 0) {
+    const summary = blocker ? `Cannot ${label}: ${blocker.message}` : `There is nothing to ${label}.`;
     const choices = [{ ...cancelChoice, label: 'close' }, ...optionChoices];
-    return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
+    return createActionPreview({ effects: [summary, ...effects], commands: [], choices });
   }
   return createActionPreview({
     effects: [...inTheWay.map(describeStackInTheWay), ...(await describeInterruptions(change)), ...effects],

@@ -1,6 +1,10 @@
 /** Finds the ports that a plan needs and something else has. The engine notices that only when the old container is gone. */
 
-import { findPortConflicts, publishesOnThisMachine } from '../../platform/compose/preflight.ts';
+import {
+  findContainerPublishingPort,
+  findPortConflicts,
+  publishesOnThisMachine,
+} from '../../platform/compose/preflight.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import type { ProjectEngine } from '../../platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -45,6 +49,7 @@ export async function findTakenPorts(
   { changes }: ProjectPlan,
   services: readonly ResolvedLaunchService[],
   containers: readonly ContainerDetails[],
+  removed: readonly ContainerDetails[],
 ): Promise<readonly Blocker[]> {
   // One at a time, because two tests of one port would take it from each other.
   const conflicts: Blocker[] = [];
@@ -54,7 +59,10 @@ export async function findTakenPorts(
     // A project with adjustable addresses gets other ports when it starts.
     if (isCreated && project.addresses !== undefined) continue;
 
-    const ports = listNeededBindings(service, changes).map((binding) => ({
+    const unfreed = listNeededBindings(service, changes).filter(
+      ({ hostPort }) => findContainerPublishingPort(removed, hostPort) === null,
+    );
+    const ports = unfreed.map((binding) => ({
       ...binding,
       variable: declared.ports.find(({ port }) => port === binding.port)?.variable ?? null,
     }));

@@ -33,6 +33,8 @@ export type ProjectRequest = {
   readonly repeatsJobs?: boolean;
   /** The `manual` jobs that the services wait for run too. */
   readonly runsJobs?: boolean;
+  /** Compose's `--remove-orphans`. */
+  readonly removesOrphans?: boolean;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
   /**
@@ -123,8 +125,8 @@ export type ProjectFacts = {
   readonly name: string;
   readonly profiles: readonly string[];
   readonly services: readonly ServiceFacts[];
-  /** The names of the containers whose services the files no longer define. */
-  readonly orphans: readonly string[];
+  /** The containers whose services the files no longer define. */
+  readonly orphans: readonly Pick<PlannedChange, 'container' | 'service'>[];
   /** The active profiles that COMPOSE_PROFILES does not name. */
   readonly profilesByHand: readonly string[];
   /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */
@@ -179,6 +181,7 @@ export type ComposeCall = {
 /** `settle` waits between two stages of an ordered start. */
 export type PlanStep =
   | ComposeCall
+  | { readonly step: 'remove'; readonly containers: readonly string[] }
   | { readonly step: 'reconnect'; readonly reconnections: readonly Reconnection[] }
   | { readonly step: 'settle'; readonly task: StartTask };
 

@@ -10,10 +10,15 @@ import type { ActionChoice } from '../../systems/contract/actions/types.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProjectRequest } from './types.ts';
 
-type ChosenOptions = Pick<ProjectRequest, 'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'leader'>;
+type ChosenOptions = Pick<
+  ProjectRequest,
+  'runsJobs' | 'removesOrphans' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'leader'
+>;
 
 /** A dialog's input holds the options that the user has chosen so far, as JSON. */
 export const parseChosenOptions = (input: string): ChosenOptions => JSON.parse(input || '{}');
+
+export const orphansChoiceId = 'remove-orphans';
 
 const createChoice = (id: string, label: string, options: ChosenOptions): ActionChoice => ({
   id,
@@ -31,10 +36,10 @@ export function listOptionChoices(changes: readonly PreparedChange[], input: str
   );
   if (!traitsOf(first.launch.project).hasUserFiles) return leaders;
 
-  const { builds, replaces, skipsCache, pull, renewsVolumes } = first.request;
+  const { builds, replaces, skipsCache, pull, renewsVolumes, removesOrphans, services } = first.request;
   const jobs = [...new Set(changes.flatMap(({ plan }) => plan.offeredJobs))];
-  const targets = changes.flatMap(({ services, request }) =>
-    services.filter(({ declared }) => request.services?.includes(declared.name) ?? true),
+  const targets = changes.flatMap((change) =>
+    change.services.filter(({ declared }) => change.request.services?.includes(declared.name) ?? true),
   );
   const hasRegistryImage = targets.some(({ resolved }) => resolved.build === undefined);
   const mounts = targets.flatMap(({ containers }) => containers[0]?.mounts ?? []);
@@ -43,6 +48,9 @@ export function listOptionChoices(changes: readonly PreparedChange[], input: str
   const choices = [...leaders];
   const offer = (id: string, label: string, added: ChosenOptions) =>
     choices.push(createChoice(id, label, { ...parseChosenOptions(input), ...added }));
+  const orphans = [...new Set(first.facts.orphans.map(({ service }) => service))];
+  if (orphans.length > 0 && services === null && !removesOrphans)
+    offer(orphansChoiceId, `also remove ${formatList(orphans)} …`, { removesOrphans: true });
   if (jobs.length > 0) offer('run-jobs', `also run ${formatList(jobs)} (J) …`, { runsJobs: true });
   if (builds && !skipsCache) offer('no-cache', 'build without the cache …', { skipsCache: true });
   if (replaces !== 'none' && hasRegistryImage && !pull) offer('pull', 'pull newer images …', { pull: 'always' });

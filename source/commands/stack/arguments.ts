@@ -25,13 +25,17 @@ const findGiven = (options: Readonly<Record<string, boolean | undefined>>): stri
 
 /** Returns the first given flag that applies only to the user's own project, and not to the included stack. */
 export const findOwnProjectFlag = (
-  options: Pick<UpOptions, 'noCache' | 'build' | 'pull' | 'renewAnonVolumes' | 'runJobs' | 'services' | 'watch'>,
+  options: Pick<
+    UpOptions,
+    'noCache' | 'build' | 'pull' | 'renewAnonVolumes' | 'removeOrphans' | 'runJobs' | 'services' | 'watch'
+  >,
 ): string | undefined =>
   findGiven({
     '--no-cache': options.noCache,
     '--build': options.build,
     '--pull': options.pull !== undefined,
     '--renew-anon-volumes': options.renewAnonVolumes,
+    '--remove-orphans': options.removeOrphans,
     '--run-jobs': options.runJobs,
     '--watch': options.watch,
     '--service': Boolean(options.services?.length),

@@ -13,6 +13,7 @@ const upFlags = {
     implied: 'always',
   },
   runJobs: toggle('also run the manual jobs that the services wait for'),
+  removeOrphans: toggle('remove the containers of services that the files no longer define'),
   renewAnonVolumes: toggle('replace the anonymous volumes with new ones'),
   watch: toggle('then sync or rebuild at each save, as develop.watch declares'),
   service,

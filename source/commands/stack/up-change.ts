@@ -54,6 +54,7 @@ function readRequestFlags(context: Context): Partial<ProjectRequest> {
     pull,
     renewsVolumes: renewAnonVolumes,
     runsJobs: runJobs,
+    removesOrphans: context.removeOrphans === true,
     values: context.resetVariables ? 'reset' : 'update',
     files,
     leader: context.leader,

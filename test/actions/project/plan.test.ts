@@ -247,7 +247,6 @@ test('a plan repeats no notice that changes nothing', async () => {
   const notices = {
     profilesByHand: ['tools'],
     droppedProfiles: ['search'],
-    orphans: ['shop-old-1'],
     warnings: ['/shop/compose.yaml: the attribute `version` is obsolete, it will be ignored'],
   };
   async function describeWith(states: Parameters<typeof serviceWith>[1]): Promise<string> {
@@ -260,11 +259,21 @@ test('a plan repeats no notice that changes nothing', async () => {
     return effects.join();
   }
   expect(await describeWith(['running'])).toBe('');
-  expect((await describeWith([])).match(/tools|search|shop-old-1|obsolete/g)).toEqual([
-    'tools',
-    'search',
-    'shop-old-1',
+  expect((await describeWith([])).match(/tools|search|obsolete/g)).toEqual(['tools', 'search']);
+});
+
+test('an orphan is named, and removed first on request', async () => {
+  const facts = { ...projectWith([serviceWith('web', [])]), orphans: [{ container: 'shop-old-1', service: 'old' }] };
+  const request = { services: null, starts: 'all', replaces: 'changed' } as const;
+  const kept = await planProjectChange(facts, request, withoutDryRun);
+  expect([summarise(kept), kept.effects.join()]).toEqual([
+    'create web-1',
+    expect.stringMatching(/shop-old-1.*--remove-orphans/),
   ]);
+
+  const removed = await planProjectChange(facts, { ...request, removesOrphans: true }, withoutDryRun);
+  expect(summarise(removed)).toBe('remove old-1, create web-1');
+  expect(removed.calls.map(({ step }) => step)).toEqual(['remove', 'start']);
 });
 
 test('a plan announces no pull for a service that never pulls', async () => {

@@ -35,7 +35,9 @@ async function record(situation: string, request: ProjectRequest, override: obje
     containers: await platform.list(),
     env,
   });
-  const { facts, inputs } = await prepareChange(engine, project, request);
+  const { facts: ordered, inputs } = await prepareChange(engine, project, request);
+  // The project has no members to order.
+  const { order: _, ...facts } = ordered;
   const dryRun = createDryRun(engine, inputs);
   const answers: Record<string, DryRunAnswer> = {};
   await planProjectChange(facts, request, async (call) => {

@@ -24,6 +24,8 @@ export type RememberedService = {
   readonly shellVariables: readonly string[];
   /** For each of `shellVariables`, a digest of the value that the env files gave it. */
   readonly fileDigests?: Readonly<Record<string, string>>;
+  /** A digest of each variable that its last container had, and that a server reads only while it creates its data. */
+  readonly initDigests?: Readonly<Record<string, string>> | undefined;
   /** The variables whose values cannot be read back from that container, and were unset when paws-top created it. */
   readonly unsetVariables?: readonly string[] | undefined;
   /** The named volumes that it mounts. */
@@ -78,6 +80,7 @@ const isLastStart = objectWith({
       shellVariables: isTextList,
       unclearVariables: optional(isTextList),
       fileDigests: optional(objectWith({})),
+      initDigests: optional(objectWith({})),
       unsetVariables: optional(isTextList),
       files: optional(isFilePaths),
       volumes: isTextList,

@@ -5,6 +5,7 @@
 import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import type { ResolvedLaunchService } from './compare.ts';
+import { digestInitVariables } from './init-variables.ts';
 import { type LastStart, type RememberedService, readLastStart, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 import { listConfiguredProfiles } from './profiles.ts';
@@ -87,6 +88,7 @@ function updateRecord(service: LaunchedService, choice: LaunchChoice | undefined
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(service.shellValues),
     fileDigests: service.fileDigests,
+    initDigests: newest === undefined ? remembered?.initDigests : digestInitVariables(newest.env),
     volumes: volumes ?? remembered?.volumes ?? [],
     exit: service.exit,
     files: findUnlabelledFiles(service, choice),

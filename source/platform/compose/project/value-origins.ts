@@ -1,10 +1,10 @@
 /** Decides which of a container's values stay although the files give others: those that paws-top saw a shell set. */
-import { createHash } from 'node:crypto';
 import type { ContainerDetails } from '../../container.ts';
 import { listPasswordVariables } from '../compose-file.ts';
 import { type ComposeVariables, listVariableNames } from '../compose-variables.ts';
 import { listRequiredVariables, toEnvironmentMap } from '../parse-compose-file.ts';
 import type { Definition } from './definitions.ts';
+import { digest } from './init-variables.ts';
 import type { RememberedService } from './last-start.ts';
 import { type DeviatingVariable, observeVariables } from './shell-values.ts';
 import { traitsOf } from './traits.ts';
@@ -63,10 +63,10 @@ export function describeVariables(definition: Definition, service: string, evide
   };
 }
 
-/** Hashes the env files' values for a variable. Four hex digits detect a change, but cannot confirm a guessed secret. */
+/** Hashes the env files' values for a variable. */
 function digestFileValues({ name, fallbacks }: DeviatingVariable, { defaults }: Definition): string {
   const values = [name, ...fallbacks].map((variable) => defaults[variable]);
-  return createHash('sha256').update(JSON.stringify(values)).digest('hex').slice(0, 4);
+  return digest(JSON.stringify(values));
 }
 
 /** A shell's value lasts as long as its container, or until the user gives the variable another value in an env file. */

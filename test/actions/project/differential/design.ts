@@ -102,6 +102,7 @@ export function generateDesign(
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
+  if (chance(0.6)) services.push(createService('extra0', { needs: ['store'] }));
   if (hasHooks) services.push(createService(hookedService, { profile: hookedService, settings: { ...hookSettings } }));
   const link = hasLink ? { target: '.env.staging', other: '.env.local', otherLevel: 'local' } : undefined;
   return {

@@ -12,7 +12,13 @@ import { containersOf, inspectProject, type Twin } from './twin.ts';
 
 type Containers = readonly ContainerInspectInfo[];
 export type Variables = Readonly<Record<string, string>>;
-export type UpFlag = '--build' | '--no-cache' | '--pull always' | '--renew-anon-volumes' | '--reset-variables';
+export type UpFlag =
+  | '--build'
+  | '--remove-orphans'
+  | '--no-cache'
+  | '--pull always'
+  | '--renew-anon-volumes'
+  | '--reset-variables';
 export type Request =
   | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
   | { readonly kind: 'add' | 'remove'; readonly service: Service }
@@ -119,7 +125,8 @@ export class Reference {
     const roots = named ? [named] : targets;
     const options = flags.filter((flag) => flag === '--renew-anon-volumes');
     if (spared.length > 0) await this.#replaceOutdated(roots, targets, spared, options);
-    await this.#start(roots, spared.length > 0 ? ['--no-recreate --pull never'] : options);
+    const orphans = flags.filter((flag) => flag === '--remove-orphans');
+    await this.#start(roots, [...(spared.length > 0 ? ['--no-recreate --pull never'] : options), ...orphans]);
     await this.#moveFollowers(targets);
   }
 

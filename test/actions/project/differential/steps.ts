@@ -11,7 +11,7 @@ import {
   type Service,
 } from './design.ts';
 import { downCommand, type Request, type UpFlag, type Variables } from './reference.ts';
-import { containersOf } from './twin.ts';
+import { containersOf, labelOf } from './twin.ts';
 
 export type Situation = {
   readonly design: Design;
@@ -60,6 +60,20 @@ const switchLink: Edit = ({ design }) => {
 
 const addMigration: Edit = ({ design }) => `add the mounted migration ${++design.migrations}`;
 
+/** A deleted service leaves an orphan. */
+const switchBranch: Edit = ({ design, random, number }) => {
+  const extra = design.services.find(({ name }) => name.startsWith('extra'));
+  if (extra !== undefined) {
+    design.services = design.services.filter((service) => service !== extra);
+    delete design.override[extra.name];
+    return `delete ${extra.name} and its volume`;
+  }
+  const name = `extra${number}`;
+  const needs = [random.pick(['store', 'migrate', 'web'])];
+  design.services.push(createService(name, { needs, volumes: [`${name}:/files`] }));
+  return `add ${name}, which needs ${needs}`;
+};
+
 const edits: readonly Edit[] = [
   editSource,
   editSource,
@@ -101,18 +115,8 @@ const edits: readonly Edit[] = [
     design.dotEnv.COMPOSE_PROFILES = design.dotEnv.COMPOSE_PROFILES ? undefined : 'search';
     return `COMPOSE_PROFILES in .env: ${design.dotEnv.COMPOSE_PROFILES}`;
   },
-  ({ design, random, number }) => {
-    const extra = design.services.find(({ name }) => name.startsWith('extra'));
-    if (extra !== undefined) {
-      design.services = design.services.filter((service) => service !== extra);
-      delete design.override[extra.name];
-      return `delete ${extra.name} and its volume`;
-    }
-    const name = `extra${number}`;
-    const needs = [random.pick(['store', 'migrate', 'web'])];
-    design.services.push(createService(name, { needs, volumes: [`${name}:/files`] }));
-    return `add ${name}, which needs ${needs}`;
-  },
+  switchBranch,
+  switchBranch,
   ({ design, random }) => {
     const { name, settings } = serviceNamed(design, random.pick(['store', 'web']));
     settings.networks = random.pick([['default'], ['back'], ['default', 'back']]);
@@ -177,6 +181,7 @@ const upFlags: readonly (readonly UpFlag[])[] = [
   ['--build', '--renew-anon-volumes'],
   ['--renew-anon-volumes'],
   ['--pull always'],
+  ['--remove-orphans'],
 ];
 
 function up(service: Service | null, flags: readonly UpFlag[]): Command {
@@ -199,6 +204,10 @@ export function chooseCommand(situation: Situation): Command {
   const { chance, pick } = random;
   const hooked = design.services.find(({ name }) => name === hookedService);
   if (hooked !== undefined && containers.length > 0 && chance(0.2)) return chooseHookCommand(situation, hooked);
+  const hasOrphan = containers.some(
+    (container) => !design.services.some(({ name }) => name === labelOf(container, 'service')),
+  );
+  if (hasOrphan && chance(0.4)) return up(null, ['--remove-orphans']);
   if (chance(0.3)) return chooseComposeCommand(situation);
 
   if (containers.length > 0 && chance(0.1)) {
