@@ -84,11 +84,16 @@ export class ActivityLog {
   follow(line: WatchLine): void {
     switch (line.kind) {
       case 'syncing':
+      case 'restarting':
       case 'building':
       case 'built':
         this.#announced = line.services;
         this.#output = [];
         this.set(line.services, announcedActivities[line.kind]);
+        if (line.kind === 'restarting') this.#setRestart(line.services, null);
+        break;
+      case 'restarted':
+        this.#setRestart(line.services, this.#now());
         break;
       case 'build-failed':
       case 'start-failed':
@@ -111,15 +116,23 @@ export class ActivityLog {
   /** Records the restart that follows a sync under a `sync+restart` rule. `step` is `Restarting` or `Started`. */
   #followRestart(step: string | null): void {
     if (step === null) return;
-    for (const service of this.#announced) {
+    const restarting = this.#announced.filter((service) => {
       const entry = this.#services.get(service);
-      if (entry?.activity !== 'synced') continue;
       // `Started` ends a restart only if `Restarting` came before it.
-      if (step === 'Started' && entry.restart === undefined) continue;
+      return entry?.activity === 'synced' && (step !== 'Started' || entry.restart !== undefined);
+    });
+    this.#setRestart(restarting, step === 'Started' ? this.#now() : null);
+  }
 
-      const restart = { endedAt: step === 'Started' ? this.#now() : null };
-      this.#services.set(service, { ...entry, restart });
-      this.#onChange({ service, activity: entry.activity, restart });
+  #setRestart(services: readonly string[], endedAt: number | null): void {
+    for (const service of services) {
+      const entry = this.#services.get(service);
+      // Compose 5 reports the end twice. A replacement in the same batch of files is still being followed.
+      const hasJustEnded = endedAt !== null && endedAt - (entry?.restart?.endedAt ?? -Infinity) < 1_000;
+      if (hasJustEnded || entry?.activity === 'replacing') continue;
+      const change = { service, activity: 'synced', restart: { endedAt } } as const;
+      this.#services.set(service, { ...change, since: this.#now() });
+      this.#onChange(change);
     }
   }
 
@@ -133,4 +146,9 @@ export class ActivityLog {
   }
 }
 
-const announcedActivities = { syncing: 'synced', building: 'building', built: 'replacing' } as const;
+const announcedActivities = {
+  syncing: 'synced',
+  restarting: 'synced',
+  building: 'building',
+  built: 'replacing',
+} as const;

@@ -8,7 +8,7 @@ import { parseComposeWarnings } from '../platform/compose/project/dry-run.ts';
 export type WatchLine =
   | { readonly kind: 'enabled' }
   /** Compose announces a sync before it copies, and says nothing when it has succeeded. */
-  | { readonly kind: 'syncing' | 'building' | 'built'; readonly services: readonly string[] }
+  | { readonly kind: keyof typeof announcements; readonly services: readonly string[] }
   /** These name no service. `batch-failed` ends every failed sync, and repeats a failed build or creation. */
   | { readonly kind: 'build-failed' | 'start-failed' | 'batch-failed'; readonly text: string }
   | { readonly kind: 'warning' | 'output'; readonly text: string };
@@ -18,6 +18,9 @@ const names = String.raw`\[?("[\w.-]+"(?: "[\w.-]+")*)\]?`;
 
 const announcements = {
   syncing: new RegExp(`^Syncing (?:service )?${names} after `),
+  // Only 2.30 to 2.32 announce a restart, together with its sync. Its end is reported since 2.30.
+  restarting: new RegExp(`^Syncing and restarting (?:service )?${names} after `),
+  restarted: new RegExp(String.raw`^service(?:\(s\))? ${names} restarted$`),
   building: new RegExp(String.raw`^Rebuilding service(?:\(s\))? ${names} after `),
   built: new RegExp(String.raw`^service(?:\(s\))? ${names} successfully built$`),
 } as const;
@@ -27,7 +30,7 @@ const buildFailure = /Build failed\. Error: (.*)/;
 const startFailure = /^(?:Failed to recreate services?|Application failed to start) after update\. Error: (.*)/;
 const batchFailure = /^Error handling changed files(?: for service [\w.-]+)?: (.*)/;
 
-/** Compose announces no restart, which only shows in its progress. A rebuild also prints `Started`. */
+/** A restart also shows in the progress, except from 2.30 to 2.40. A rebuild also prints `Started`. */
 export const parseRestartStep = (text: string): string | null =>
   /^\s*Container \S+\s+(Restarting|Started)$/.exec(text)?.[1] ?? null;
 
@@ -36,7 +39,7 @@ export function parseWatchLine(line: string): WatchLine {
   const text = stripVTControlCharacters(line).trimEnd();
   if (text === 'Watch enabled') return { kind: 'enabled' };
 
-  for (const kind of ['syncing', 'building', 'built'] as const) {
+  for (const kind of ['syncing', 'restarting', 'restarted', 'building', 'built'] as const) {
     const quoted = announcements[kind].exec(text)?.[1];
     if (quoted !== undefined) return { kind, services: quoted.replaceAll('"', '').split(' ') };
   }

@@ -60,3 +60,24 @@ test.each([
 ])("a line of Compose's source that the recordings lack: %s", (line, expected) => {
   expect(parseWatchLine(line)).toEqual(expected);
 });
+
+const syncAndRestart = 'Syncing and restarting service "api" after 1 changes were detected';
+test.each([
+  [[syncAndRestart], { activity: 'synced', restart: { endedAt: null } }],
+  [[syncAndRestart, 'service "api" restarted'], { activity: 'synced', restart: { endedAt: 7 } }],
+  [
+    ['Syncing service "api" after 1 changes were detected', 'service(s) ["api"] restarted'],
+    { restart: { endedAt: 7 } },
+  ],
+  [
+    [syncAndRestart, 'level=warning msg="Error handling changed files for service api: no tar"'],
+    { activity: 'sync-failed' },
+  ],
+])('the restart of Compose 2.30 to 2.40: %j', (lines, expected) => {
+  const log = new ActivityLog(
+    () => {},
+    () => 7,
+  );
+  for (const line of lines) log.follow(parseWatchLine(line));
+  expect(log.list()).toMatchObject([expected]);
+});

@@ -68,6 +68,7 @@ test("a save waits for another process's drill, and then arrives without a new c
     try {
       await screen.waitFor(/api +running.*watch paused/);
       const compose = await findWatchLockHolder(project.name, process.env);
+      expect(compose?.ownServices).toEqual(['api']);
       await expect.poll(() => readFileSync(`/proc/${compose?.pid}/status`, 'utf8')).toContain('T (stopped)');
       project.write('src/greeting', 'queued');
     } finally {

@@ -18,6 +18,8 @@ type Context = {
   /** Services with the same number have the same files and values, so one Compose command can serve them. */
   readonly input: number;
   readonly differences: readonly Difference[];
+  /** The services that paws-top itself watches. */
+  readonly watched: readonly string[];
 };
 
 export function toServiceFacts(service: ResolvedLaunchService, context: Context): ServiceFacts {
@@ -28,6 +30,7 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
   const previousFiles = traitsOf(project).hasUserFiles ? recordedPaths : recordedPaths.slice(1);
   const mounted = [...listDeclaredMounts(resolved, service.config).values()].map(({ source }) => source);
   const rememberedVolumes = containers.length === 0 ? (remembered?.volumes ?? []) : [];
+  const isCaughtUp = resolved.build !== undefined && context.watched.includes(declared.name);
 
   return {
     name: declared.name,
@@ -55,7 +58,7 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
     isNew: remembered === undefined && containers.length === 0,
     isProvider: resolved.provider !== undefined,
     usesModels: resolved.models !== undefined,
-    syncsFiles: resolved.develop?.watch?.some(({ action }) => action.startsWith('sync')) === true,
+    syncsFiles: resolved.develop?.watch?.some(({ action }) => action.startsWith('sync')) === true && !isCaughtUp,
     differences: context.differences,
     keptVariables: [...service.usedVariables, ...service.buildVariables].filter(
       (name) => name in service.input.values && service.input.values[name] !== context.engine.env[name],

@@ -24,6 +24,7 @@ import { dryRunTimeoutMs, parseComposeWarnings } from '../../platform/compose/pr
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
+import { findWatchLockHolder } from '../../platform/compose/watch-lock.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readJobAnswers, withDeclaredJobs } from '../jobs/answers.ts';
 import { planDepartures } from './departures.ts';
@@ -37,7 +38,7 @@ import { findTakenAddresses, findTakenSubnets, formatReconnection } from './reco
 import { findDataInUse } from './shared-data.ts';
 import { findTakenNames } from './taken-names.ts';
 import { findTakenPorts } from './taken-ports.ts';
-import type { PlanStep, PrintablePlan, ProjectFacts, ProjectRequest } from './types.ts';
+import type { PlanStep, PrintablePlan, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
 import { describeOmitted, findUninspectedBlockers, listChangedServices } from './uninspected.ts';
 
 /** A plan, together with everything that is needed to apply it. Unlike the plan, it holds secrets. */
@@ -92,7 +93,11 @@ export async function prepareChange(
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
-  const [{ version }, recovery] = await Promise.all([engine.compose(), readRecoveryFacts(reader, services)]);
+  const [{ version }, recovery, watch] = await Promise.all([
+    engine.compose(),
+    readRecoveryFacts(reader, services),
+    findWatchLockHolder(project.name, engine.env),
+  ]);
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
     ...describeProject(launch, profiles, version),
@@ -103,6 +108,7 @@ export async function prepareChange(
       ...toServiceFacts(service, {
         engine,
         request,
+        watched: watch?.ownServices ?? [],
         input: inputs.indexOf(service.input),
         differences: differences.get(service.declared.name) ?? [],
       }),
@@ -122,7 +128,18 @@ export async function prepareChange(
   const unordered = await planProjectChange(toFacts(differences), request, dryRun);
   const order = await orderPlannedStart({ engine, services, containers: all, plan: unordered }, request);
   const facts = { ...toFacts(differences), order };
+  const change = { request, facts, engine, launch, services, inputs, plannedAt, readings };
   const plan = await planProjectChange(facts, request, dryRun);
+  return { ...change, plan: await checkPlan(plan, change, all, recovery.networks) };
+}
+
+/** Adds the departures, and what the engine's containers, ports and volumes mean for the plan. */
+async function checkPlan(
+  plan: ProjectPlan,
+  { engine, launch, request, services, inputs }: Omit<PreparedChange, 'plan'>,
+  all: readonly ContainerDetails[],
+  networks: Awaited<ReturnType<typeof readRecoveryFacts>>['networks'],
+): Promise<PrintablePlan> {
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
   const removed = request.removesOrphans ? launch.orphans : [];
@@ -130,7 +147,7 @@ export async function prepareChange(
   const ignoredEdits = await describeIgnoredEdits(engine.platform, services, plan.changes, request);
   const dataInUse = await findDataInUse(engine.platform, starting, staying, launch.orphans);
   const takenNames = await findTakenNames(plan, services, all);
-  const start = { ...plan, services, containers: staying, networks: recovery.networks };
+  const start = { ...plan, services, containers: staying, networks };
   const leaving = planDepartures(launch, request, start);
   const blockers = [
     ...findUninspectedBlockers(engine.platform, [...(request.services ?? []), ...listChangedServices(plan)]),
@@ -144,32 +161,22 @@ export async function prepareChange(
   ];
   const commands = plan.calls.flatMap((step) => formatStep(step, inputs));
   return {
-    plan: {
-      ...plan,
-      ...leaving,
-      // Like a loss, these must be read. Unlike one, they do not keep a script from starting a project that is down.
-      losses: [...(plan.changes.some(({ kind }) => kind === 'replace') ? ignoredEdits : []), ...plan.losses],
-      effects: [
-        ...ignoredEdits,
-        ...takenNames.warnings,
-        ...dataInUse.doubts,
-        ...plan.effects,
-        ...leaving.effects,
-        ...describeOmitted(engine.platform),
-      ],
-      blockers,
-      commands,
-      sharesNetwork: takenNames.warnings.length > 0,
-      mayShareData: dataInUse.doubts.length > 0,
-    },
-    request,
-    facts,
-    engine,
-    launch,
-    services,
-    inputs,
-    plannedAt,
-    readings,
+    ...plan,
+    ...leaving,
+    // Like a loss, these must be read. Unlike one, they do not keep a script from starting a project that is down.
+    losses: [...(plan.changes.some(({ kind }) => kind === 'replace') ? ignoredEdits : []), ...plan.losses],
+    effects: [
+      ...ignoredEdits,
+      ...takenNames.warnings,
+      ...dataInUse.doubts,
+      ...plan.effects,
+      ...leaving.effects,
+      ...describeOmitted(engine.platform),
+    ],
+    blockers,
+    commands,
+    sharesNetwork: takenNames.warnings.length > 0,
+    mayShareData: dataInUse.doubts.length > 0,
   };
 }
 

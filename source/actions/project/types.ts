@@ -102,7 +102,7 @@ export type ServiceFacts = {
   readonly isProvider: boolean;
   /** It declares Compose's `models`. */
   readonly usesModels: boolean;
-  /** It has a `develop.watch` rule that copies files into its container. */
+  /** It has a `develop.watch` rule that copies files into its container, and no watch of ours would build them in again. */
   readonly syncsFiles: boolean;
   readonly differences: readonly Difference[];
   /** One of its containers cannot be inspected, and the user lets the change go on around it. */

@@ -10,7 +10,13 @@ import { runHelperProgram } from '../../base/process/run.ts';
 import { shell } from '../../base/quoting.ts';
 
 /** `isStale`: another program has reused the PID, and Compose mistakes it for a running watch (docker/compose#11069). */
-export type LockHolder = { readonly pid: number; readonly path: string; readonly isStale: boolean };
+export type LockHolder = {
+  readonly pid: number;
+  readonly path: string;
+  readonly isStale: boolean;
+  /** The services that it watches for paws-top, which builds them again after a change has replaced them. */
+  readonly ownServices: readonly string[];
+};
 
 /**
  * Returns the path of Compose's lock file (docker/compose, internal/locker, in 2.26 and 5.5). Compose also tries
@@ -40,7 +46,10 @@ export async function findWatchLockHolder(project: string, env: NodeJS.ProcessEn
   if (!Number.isInteger(pid) || pid < 1 || !isProcessRunning(pid)) return null;
 
   const commandLine = await readCommandLine(pid, env);
-  return { pid, path, isStale: commandLine !== null && !/compose.*[\s\0]watch\b/s.test(commandLine) };
+  // paws-top starts it with these flags.
+  const own = / --ansi never --progress plain .* watch --no-up (.*)/.exec(commandLine?.replaceAll('\0', ' ') ?? '');
+  const ownServices = own?.[1]?.trim().split(' ') ?? [];
+  return { pid, path, ownServices, isStale: commandLine !== null && !/compose.*[\s\0]watch\b/s.test(commandLine) };
 }
 
 /** @throws StackError `precondition` if Compose would refuse to watch the project */
