@@ -1,7 +1,7 @@
 /** Finds and loads a stack's project file (.paws-top.yaml), and applies what it says about the members. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fallbackOnStackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
 import type { Member } from '../../base/topology.ts';
@@ -109,7 +109,9 @@ export async function readProjectFileIn(
     return parseProjectFile(text, path, env);
   } catch (error) {
     const keyOutsideComment = new RegExp(`^[^#\\r\\n]*\\b${neededKey}["']?\\s*:`, 'm');
-    if (keyOutsideComment.test(text)) throw error;
+    // With a misspelt key, a job that the user has marked `manual` would run.
+    if (keyOutsideComment.test(text) || (neededKey === 'jobs' && /^[^#\r\n]*\bmanual\b/m.test(text))) throw error;
+    if (neededKey === 'jobs' && error instanceof StackError) warnOnce(`the project file is ignored: ${error.message}`);
     return fallbackOnStackError(null)(error);
   }
 }

@@ -29,12 +29,18 @@ test('stored answers belong to their folder, and yield to the project file', asy
   expect(await readJobAnswers(env, project)).toEqual({ migrate: 'always', seed: 'manual' });
 });
 
-test('a mistake in a project file stops a change only if the file has answers', async () => {
+test('a mistake in a project file stops a change if the file has answers, and is otherwise a warning', async () => {
   const { env, project, writeProjectFile } = createShop();
   writeProjectFile('jobs: { seed: never }');
   await expect(readJobAnswers(env, project)).rejects.toMatchObject({ kind: 'usage' });
+  writeProjectFile('job: { seed: manual }');
+  await expect(readJobAnswers(env, project)).rejects.toMatchObject({ kind: 'usage' });
+
+  const warnings: string[] = [];
+  redirectWarnings((text) => warnings.push(text));
   writeProjectFile('sslmode: sometimes');
   expect(await readJobAnswers(env, project)).toEqual({});
+  expect(warnings).toContainEqual(expect.stringContaining('sslmode'));
 });
 
 test("a newer version's answers are not used", async () => {
