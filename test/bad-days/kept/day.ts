@@ -85,7 +85,7 @@ async function recoverAndJudge(day: Day, killAfter: number | null, remarks: stri
   return { problem, questions, isRunning: false };
 }
 
-async function keepEvidence({ project }: Day, name: string, lines: readonly string[]): Promise<string> {
+export async function keepEvidence(project: Project, name: string, lines: readonly string[]): Promise<string> {
   const folder = join(mkdtempSync(join(tmpdir(), 'paws-top-kept-')), name.replaceAll(' ', '-'));
   mkdirSync(folder);
   writeFileSync(join(folder, 'steps.txt'), lines.join('\n'));
@@ -122,7 +122,7 @@ export async function runSequence(project: Project, { name, store, steps, killAf
     return { problem: `aborted: ${String(error).split('\n', 1)[0]}`, questions: 0, isRunning: false };
   });
   const verdict =
-    outcome.problem === '' ? 'passed' : `FAILED (${outcome.problem}; see ${await keepEvidence(day, name, lines)})`;
+    outcome.problem === '' ? 'passed' : `FAILED (${outcome.problem}; see ${await keepEvidence(project, name, lines)})`;
   process.stdout.write(
     `${name}: ${remarks.join(', ')}; ${verdict} in ${Math.round((performance.now() - begun) / 1_000)} s\n`,
   );

@@ -5,10 +5,10 @@ import { restartEngine } from '../faults.ts';
 import type { Store } from '../members.ts';
 import { parseSeeds } from '../series.ts';
 import { containerName, docker, ignoreStuckNetwork } from '../stack.ts';
-import { type Outcome, runSequence, waitForWrite } from './day.ts';
+import { keepEvidence, type Outcome, runSequence, waitForWrite } from './day.ts';
 import type { OpenProject, Project } from './projects.ts';
 import { generateSequence } from './sequence.ts';
-import { deleteSnapshots, killAll, runCommand } from './user.ts';
+import { deleteSnapshots, killAll, runCommand, runUpOnce } from './user.ts';
 import { createWriter, type Writer } from './writer.ts';
 
 type Options = { readonly open: OpenProject; readonly concurrent: boolean };
@@ -75,15 +75,19 @@ export function testQuietDays({ open, concurrent }: Options, without: readonly s
       const project = await measure('preparation', open(context));
       const writer = await createWriter(project);
       await writer.readStack();
+      const lines: string[] = [];
       await writer.writeDuring(async () => {
         await eventually(() => writer.acknowledged.size >= 10 || null, 30_000);
         await measure(name, happen(project, writer));
+        lines.push(`${new Date().toISOString()} up begins after ${[...writer.acknowledged].at(-1)}`);
         // A question is a refusal, which --yes does not answer.
-        await measure('up', runCommand(project, ...project.up, '--yes'));
+        lines.push(await measure('up', runUpOnce(project)));
       });
       const kept = await measure('read', writer.readStack());
       process.stdout.write(`${writer.acknowledged.size} writes; ${durations.join(', ')}\n`);
-      context.expect([...writer.acknowledged].filter((mark) => !kept.has(mark))).toEqual([]);
+      const lost = [...writer.acknowledged].filter((mark) => !kept.has(mark));
+      const evidence = lost.length === 0 ? '' : `see ${await keepEvidence(project, name, lines)}`;
+      context.expect(lost, evidence).toEqual([]);
       await writer.erase();
       await deleteSnapshots(project);
     });

@@ -45,6 +45,13 @@ async function runUp(project: Project, flags: readonly string[], killAfter: numb
   return ended;
 }
 
+/** Returns all output, and throws if `up` fails. */
+export async function runUpOnce(project: Project): Promise<string> {
+  const { exitCode, all } = await runUp(project, [], null);
+  if (exitCode !== 0) throw new Error(`paws-top up exited with ${exitCode}:\n${all}`);
+  return all;
+}
+
 export type Recovery = {
   /** The refusals that were answered. */
   readonly answers: readonly Answer[];
