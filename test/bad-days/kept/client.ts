@@ -85,6 +85,12 @@ export function createClient({ subnetPrefix, findPort, redisPassword, postgresPa
       const info = await sendToRedis<string>('redis1', 'info', 'replication');
       return info.match(/state=online/g)?.length ?? 0;
     },
+    delayFailovers: () =>
+      Promise.all(
+        listMembers('sentinel').map((member) =>
+          sendToRedis(member, 'sentinel', 'set', 'paws', 'down-after-milliseconds', '120000'),
+        ),
+      ),
     async areSentinelsReady(): Promise<boolean> {
       const infos = await Promise.all(
         listMembers('sentinel').map((member) => sendToRedis<string>(member, 'info', 'sentinel')),

@@ -51,7 +51,11 @@ const quietEvents: Readonly<Record<string, (project: Project, writer: Writer) =>
     await failOver(project, writer);
     await runDown(project);
   },
-  'compose restart': ({ project }) => docker('compose', '--project-name', project, 'restart'),
+  async 'compose restart'({ project, stores, client }) {
+    // Without start scripts, a failover in the middle of a slow restart loses writes before paws-top has any part in it.
+    if (!stores.includes('patroni')) await client.delayFailovers();
+    await docker('compose', '--project-name', project, 'restart');
+  },
   'a restart of the engine': restartEngine,
   'a power cut': killAll,
 };
