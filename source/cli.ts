@@ -122,6 +122,10 @@ async function applyFlags(parsed: ParsedArguments): Promise<StartFlags> {
     const { applySslFlags } = await import('./commands/ssl-flags.ts');
     await applySslFlags(parsed.flags, env);
   }
+  if (parsed.composeFiles !== undefined) {
+    const { applyComposeFiles } = await import('./commands/stack/user-files.ts');
+    applyComposeFiles(parsed.composeFiles, env);
+  }
   // Tune V8: for speed in a command, and for low memory use on the screen.
   if (!isInteractive || command !== null) enableOptimizingCompiler();
   else stopYoungGenerationGrowth();
@@ -176,6 +180,13 @@ type Loader<OwnFlags> = () => Promise<(dependencies: CommandDependencies<OwnFlag
 
 const loaders: { readonly [Name in Exclude<CommandName, 'help' | 'completion'>]: Loader<FlagsOf<Name>> } = {
   status: async () => runStatus,
+  exec: async () => (await import('./commands/daily/exec.ts')).execCommand,
+  run: async () => (await import('./commands/daily/run.ts')).runCommand,
+  psql: async () => (await import('./commands/daily/client.ts')).createClientCommand('psql'),
+  'redis-cli': async () => (await import('./commands/daily/client.ts')).createClientCommand('redis-cli'),
+  start: async () => (await import('./commands/daily/lifecycle.ts')).startCommand,
+  stop: async () => (await import('./commands/daily/lifecycle.ts')).stopCommand,
+  restart: async () => (await import('./commands/daily/lifecycle.ts')).restartCommand,
   break: async () => (await import('./commands/break/break-command.ts')).breakCommand,
   keys: async () => (await import('./commands/keys.ts')).keysCommand,
   doctor: async () => (await import('./commands/doctor/doctor.ts')).doctor,

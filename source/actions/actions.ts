@@ -187,7 +187,7 @@ type PreconditionHooks = Pick<ActionControllerOptions, 'findBlocker'> & {
 };
 
 /** Returns the action's context if the confirmed preview is still valid. @throws StackError `precondition` */
-async function checkPreconditions(
+export async function checkPreconditions(
   dependencies: ActionDependencies,
   action: Action,
   { targets, input, choice, preview }: StartOptions,

@@ -6,7 +6,7 @@ import type { ConsoleKind, FoundConsole } from '../systems/contract/actions/cons
 import type { ActionTarget } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
-const connectionsHint = 'press o for connection strings to use with your own client';
+const connectionsHint = 'press o for connection strings to use with your own client, or run `paws-top env`';
 
 /** Finds the console of a member that has no container: its client on this machine. @throws StackError */
 export async function findLocalConsole(
@@ -18,10 +18,33 @@ export async function findLocalConsole(
     throw new StackError('precondition.no-shell', `cannot open a shell: ${name} is known only by its address`);
 
   const access = members.find(({ member }) => member.system === system && member.name === name);
-  const systems = await loadSystemOperations();
-  const { clients = [], local } = systems.find((entry) => entry.system === system)?.console ?? {};
-  if (access === undefined || local === undefined)
-    throw new StackError('precondition.no-client', `${name} has no console on this machine; ${connectionsHint}`);
+  if (access === undefined) throw noLocalClientError(name);
+
+  const { client, exitHint, start } = await findLocalClient(access, env);
+  const title = `${client} on ${name}`;
+  return {
+    title,
+    exitHint,
+    async run(signal) {
+      try {
+        const exitCode = await start([], signal);
+        if (exitCode === 0 || signal.aborted) return { message: null, hasUnreadOutput: false };
+        return { message: `${title} exited with status ${exitCode}`, hasUnreadOutput: true };
+      } catch (error) {
+        return { message: `cannot open ${title}: ${toProblem(error).message}`, hasUnreadOutput: true };
+      }
+    },
+  };
+}
+
+const noLocalClientError = (name: string): StackError =>
+  new StackError('precondition.no-client', `${name} has no console on this machine; ${connectionsHint}`);
+
+/** Finds the member's client on this machine. `start` resolves with its exit code. @throws StackError */
+export async function findLocalClient(access: MemberAccess, env: NodeJS.ProcessEnv) {
+  const [operations] = await loadSystemOperations([access.member.system]);
+  const { clients = [], local } = operations?.console ?? {};
+  if (local === undefined) throw noLocalClientError(access.member.name);
 
   const versions = await Promise.all(clients.map((program) => readProgramVersion(program, env)));
   const client = clients.find((_, index) => versions[index] !== null);
@@ -31,20 +54,12 @@ export async function findLocalConsole(
       `${clients[0]} was not found in PATH; install it, or ${connectionsHint}`,
     );
 
-  const title = `${client} on ${name}`;
-  return {
-    title,
-    exitHint: local.exitHint,
-    async run(signal) {
-      try {
-        const { exitCode } = await withLocalClient(local.prepare, { access, env }, (setup) =>
-          createInteractiveRunner(setup.env)([client, ...setup.args], { env: {}, signal }),
-        );
-        if (exitCode === 0 || signal.aborted) return { message: null, hasUnreadOutput: false };
-        return { message: `${title} exited with status ${exitCode}`, hasUnreadOutput: true };
-      } catch (error) {
-        return { message: `cannot open ${title}: ${toProblem(error).message}`, hasUnreadOutput: true };
-      }
-    },
+  const start = async (args: readonly string[], signal: AbortSignal): Promise<number> => {
+    local.checkArgs?.(args);
+    const { exitCode } = await withLocalClient(local.prepare, { access, env }, (setup) =>
+      createInteractiveRunner(setup.env)([client, ...setup.args, ...args], { env: {}, signal }),
+    );
+    return exitCode;
   };
+  return { client, exitHint: local.exitHint, start };
 }

@@ -10,7 +10,7 @@ import { build } from 'esbuild';
 
 /** The modules that cli.ts loads on the way to `status`. Its other lazy imports are the screen and the other commands. */
 const neededByStatus =
-  /\/base\/|\/commands\/(status\/|debug\/|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
+  /\/base\/|\/commands\/(status\/|debug\/|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
 
 const omitOtherCommands = {
   name: 'omit other commands',

@@ -25,6 +25,8 @@ export type ParsedArguments = {
   readonly givenFlags: readonly string[];
   /** The addresses given as arguments or by --patroni-config. They may contain passwords. */
   readonly startAddresses?: readonly string[];
+  /** The values of `--compose-file`, if there are several. */
+  readonly composeFiles?: readonly string[];
 };
 
 /**
@@ -64,6 +66,7 @@ export function parseArguments(
     flags: { ...flags, host },
     givenFlags: Object.keys(values),
     ...(startAddresses && { startAddresses }),
+    ...(values.composeFile?.[1] !== undefined && { composeFiles: values.composeFile }),
   };
 }
 
@@ -147,7 +150,7 @@ function hasAddressFile(command: string | null, { varsFile, composeFile, config 
   if (varsFile.length === 0) return false;
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
   if (command === null && composeFile !== undefined) return false;
-  if (command === 'up' || command === 'down' || command === 'profile') return false;
+  if (['up', 'down', 'profile', 'exec', 'run', 'start', 'stop', 'restart'].includes(command ?? '')) return false;
   if (varsFile.length === 1) return true;
   // Several files are for Compose if the command only watches. Otherwise `parseStackSelection` rejects them.
   return !watchingCommands.includes(command);

@@ -1,4 +1,5 @@
 import { breakFault } from './break/declaration.ts';
+import { exec, psql, redisCli, restart, run, start, stop } from './daily/declaration.ts';
 import { completion, help, keys } from './declaration.ts';
 import { type Command, declareCommand, type Flag, type FlagTable, type FlagValues } from './declare.ts';
 import { doctor } from './doctor/declaration.ts';
@@ -19,8 +20,9 @@ import { trust } from './trust/declaration.ts';
 const watching = { status, doctor, logs, trace, events, record, replay, metrics };
 const testing = { drill, measure, break: breakFault, rehearse, relay, heal };
 const running = { up, down, profile, env, snapshot, backup, restore };
+const daily = { exec, run, psql, 'redis-cli': redisCli, start, stop, restart };
 const learning = { init, trust, completion, keys, help };
-const all = { ...watching, ...testing, ...running, ...learning };
+const all = { ...watching, ...testing, ...running, ...daily, ...learning };
 
 export type CommandName = keyof typeof all;
 export type FlagsOf<Name extends CommandName> = FlagValues<(typeof all)[Name]['flags']>;
@@ -31,6 +33,7 @@ export const commandGroups = {
   'Watch and diagnose': watching,
   'Test a failover': testing,
   'Run a stack': running,
+  'Work in a project': daily,
   'Set up and learn': learning,
 };
 

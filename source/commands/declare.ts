@@ -44,8 +44,8 @@ export type Command<Table extends FlagTable = FlagTable> = {
   readonly synonyms?: readonly string[];
   readonly argsUsage?: string;
   readonly maxArgs?: number;
-  /** Where the command line of another program begins. None of its words is parsed. */
-  readonly userCommand?: 'after --';
+  /** Where the command line of another program begins, or else at `--`. None of its words is parsed. */
+  readonly userCommand?: 'after --' | 'after the argument' | 'after our flags';
   readonly completion?: CompletionSource;
   readonly flags: Table;
   /** The flags that the help lists without a description, so that it fits on a screen. */

@@ -33,7 +33,7 @@ export const globalFlags = {
   // Not Compose's --env-file, because Node.js itself reads a file with that flag, even in a package manager.
   varsFile: list(
     'FILE',
-    'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
+    'take addresses such as DATABASE_URL from this file; with up, down, run and the like, give it to Compose (repeatable)',
     { completion: 'file' },
   ),
   patroniConfig: text('FILE', "find the members from Patroni's configuration, and use no container engine", {
@@ -54,7 +54,14 @@ export const globalFlags = {
   sslrootcert: text('FILE', 'verify TLS certificates against this CA file; "system" uses the system CAs', {
     completion: 'file',
   }),
-  composeFile: text('FILE', 'use this Compose file alone', { short: 'f', completion: 'file' }),
+  // The parser passes several on as `composeFiles`.
+  composeFile: {
+    ...list('FILE', 'use this Compose file, without the default override (repeatable)', {
+      short: 'f',
+      completion: 'file',
+    }),
+    read: ([path, ...others]: readonly string[]) => (others.length === 0 ? path : undefined),
+  },
   interval: parsed('MS', 'poll members at this interval', '1000', parseInterval),
   readOnly: toggle('disable every key and command that changes the stack'),
   clientProbes: toggle("do not probe entry points, or use applications' passwords", { default: true }),

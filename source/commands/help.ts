@@ -93,8 +93,10 @@ export function commandHelp(name: string | null): string | null {
   if (command === null || name === null) return null;
 
   const columns = helpWidth();
+  const flags = listFlags(command.flags).length > 0 ? ' [FLAG…]' : '';
   return [
-    `${formatCommandUsage(name, command)}${listFlags(command.flags).length > 0 ? ' [FLAG…]' : ''}`,
+    // After another program's command line, a flag would be that program's.
+    command.userCommand ? formatCommandUsage(name + flags, command) : formatCommandUsage(name, command) + flags,
     '',
     ...wrap(formatCommandDescription(command), columns),
     '',

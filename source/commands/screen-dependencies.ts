@@ -357,14 +357,17 @@ async function createScreenConsoles(
 
   const findConsole: ConsoleFinder['find'] = async (...args) => {
     const { createConsoleFinder } = await import('../actions/consoles.ts');
-    return createConsoleFinder(open, async (service) => {
-      const { findOneOffShell } = await import('../actions/one-off-shell.ts');
-      return findOneOffShell(
-        await open(),
-        { env, project: projectNameOf(options), composeFile: flags.composeFile ?? null },
-        service,
-      );
-    }).find(...args);
+    return createConsoleFinder(
+      async () => ({ ...(await open()), readState: latest }),
+      async (service) => {
+        const { findOneOffShell } = await import('../actions/one-off.ts');
+        return findOneOffShell(
+          await open(),
+          { env, project: projectNameOf(options), composeFile: flags.composeFile ?? null },
+          service,
+        );
+      },
+    ).find(...args);
   };
 
   async function refreshConnections(): Promise<void> {

@@ -15,6 +15,7 @@ type TypedFlag = {
   /** The value, if it is part of the same word. */
   readonly value: string | undefined;
   readonly isNegated?: boolean;
+  readonly position?: number;
 };
 
 export type SplitLine = {
@@ -45,11 +46,32 @@ export function splitLine(argv: readonly string[]): SplitLine {
     const { positions, ...flags } = runMeow(own, command, start);
     const leadingAddresses = wordsAt(positions.filter((at) => at < start));
     if (!positions.includes(start) || !leadingAddresses.every(isAddress)) continue;
+
+    const first = findUserCommand(own, command, start, { positions, ...flags });
+    if (first < end) return splitLine(argv.toSpliced(first, 0, '--'));
     return { name, command, leadingAddresses, words: wordsAt(positions.filter((at) => at > start)), rest, ...flags };
   }
 
   const { positions, ...flags } = runMeow(own, screen, 0);
   return { name: null, command: screen, leadingAddresses: [], words: wordsAt(positions), rest, ...flags };
+}
+
+/** Returns the position at which another program's command line begins without a `--`, or else Infinity. */
+function findUserCommand(
+  argv: readonly string[],
+  { userCommand }: Command,
+  start: number,
+  { positions, typed }: ReturnType<typeof runMeow>,
+): number {
+  const argument = positions.find((at) => at > start && !isAddress(argv[at] ?? '')) ?? Infinity;
+  if (userCommand === 'after the argument') return positions.find((at) => at > argument) ?? Infinity;
+  if (userCommand !== 'after our flags') return Infinity;
+
+  // Short flags are the client's, such as psql's -f.
+  const theirs = typed.find(
+    ({ position = 0, flag, spelling }) => position > start && (flag === null || !spelling.startsWith('--')),
+  );
+  return Math.min(argument, theirs?.position ?? Infinity);
 }
 
 /**
@@ -68,7 +90,7 @@ function runMeow(argv: readonly string[], command: Command, start: number) {
     if (!(open && !isSwitch(open) ? /^--/ : /^-\D/).test(word)) return [String(at)];
 
     const flags = identifyFlags(word, argv[at + 1] ?? '', command, at < start);
-    typed.push(...flags);
+    typed.push(...flags.map((flag) => ({ ...flag, position: at })));
     previous = flags.at(-1);
     return flags.map(({ name, flag, value, isNegated = false }) => {
       const key = toKebabCase(name);

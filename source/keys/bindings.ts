@@ -69,7 +69,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true, needs: 'exec',
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
   { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,
-    label: 'console', help: 'Open psql, redis-cli or etcdctl on the member, or patronictl on a Patroni container', hint: { priority: 57 } },
+    label: 'console', help: 'Open psql, redis-cli or etcdctl on the member or the application\'s database; patronictl on a Patroni container', hint: { priority: 57 } },
   { id: 'list.browse', chords: ['O'], scope: 'list', intent: { ui: 'browse' }, yieldsKey: true,
     label: 'open in browser', help: "Open the service's published port in the browser; over SSH, copy its address" },
 

@@ -164,6 +164,15 @@ exit $code`;
   return [...(adoptsOrphans ? adoptOrphansCommand : []), ...shell, '-c', script, 'paws-top', functions, ...argv];
 }
 
+/** Like `superviseCommand`, but for a program on pipes. It adds nothing to the streams or the variables. */
+export const supervisePipedCommand = ({ shell, token }: ConsoleUndo, argv: readonly string[]): string[] => [
+  ...shell,
+  '-c',
+  `# paws-top ${token}\ntrap : HUP INT QUIT; (exec "$@"); exit $?`,
+  'paws-top',
+  ...argv,
+];
+
 /**
  * Finds the supervisor with the token $1, and ends its descendants unless they may finish ($3). Prints `ended`, `running`
  * or `absent`. `read` drops the null bytes between a command line's arguments.

@@ -12,6 +12,7 @@ import type { Style } from './theme.ts';
 const shellStarts = [
   'paws-top (?:--|(?:up|down|profile|status|drill|measure|break|rehearse|trace|relay|env|heal|logs|events)\\b)',
   'paws-top (?:record|metrics|replay|doctor|init|snapshot|backup|restore|trust|keys|completion|help)\\b',
+  'paws-top (?:exec|run|psql|redis-cli|start|stop|restart)\\b',
   '(?:docker|podman|kubectl|etcdctl|etcdutl|repmgr|systemctl|sudo|chmod|chown|openssl|df|rm|touch) (?!on |in |failed|command)\\S',
   'patronictl (?:-|(?:list|history|edit-config|show-config|restart|reload|resume|remove|failover)\\b)',
   '(?:psql|pg_[a-z]+|redis-cli|ssh|ss|gzip|iptables) -',

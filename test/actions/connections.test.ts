@@ -158,7 +158,7 @@ test('special characters in passwords are escaped for each syntax, and displayed
   const all = buildConnectionStrings(systems, { access: access.map(without), containers }, report);
   const encoded = encodeURIComponent(odd);
   expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain(`//post%20gres:${encoded}@`);
-  expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain('/postgres?');
+  expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain('/paws?'); // the backend's database
   expect(findByTitle(all, 'JDBC').withPassword).toContain(`user=post%20gres&password=${encoded}&`);
   expect(findByTitle(all, 'ioredis').withPassword).toContain(`password: ${JSON.stringify(odd)}`);
   expect(findByTitle(all, 'Spring').withPassword).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');

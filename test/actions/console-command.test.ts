@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { consoleExecArgs } from '../../source/actions/consoles.ts';
+import { consoleExecArgs } from '../../source/actions/console-session.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';

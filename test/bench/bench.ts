@@ -6,6 +6,7 @@ const names = [
   'screen',
   'overview',
   'services',
+  'exec',
   'total',
   'memory',
   'compare',

@@ -79,7 +79,7 @@ test('--help and --version return text in any position', () => {
 });
 
 test('the first page gives each command one line, has no flags, and fits in 80 columns', () => {
-  const listed = helpText().match(/(?<=^ {2})[a-z]+(?= {2})/gm) ?? [];
+  const listed = helpText().match(/(?<=^ {2})[a-z-]+(?= {2})/gm) ?? [];
   expect(listed.toSorted()).toEqual(Object.keys(commands).toSorted());
   expect(helpText()).not.toContain('--');
   expect(helpText()).not.toMatch(/.{81}/);
@@ -166,13 +166,12 @@ const switches = [[null, { flags: { ...globalFlags, ...screenFlags } }] as const
   ([command, { flags }]) =>
     listFlags(flags)
       .filter(([name, flag]) => isSwitch(flag) && name !== 'help' && name !== 'version')
-      .map(([name, flag]) => ({ command, name, flag: spellFlag(name, flag) })),
+      .map(([name, flag]) => ({ command, name, flag: spellFlag(name, flag), given: flag.default !== true })),
 );
 
-test.each(switches)('the switch $name of $command is on, off or a usage error', ({ command, name, flag }) => {
-  const words = command === 'break' ? ['break', 'kill', 'db'] : [command].filter((word) => word !== null);
-  const parseWith = (value: string) => parse(...words, `${flag}=${value}`);
-  const given = !flag.startsWith('--no-');
+test.each(switches)('the switch $name of $command is on, off or a usage error', ({ command, name, flag, given }) => {
+  const args = ['break', 'exec', 'run'].includes(command ?? '') ? ['kill', 'db'] : [];
+  const parseWith = (value: string) => parse(...(command === null ? [] : [command]), `${flag}=${value}`, ...args);
 
   for (const value of ['True', '1', 'yes']) expect(parseWith(value)).toMatchObject({ flags: { [name]: given } });
   for (const value of ['false', '0']) expect(parseWith(value)).toMatchObject({ flags: { [name]: !given } });

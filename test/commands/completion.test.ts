@@ -9,7 +9,11 @@ const complete = async (...args: string[]) =>
     .map((line) => line.split('\t')[0]);
 
 test.each([
-  ['commands if none has been typed', ['re'], ['record', 'replay', 'rehearse', 'relay', 'restore']],
+  [
+    'commands if none has been typed',
+    ['re'],
+    ['record', 'replay', 'rehearse', 'relay', 'restore', 'redis-cli', 'restart'],
+  ],
   ['the arguments of a command', ['up', ''], ['profile-of-any', 'another']],
   ['the services of the selected project', ['--project', 'shop', 'logs', 's'], ['service-of-shop']],
   ['only services that have not been typed', ['logs', 'another', ''], ['service-of-any']],

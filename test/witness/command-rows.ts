@@ -168,6 +168,38 @@ export const commandRows: readonly Row[] = [
       await releaseWrites(user);
     },
   },
+  command('exec db sh hold', {
+    coverage: 'each image',
+    async start(user) {
+      user.start(['exec', 'db', 'sh', '-c', 'echo holding-now; read -r _']);
+      await user.see(/^holding-now/m);
+    },
+    finish: async ({ terminal }) => terminal.press('Enter'),
+  }),
+  command('run --rm', {
+    async start(user) {
+      user.start(['run', '--rm', 'web', 'bash', '-c', 'trap "exit 1" INT; echo holding-now; read -r _']);
+      await user.see(/holding-now/);
+    },
+    finish: async ({ terminal }) => terminal.press('Enter'),
+  }),
+  command('psql with a running statement', {
+    mayDiffer: ['statements'],
+    async start(user) {
+      user.start(['psql', '-c', 'select pg_sleep(1000)']);
+      await waitForHeldWrite(user);
+    },
+    finish: async ({ terminal }) => terminal.press('^C'),
+    exitCodes: [1],
+  }),
+  command('redis-cli', { shown: /6379>/, finish: async ({ terminal }) => terminal.press('quit\r') }),
+  command('restart web --yes-remote', { mayDiffer: ['containers'], shown: /web/ }),
+  command('stop web --yes-remote', { mayDiffer: ['containers'], shown: /web/ }),
+  command('start web', {
+    mayDiffer: ['containers'],
+    prepare: ({ project }) => project.compose('stop web'),
+    shown: /web/,
+  }),
   command('up . --yes', {
     mayDiffer: ['containers'],
     prepare: ({ project }) => project.compose('stop web'),

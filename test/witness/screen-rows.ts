@@ -32,8 +32,7 @@ const consoleRows: readonly Row[] = [
     mustShow: /statement: lock orders/,
     async start(user) {
       await user.openScreen('db');
-      await user.type('E', /=#\s*$/);
-      await user.type('\\c shop\r', /now connected.*\nshop=#/);
+      await user.type('E', /shop=#\s*$/);
       await user.type('begin; lock orders;\r', /LOCK TABLE\nshop=\*#/);
     },
     finish: leaveWith('\\q\r'),

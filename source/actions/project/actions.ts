@@ -87,6 +87,17 @@ export const serviceActions: readonly Action[] = [
   },
 ];
 
+/** Precedes `paws-top run`. Its targets are names of services. A finished job runs again only as in any start. */
+export const startDependenciesAction: Action = {
+  ...onService,
+  id: 'container.up-dependencies',
+  label: 'Start dependencies',
+  description: 'Starts the services that a one-off container depends on.',
+  danger: 'safe',
+  unavailable: () => null,
+  ...change('start', { starts: 'all', replaces: 'none' }),
+};
+
 const onStack = { scope: 'stack', system: null, acceptsMultiple: false, prompt: null } as const;
 
 export const projectActions: readonly Action[] = [

@@ -39,7 +39,7 @@ export const up = declareCommand({
   details:
     'It asks before it replaces a container or repeats a manual job. With --project paws, or outside any project, it starts the included stack, whose PROFILE is minimal, backend, full (the default) or proxy.',
   exitCodes: mutatingExitCodes,
-  examples: ['paws-top up', 'paws-top up --build --service web', 'paws-top up minimal --project paws'],
+  examples: ['paws-top up --build --service web', 'paws-top up minimal --project paws'],
 });
 
 const downFlags = {

@@ -1,6 +1,6 @@
 /** Checks and applies the user's files at startup: `--compose-file`, `--vars-file`, `--config` and `.env`. */
 import { existsSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { delimiter, resolve } from 'node:path';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
@@ -33,14 +33,23 @@ export function applyComposeFlags(
     );
   // Reject a missing file, or its folder's name would select a project. Commands that load it report this themselves.
   const takesProjectFromFile = project === undefined && command !== 'heal' && !changesStack.includes(command);
-  if (takesProjectFromFile && composeFile !== undefined && !isRegularFile(composeFile))
-    throw new StackError(
-      'usage.no-compose-file',
-      sanitizeLine(`cannot use ${composeFile} for --compose-file: it does not exist, or is not a regular file`),
-    );
+  if (takesProjectFromFile && composeFile !== undefined) requireComposeFile(composeFile);
 
   const envFiles = varsFile.length === 0 ? undefined : varsFile.map((path) => resolve(path));
   setComposeFlags(env, { project, composeFile: composeFile && resolve(composeFile), envFiles, resetFiles });
+}
+
+/** Several `-f` mean what COMPOSE_FILE does. @throws StackError `usage` */
+export function applyComposeFiles(paths: readonly string[], env: NodeJS.ProcessEnv): void {
+  for (const path of paths) requireComposeFile(path);
+  env.COMPOSE_PATH_SEPARATOR = delimiter;
+  env.COMPOSE_FILE = paths.map((path) => resolve(path)).join(delimiter);
+}
+
+function requireComposeFile(path: string): void {
+  if (isRegularFile(path)) return;
+  const message = `cannot use ${path} for --compose-file: it does not exist, or is not a regular file`;
+  throw new StackError('usage.no-compose-file', sanitizeLine(message));
 }
 
 /** Whether `--vars-file` is meant for Compose: it has no database address, and this folder has Compose files. */

@@ -49,6 +49,8 @@ type StackDiscoveryOptions = {
   readonly plainContainers?: 'all' | readonly string[] | undefined;
   /** Do not wait for files that only Compose can parse; request another discovery instead. */
   readonly skipSlowCompose?: boolean;
+  /** Finds only the members that have a container or an address, which is faster. */
+  readonly ignoresComposeFiles?: boolean;
   /** The directory to search for a project file instead of the current directory; null to search neither. */
   readonly folder?: string | null;
   /** With a watch, a project is also found while it is down, and its containers are compared with its files. */
@@ -95,8 +97,7 @@ async function discoverStack(
   const containers = keepPlainMembers(configured.containers, plainContainers);
 
   // Only a watch follows a Compose project that is down, and so has no container to take the name from.
-  const followsDownProject = containers.length === 0 && watch !== undefined;
-  const name = containers[0]?.container.project ?? (followsDownProject ? project : null);
+  const name = query.ignoresComposeFiles ? null : nameComposeProject(containers, watch === undefined ? null : project);
   const compose =
     name === null
       ? null
@@ -111,7 +112,7 @@ async function discoverStack(
           uninspected,
         });
   // Until Compose has read the files, a service that only they declare would be taken for unknown.
-  const isReadingFiles = compose?.serviceNames === null;
+  const isReadingFiles = query.ignoresComposeFiles || compose?.serviceNames === null;
   if (projectFile !== null && containers.length > 0 && !isReadingFiles)
     warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
   const expectedServices = compose?.expectedServices ?? null;
@@ -144,6 +145,9 @@ async function discoverStack(
   const marked = withNetworkLosses(completed, containers, compose?.file ?? null, compose?.matchesFiles);
   return addUninspected(marked, uninspected);
 }
+
+const nameComposeProject = ([first]: readonly ContainerDetails[], followed: string | null): string | null =>
+  first === undefined ? followed : first.container.project;
 
 /** Returns the stack's name, or null if there is none, and those of its containers that have no details. */
 async function selectWatchedStack(all: readonly ListedContainer[], { project }: StackDiscoveryOptions) {

@@ -3,6 +3,7 @@
  * ones for containers. Each is built by a function that takes a password formatter, so that it can be produced with the
  * password shown or masked.
  */
+
 import { requiresTls, verifiesCertificate } from '../../base/ssl-modes.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -26,6 +27,7 @@ import {
 } from '../clients/connection-strings.ts';
 import type { ClientName, ConnectionString } from '../contract/actions/console-types.ts';
 import { noCredentials } from '../find/discovery-types.ts';
+import { findMainDatabase } from './main-database.ts';
 import type { PostgresSystemName } from './servers.ts';
 
 export const createConnectionStrings =
@@ -36,7 +38,10 @@ export const createConnectionStrings =
       .map((member) => containerOfMember(member, memberConnections))
       .filter((container) => container != null);
     const endpoint = ({ postgres }: MemberAccess) => postgres?.endpoint ?? null;
-    const common = { user: databaseUser(members, containers), leader: report?.[system]?.leader ?? null };
+    const common = {
+      user: databaseUser(members, containers, findMainDatabase(members, memberConnections)),
+      leader: report?.[system]?.leader ?? null,
+    };
     const fromHost = { ...common, addresses: listLocalMemberAddresses(members, endpoint) };
     const fromNetwork = {
       ...common,
@@ -63,26 +68,18 @@ export const createConnectionStrings =
   };
 
 /** Returns the application user of the included stack (created by compose/patroni/initdb), or else the superuser. */
-function databaseUser(members: readonly MemberAccess[], containers: readonly ContainerDetails[]): DatabaseUser {
+function databaseUser(
+  members: readonly MemberAccess[],
+  containers: readonly ContainerDetails[],
+  database: string,
+): DatabaseUser {
   const password = containers.map(({ env }) => env.PAWS_APP_PASSWORD).find((value) => value !== undefined);
-  if (password !== undefined) return { username: 'paws', password, database: 'paws' };
+  if (password !== undefined) return { username: 'paws', password, database };
 
   const logins = members.map(({ postgres }) => postgres);
   const login = logins.find((postgres) => postgres?.credentials.password != null) ?? logins[0];
-  const { credentials = noCredentials, database = 'postgres' } = login ?? {};
-  // Patroni runs initdb itself, and ignores the image's variables.
-  const usesImageVariables = members.every(({ member }) => member.system === 'postgres');
-  if (database !== 'postgres' || !usesImageVariables) return { ...credentials, database };
-
-  const createdDatabase = containers.map(findCreatedDatabase).find(Boolean);
-  return { ...credentials, database: createdDatabase ?? 'postgres' };
+  return { ...(login?.credentials ?? noCredentials), database };
 }
-
-/** Returns the database that the image creates. The official image, which sets PG_MAJOR, defaults to the user's name. */
-const findCreatedDatabase = ({ env }: ContainerDetails): string | undefined =>
-  env.PG_MAJOR === undefined
-    ? env.POSTGRESQL_DATABASE || env.POSTGRES_DATABASE || env.POSTGRES_DB
-    : env.POSTGRES_DB || env.POSTGRES_USER;
 
 /** Builds an application's variables. DATABASE_URL and PG* have one host and no timeout, which every client accepts. */
 function buildEnvironment(

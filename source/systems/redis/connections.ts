@@ -1,4 +1,5 @@
 /** Builds what an application needs to connect to Redis: URLs, environment variables, and code for client libraries. */
+
 import type { Credentials, MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,
@@ -22,6 +23,7 @@ import {
   toStringLiteral,
 } from '../clients/connection-strings.ts';
 import type { ConnectionString } from '../contract/actions/console-types.ts';
+import { findDatabaseNumber } from './console.ts';
 import { explainIndependentServers } from './replication-sets.ts';
 import type { RedisReport } from './types.ts';
 
@@ -81,7 +83,13 @@ function buildEnvironment(
   const proxies = findWriteProxyAddresses(members, memberConnections).here;
   const { address, notes } = chooseSingleAddress({ variable: 'REDIS_URL', members, addresses, proxies, leader });
   const variables: Record<string, string> = {};
-  if (address !== null) variables.REDIS_URL = formatRedisUrl(redis, address, formatRealPassword);
+  if (address !== null)
+    variables.REDIS_URL = formatRedisUrl(
+      redis,
+      address,
+      formatRealPassword,
+      findDatabaseNumber(members, memberConnections),
+    );
   if (sentinels.length === 0 || masterName === null) return { variables, notes };
 
   variables.REDIS_SENTINELS = sentinels.map(formatHostPort).join(',');
@@ -156,11 +164,12 @@ function formatRedisUrl(
   { credentials: { node }, tls }: RedisSetup,
   address: MemberAddress,
   password: PasswordFormatter,
+  database = '0',
 ) {
   const isAnonymous = node.username === null && node.password === null;
   const login = isAnonymous ? '' : `${percentEncode(node.username ?? 'default')}:${password(node.password)}@`;
   const scheme = tls.node ? 'rediss' : 'redis';
-  return `${scheme}://${login}${formatHostPort(address)}/0`;
+  return `${scheme}://${login}${formatHostPort(address)}/${database}`;
 }
 
 const withTlsNote = ({ tls }: RedisSetup, note: string): string =>

@@ -33,6 +33,13 @@ export const changingLines: Readonly<Record<string, string>> = {
   trace: 'paws-top trace web',
   relay: ': | paws-top relay',
   rehearse: 'paws-top rehearse --app-command false -- true',
+  exec: 'paws-top exec web true',
+  run: 'paws-top run web true',
+  psql: "paws-top psql -Atc 'select 1'",
+  'redis-cli': 'paws-top redis-cli ping',
+  start: 'paws-top start --dry-run',
+  stop: 'paws-top stop --dry-run',
+  restart: 'paws-top restart --dry-run',
 };
 
 /** `up` is the one command that outside any project means the included stack. */

@@ -50,9 +50,9 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     screen.press('Esc');
     await screen.waitFor(/sync standby/);
     screen.press('E');
-    await screen.waitFor(/postgres=#$/, 30_000);
+    await screen.waitFor(/paws=#$/, 30_000);
     screen.press('select 6 * 7 as answer;\r');
-    await screen.waitFor(/answer\s+-+\s+42.*postgres=#$/s, 30_000);
+    await screen.waitFor(/answer\s+-+\s+42.*paws=#$/s, 30_000);
     screen.press('^D');
     await screen.waitFor(/sync standby/, 30_000);
     screen.press('C');

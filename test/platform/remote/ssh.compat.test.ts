@@ -89,9 +89,9 @@ test(
     await terminal.waitFor(healthyScreen, 60_000);
     terminal.press('3');
     terminal.press('E');
-    await terminal.waitFor(/postgres=#$/, 60_000);
+    await terminal.waitFor(/paws=#$/, 60_000);
     terminal.press('select 6 * 7007;\r');
-    await terminal.waitFor(/42042[^$]*postgres=#$/, 30_000);
+    await terminal.waitFor(/42042[^$]*paws=#$/, 30_000);
     terminal.press('\\q\r');
     await terminal.waitFor(healthyScreen, 60_000);
     terminal.press('l');

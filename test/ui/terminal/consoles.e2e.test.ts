@@ -61,9 +61,9 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
     terminal.press('^D');
     await expectScreenRestored();
     terminal.press('E');
-    await terminal.waitFor(/psql on patroni1; .*\\q[^$]*postgres=#$/, openMs);
+    await terminal.waitFor(/psql on patroni1; .*\\q[^$]*paws=#$/, openMs);
     terminal.press(`select ${time} * 1001 as answer;\r`);
-    await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n[^$]*postgres=#$`));
+    await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n[^$]*paws=#$`));
     if (time === 1) {
       const running = commandLines().join('\n');
       expect(running).toMatch(/exec -it .* -e PGPASSWORD .*patroni1[\s\S]* psql/);
@@ -126,7 +126,7 @@ describe('a signal while a console is open ends the console and restores the ter
     test(name, async () => {
       const terminal = await startWithData();
       terminal.press('3E');
-      await terminal.waitFor(/postgres=#$/, openMs);
+      await terminal.waitFor(/paws=#$/, openMs);
       const quitAt = now();
       terminal.signal(name);
       const exit = await terminal.exit;

@@ -1,5 +1,6 @@
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ConnectionStringInput } from '../../clients/connection-strings.ts';
 
 /** A command to run inside a container. Secrets appear only in `env`; `argv` refers to them by variable name. */
 export type ConsoleCommand = {
@@ -10,6 +11,8 @@ export type ConsoleCommand = {
   readonly exitHint: string;
   /** True if the exit status is the command's own; a shell exits with the status of the last command typed. */
   readonly hasOwnExitStatus: boolean;
+  /** The image's shell, if that is known already; null if it has none. */
+  readonly shell?: readonly string[] | null;
 };
 
 export type ConsoleContext = {
@@ -19,6 +22,7 @@ export type ConsoleContext = {
   readonly client: string;
   /** The command that starts the image's shell; null if it has none. */
   readonly shell: readonly string[] | null;
+  readonly database?: string | undefined;
 };
 
 /** A console with superuser access to a member. */
@@ -26,8 +30,15 @@ export type SystemConsole = {
   /** Usable client programs, in order of preference. */
   readonly clients: readonly [string, ...string[]];
   readonly command: (context: ConsoleContext) => ConsoleCommand;
+  /** Returns the database that applications use on these members of one cluster. */
+  readonly findDatabase?: (members: readonly MemberAccess[], stack: ConnectionStringInput) => string | undefined;
   /** Present if the client can also run on this machine, for a member without a container. */
-  readonly local?: { readonly exitHint: string; prepare(context: LocalClientContext): Promise<LocalClientSetup> };
+  readonly local?: {
+    readonly exitHint: string;
+    prepare(context: LocalClientContext): Promise<LocalClientSetup>;
+    /** Checks the user's own arguments. @throws StackError `usage` */
+    checkArgs?(args: readonly string[]): void;
+  };
 };
 
 export type LocalClientContext = {

@@ -1,0 +1,107 @@
+/** Chooses the server and the database on which a database client opens. */
+import { StackError } from '../base/errors.ts';
+import { formatList, sanitizeLine } from '../base/format.ts';
+import { findLeaderOf, listClusterLeaders } from '../evidence/leaders.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { StackState } from '../model/view.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { ambiguousClusterMessage } from '../stack/clusters.ts';
+import { listApplicationLinks } from '../systems/clients/application-database.ts';
+import type { ConnectionStringInput } from '../systems/clients/connection-strings.ts';
+import type { ConsoleCommand } from '../systems/contract/actions/console.ts';
+import { detectPrograms, type SessionDependencies } from './console-session.ts';
+import { loadSystemOperations } from './operable-systems.ts';
+
+const listSystems = (servers: readonly MemberAccess[]) => [...new Set(servers.map(({ member }) => member.system))];
+
+/** Lists the members that hold data, and whose client is `program`. */
+export async function listServers(access: readonly MemberAccess[], program: string): Promise<readonly MemberAccess[]> {
+  const operations = await loadSystemOperations(listSystems(access));
+  const fitting = operations.filter(({ holdsData, console }) => holdsData && console?.clients[0] === program);
+  return access.filter(({ member }) => fitting.some(({ system }) => system === member.system));
+}
+
+/** @throws StackError `precondition` unless the servers have exactly one leader */
+export async function selectLeader(servers: readonly MemberAccess[], state: StackState | null): Promise<MemberAccess> {
+  if (state === null) throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
+  const { report } = state;
+  const systems = listSystems(servers);
+  const operations = await loadSystemOperations(systems);
+  const leaders = servers.filter(({ member }) => listClusterLeaders(report, member.system).includes(member.name));
+  const names = formatList(servers.map(({ member }) => member.name));
+  const ambiguity =
+    ambiguousClusterMessage(report, systems) ??
+    operations.map(({ dump }) => dump?.describeAmbiguity?.(state)).find(Boolean) ??
+    (leaders.length > 1 ? `several of ${names} lead; select one with --cluster NAME` : null);
+  if (ambiguity !== null) throw new StackError('precondition.ambiguous-cluster', sanitizeLine(ambiguity));
+  if (leaders[0] !== undefined) return leaders[0];
+  const message = `none of ${names} is the leader; \`paws-top status\` shows why, and \`paws-top exec\` reaches each one`;
+  throw new StackError('precondition.no-leader', sanitizeLine(message));
+}
+
+/** Returns the leader and the database that an application uses, PostgreSQL's first; null if the stack has none. */
+export async function findServerOfApplication(
+  application: ContainerDetails,
+  access: readonly MemberAccess[],
+  state: StackState | null,
+): Promise<Pick<ClientTarget, 'server' | 'database'> | null> {
+  const groups = [await listServers(access, 'psql'), await listServers(access, 'redis-cli')];
+  for (const servers of groups) {
+    const links = listApplicationLinks(application, servers);
+    const link = links.find(({ variable }) => variable === 'DATABASE_URL') ?? links[0];
+    if (link === undefined) continue;
+    const { system, name } = link.server.member;
+    const leader = state === null ? null : findLeaderOf(state.report, system, name);
+    const server = servers.find(({ member }) => member.system === system && member.name === leader) ?? link.server;
+    return { server, database: link.database || undefined };
+  }
+
+  // Its address may be in a file, or lead to a proxy.
+  const [only, ...others] = groups.find(({ length }) => length > 0) ?? [];
+  if (only === undefined) return null;
+  return { server: others.length === 0 ? only : await selectLeader([only, ...others], state) };
+}
+
+type ClientTarget = {
+  readonly server: MemberAccess;
+  readonly details: ContainerDetails;
+  readonly stack: ConnectionStringInput;
+  /** By default, the one that the stack's applications use. */
+  readonly database?: string | undefined;
+  /** Prefers the tool for the whole cluster, such as patronictl. */
+  readonly isForCluster?: boolean;
+};
+
+/** Builds the command line of the client that the server's image has. @throws StackError `precondition` */
+export async function buildClientCommand(
+  platform: SessionDependencies['platform'],
+  { server, details, stack, database, isForCluster }: ClientTarget,
+): Promise<ConsoleCommand> {
+  const { name, system } = server.member;
+  const [operations] = await loadSystemOperations([system]);
+  if (operations?.console === undefined) throw noDatabaseError(name);
+
+  const consoles = [isForCluster ? operations.clusterConsole : undefined, operations.console].filter(
+    (entry) => entry !== undefined,
+  );
+  const { shell, installed } = await detectPrograms(
+    platform,
+    details,
+    consoles.flatMap(({ clients }) => clients),
+  );
+  for (const { clients, command, findDatabase } of consoles) {
+    const client = clients.find((program) => installed.has(program));
+    if (client === undefined) continue;
+    const context = { access: server, details, client, shell };
+    return { ...command({ ...context, database: database ?? findDatabase?.([server], stack) }), shell };
+  }
+
+  const hint = 'press o for connection strings to use with your own client, or run `paws-top env`';
+  throw new StackError(
+    'precondition.no-client',
+    `the image of ${name} has no ${operations.console.clients[0]}; ${hint}`,
+  );
+}
+
+export const noDatabaseError = (name: string): StackError =>
+  new StackError('precondition.not-a-database', `${name} has no database console; press e to open a shell in it`);
