@@ -66,7 +66,12 @@ export default defineConfig({
           isolate: false,
           include: ['**/*.test.{ts,tsx}'],
           exclude: ['**/*.{integration,e2e,compat,manual}.test.ts'],
-          setupFiles: [...setup('fixed-load.ts'), ...setup('fixed-seed.ts'), ...setup('no-owner-stacks.ts')],
+          setupFiles: [
+            ...setup('fixed-load.ts'),
+            ...setup('fixed-seed.ts'),
+            ...setup('no-owner-stacks.ts'),
+            ...setup('no-compose.ts'),
+          ],
           maxWorkers: 4,
           testTimeout: 20_000, // the first test of a file also waits for its imports
           expect: { poll: { timeout: 10_000 } }, // a shared machine can stall for a second

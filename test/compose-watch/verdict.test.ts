@@ -40,9 +40,9 @@ test('a restart after a sync is excused, but an exit after it is not', () => {
   expect(judge('synced', killed)).toBe('degraded');
 });
 
-test('only a service with a rule in develop.watch can be watched, also through an override', () => {
-  const base = 'services: { api: { image: a }, empty: { develop: { watch: [] } }, db: { image: b } }';
-  const override = 'services: { api: { develop: { watch: [{ action: rebuild, path: . }] } } }';
-  const services = parseComposeFile(base, {}, [override])?.services ?? [];
+test('only a service with a rule in develop.watch can be watched', () => {
+  const api = '{ develop: { watch: [{ action: rebuild, path: . }] } }';
+  const text = `services: { api: ${api}, empty: { develop: { watch: [] } }, db: { image: b } }`;
+  const services = parseComposeFile(text, {})?.services ?? [];
   expect(services.filter(({ isWatchable }) => isWatchable).map(({ name }) => name)).toEqual(['api']);
 });

@@ -3,6 +3,7 @@
  * request. The engine removes what Compose leaves of the plan, which is everything if the files are broken or gone.
  */
 
+import { existsSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/process/run.ts';
@@ -22,7 +23,10 @@ import {
 } from '../../platform/compose/project/config.ts';
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { findComposeProject, type ProjectQuery } from '../../platform/compose/project/find.ts';
+import { readLastStart } from '../../platform/compose/project/last-start.ts';
 import { type ProjectLaunch, readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
+import { selectProject } from '../../platform/compose/project/select.ts';
+import { isShippedFile } from '../../platform/compose/shipped.ts';
 import type {
   ContainerDetails,
   ContainerSummary,
@@ -51,7 +55,6 @@ import {
 import type { LeadershipMover } from './leadership-mover.ts';
 import { removalArgs } from './remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
-import { omitExternalVolumes, selectOwnVolumes } from './take-down-volumes.ts';
 
 type Containers = readonly ContainerDetails[];
 
@@ -239,7 +242,7 @@ async function planDeletion(
   subject: TakeDownSubject,
   query: TakeDownQuery,
 ): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'> & { readonly composeDeletesVolumes: boolean }> {
-  const { remover, name, containers, setup, ownsLabel } = subject;
+  const { engine, remover, name, containers, setup, ownsLabel } = subject;
   const labelled = (await remover.list(name)).volumes.toSorted();
   const mounted = containers.flatMap(({ mounts = [] }) => mounts.map((mount) => mount.name ?? ''));
 
@@ -252,15 +255,15 @@ async function planDeletion(
     }
     if (setup !== null) return remover.findVolumes(declaredNames);
 
+    if (labelled.length === 0) return [];
+
     // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
-    if (!hasOnlyProjectName(query) && labelled.length > 0)
+    const files = (await selectProject({ project: name, containers, env: engine.env }))?.files;
+    if (!hasOnlyProjectName(query) || (files && !isShippedFile(files.path) && existsSync(files.path)))
       throw new StackError(
         'precondition.invalid-compose-file',
         'cannot tell which volumes to delete, because the files or the engine could not be read; correct the files and try again, or leave out --volumes',
       );
-    return omitExternalVolumes(subject, await selectWithoutFiles());
-  }
-  async function selectWithoutFiles(): Promise<readonly string[]> {
     if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
     return selectOwnVolumes(subject, labelled);
   }
@@ -282,6 +285,20 @@ async function planDeletion(
       : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
   return { volumes, effects, composeDeletesVolumes, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
+}
+
+/**
+ * For a project without files or containers, narrows the volumes with its label to those of its last start, or else to
+ * those of the included stack, if it has the `core` volumes that every profile of that stack creates. @throws StackError
+ */
+async function selectOwnVolumes(stack: Stack, labelled: readonly string[]): Promise<readonly string[]> {
+  const lastStart = readLastStart(stack.engine.env, stack.name);
+  if (lastStart !== null)
+    return labelled.filter((volume) => lastStart.services.some(({ volumes }) => volumes.includes(volume)));
+
+  const { all, core } = await nameIncludedVolumes(stack);
+  const hasIncludedStack = core.every((volume) => labelled.includes(volume));
+  return hasIncludedStack ? labelled.filter((volume) => all.includes(volume)) : labelled;
 }
 
 /** Plans the removal of only the named services. @throws StackError `usage` for an unknown service */

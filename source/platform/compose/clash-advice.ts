@@ -12,8 +12,8 @@ import type { PublishedPort } from './compose-file.ts';
 import { type ComposeFilePaths, listComposePaths, overrideFileNames } from './compose-files.ts';
 import { interpolateVariables, listVariableNames, parseSingleVariableName } from './compose-variables.ts';
 import { readEnvFile } from './env-file.ts';
-import { splitPort } from './parse-compose-file.ts';
 import { readFileTimes } from './project/file-times.ts';
+import { splitPort } from './templates.ts';
 
 type Section = 'services' | 'networks' | 'volumes';
 /** One file's part of a service, a network or a volume, before interpolation. */

@@ -75,10 +75,6 @@ export type ComposeFile = {
   readonly requiredVariables: readonly string[];
 };
 
-/** Whether the file uses features that only Compose itself can resolve: include, extends, !reset or !override. */
-export const usesAdvancedComposeSyntax = (text: string): boolean =>
-  /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
-
 export const listComposeProfiles = ({ services }: ComposeFile): string[] => [
   ...new Set(services.flatMap((service) => service.profiles)),
 ];

@@ -16,11 +16,12 @@ import {
 } from '../../base/process/run.ts';
 import { includedStackName, normalizeName } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
-import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
-import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
+import { parseYamlMapping } from '../../config/yaml.ts';
+import type { ComposeFile } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
 import { type ComposeVariables, interpolateVariables } from './compose-variables.ts';
-import { listRequiredVariables, parseComposeFile } from './parse-compose-file.ts';
+import { parseComposeFile } from './parse-compose-file.ts';
+import { type ModelQuery, readComposeModel } from './read-model.ts';
 import { type AdjustableAddresses, readAdjustableAddresses } from './saved-addresses.ts';
 import { secretsFilePath } from './secrets.ts';
 import { shippedComposeDir } from './shipped.ts';
@@ -32,8 +33,6 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   readonly envFiles: readonly string[];
   readonly isShipped: boolean;
   readonly file: ComposeFile;
-  /** Whether `include` or `extends` may load further files. */
-  readonly hasHiddenFiles?: boolean;
   /** Values for interpolation: those of `envFiles`, overridden by the environment. */
   readonly variables: ComposeVariables;
   /** Present only for paws-top's own files. The saved values are part of `variables`. */
@@ -47,7 +46,7 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
 /**
  * Reads the compose file and resolves the project name like Compose: the flag, `COMPOSE_PROJECT_NAME` (also from
  * `.env`; ignored for the shipped file), the file's `name`, then its folder.
- * @throws StackError `usage` for a missing or invalid file; `precondition` if Compose is needed to read it and fails
+ * @throws StackError `usage` for a missing or invalid file; `precondition` if Compose is missing or fails
  */
 export async function loadComposeProject(options: {
   readonly project: string | null;
@@ -78,114 +77,42 @@ export async function loadComposeProject(options: {
     if (isShipped) variables.PAWS_PROJECT = explicitName;
   }
 
-  const [text = '', ...overrideTexts] = texts;
+  const [text = ''] = texts;
   const shippedName = explicitName ?? includedStackName(variables);
   // Only the included stack, and a shipped file that adds to it, have addresses that paws-top may choose.
   const stack = isShipped ? shippedName : options.stack;
   const addresses = stack === undefined ? undefined : readAdjustableAddresses({ ...options, stack }, text, defaults);
   Object.assign(variables, addresses?.saved);
 
-  const hasHiddenFiles = !isShipped && texts.some(usesAdvancedComposeSyntax);
-  const parsed = hasHiddenFiles ? null : parseComposeFile(text, variables, overrideTexts);
   const location = { ...files, envFiles, name: explicitName };
-  const file = parsed ?? (await askCompose(location, { ...options, texts, variables, hasHiddenFiles }));
+  const tracesVariables = stack !== undefined;
+  const file =
+    tracesVariables && overrides.length === 0
+      ? parseComposeFile(text, variables)
+      : await readComposeModel({
+          location,
+          texts,
+          variables,
+          tracesVariables,
+          env: options.env,
+          config: createConfigRunner(location, options),
+        });
   if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
 
   const name = explicitName ?? normalizeName(file.name || basename(folder));
-  return {
-    name,
-    path,
-    overrides,
-    folder,
-    envFiles,
-    isShipped,
-    file,
-    hasHiddenFiles,
-    variables,
-    addresses,
-  };
+  return { name, path, overrides, folder, envFiles, isShipped, file, variables, addresses };
 }
 
-/**
- * Lets Compose parse the files that our parser cannot: those with `include` or `extends`, and YAML that only Compose
- * accepts, such as several documents in one file. Returns null for a file that is invalid for another reason.
- */
-async function askCompose(
+function createConfigRunner(
   location: ProjectLocation,
-  options: {
-    readonly texts: readonly string[];
-    readonly variables: ComposeVariables;
-    readonly hasHiddenFiles: boolean;
-    readonly env: NodeJS.ProcessEnv;
-    readonly run?: RunSubprocess;
-    readonly mayFetch?: boolean | undefined;
-  },
-): Promise<ComposeFile | null> {
-  const { texts, variables, run = createSubprocessRunner(options.env) } = options;
-  const syntaxError = findSyntaxError([location.path, ...location.overrides], texts);
-  if (syntaxError === null && !options.hasHiddenFiles) return null;
-
-  const env = { ...fillRequiredVariables(texts, variables), ...(options.mayFetch ? {} : offlineEnv) };
-  // If Compose rejects the files too, prefer our own syntax error, which names the line.
-  return resolveWithCompose(run, location, env).catch((error: unknown) => Promise.reject(syntaxError ?? error));
-}
-
-/** Even `config` runs git or downloads an artifact for a remote file, unless these are set (docker/compose, pkg/remote). */
-export const offlineEnv = { COMPOSE_EXPERIMENTAL_GIT_REMOTE: 'false', COMPOSE_EXPERIMENTAL_OCI_REMOTE: 'false' };
-
-/** Sets missing required variables to `1` (valid even as a port). They may have been set only when the project was started. */
-function fillRequiredVariables(texts: readonly string[], variables: ComposeVariables): Record<string, string> {
-  const unset = listRequiredVariables(texts).filter((name) => !variables[name]);
-  return Object.fromEntries(unset.map((name) => [name, '1']));
-}
-
-function findSyntaxError(paths: readonly string[], texts: readonly string[]): StackError | null {
-  for (const [index, text] of texts.entries()) {
-    const line = findYamlErrorLine(text);
-    if (line === null) continue;
-    const message = `${paths[index]}, line ${line}: invalid YAML; \`docker compose config\` gives the details`;
-    return new StackError('usage.invalid-compose-file', message);
-  }
-  return null;
-}
-
-/** Returns the name that Compose would give these files. It starts no process, and also works for a broken file. */
-export async function readProjectName(files: ComposeFilePaths, env: NodeJS.ProcessEnv): Promise<string> {
-  const { texts, defaults } = await readComposeFiles(files, env).catch(
-    fallbackOnStackError({ texts: [], defaults: {} }),
-  );
-  const variables = { ...defaults, ...env };
-  const name = texts.map(findNameKey).findLast(Boolean) ?? '';
-  return (
-    variables.COMPOSE_PROJECT_NAME || normalizeName(interpolateVariables(name, variables) || basename(files.folder))
-  );
-}
-
-/** Returns a file's top-level `name`, or ''. If the file is invalid YAML, the line with that key is parsed alone. */
-function findNameKey(text: string): string {
-  if (!/\bname["']?\s*:/.test(text)) return '';
-  const tree = parseYamlMapping(text, { asTyped: true }) ?? parseYamlMapping(text.match(/^name:.*/gm)?.at(-1) ?? '');
-  return String(tree?.name ?? '');
-}
-
-type ProjectLocation = ComposeFilePaths & { readonly envFiles: readonly string[]; readonly name: string | null };
-
-/** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
-async function resolveWithCompose(
-  run: RunSubprocess,
-  location: ProjectLocation,
-  env: Readonly<Record<string, string>>,
-): Promise<ComposeFile | null> {
-  const compose = await findCompose(run);
-  if (compose === null) {
-    const message = `reading ${location.path} requires Compose v2, which is not installed`;
-    throw new StackError('precondition.no-compose', message);
-  }
-
+  options: { readonly env: NodeJS.ProcessEnv; readonly run?: RunSubprocess; readonly mayFetch?: boolean | undefined },
+): ModelQuery['config'] {
+  const { run = createSubprocessRunner(options.env), mayFetch } = options;
+  // Without an env file, Compose would open a `.env` that is a password manager's pipe.
+  const envFiles = location.envFiles.length > 0 ? location.envFiles : ['/dev/null'];
   // Enable all profiles, or Compose omits the services of inactive ones.
-  const argv = [
-    ...compose.command,
-    ...buildProjectArgs(location),
+  const args = [
+    ...buildProjectArgs({ ...location, envFiles }),
     '--profile',
     '*',
     'config',
@@ -193,14 +120,38 @@ async function resolveWithCompose(
     '--format',
     'json',
   ];
-  const result = await run(argv, { cwd: location.folder, env, timeoutMs: 20_000 });
-  if (result.exitCode === 0) return parseComposeFile(result.stdout, {});
-  assertComposeAnswered(result, 'the files');
-
-  // Compose's error output is not shown because it may quote a secret.
-  const message = `Compose cannot read ${location.path}; run \`docker compose config\` in its folder for details`;
-  throw new StackError('precondition.invalid-compose-file', message);
+  return async (flags) => {
+    const compose = await findCompose(run);
+    if (compose === null)
+      throw new StackError(
+        'precondition.no-compose',
+        `reading ${location.path} requires Compose v2, which is not installed`,
+      );
+    const env = mayFetch ? {} : offlineEnv;
+    const result = await run([...compose.command, ...args, ...flags], { cwd: location.folder, env, timeoutMs: 20_000 });
+    assertComposeAnswered(result, location.path);
+    return result;
+  };
 }
+
+/** Even `config` runs git or downloads an artifact for a remote file, unless these are set (docker/compose, pkg/remote). */
+export const offlineEnv = { COMPOSE_EXPERIMENTAL_GIT_REMOTE: 'false', COMPOSE_EXPERIMENTAL_OCI_REMOTE: 'false' };
+
+/** Returns the name that Compose would give these files. It starts no process. A broken file names nothing. */
+export async function readProjectName(files: ComposeFilePaths, env: NodeJS.ProcessEnv): Promise<string> {
+  const { texts, defaults } = await readComposeFiles(files, env).catch(
+    fallbackOnStackError({ texts: [], defaults: {} }),
+  );
+  const variables = { ...defaults, ...env };
+  const named = texts.filter((text) => /\bname["']?\s*:/.test(text));
+  const trees = named.map((text) => parseYamlMapping(text, { asTyped: true, maxAliasCount: 10_000 }));
+  const name = String(trees.findLast((tree) => tree?.name)?.name ?? '');
+  return (
+    variables.COMPOSE_PROJECT_NAME || normalizeName(interpolateVariables(name, variables) || basename(files.folder))
+  );
+}
+
+type ProjectLocation = ComposeFilePaths & { readonly envFiles: readonly string[]; readonly name: string | null };
 
 const buildProjectArgs = ({ name, folder, path, overrides, envFiles }: ProjectLocation): readonly string[] => [
   ...['--project-directory', folder],

@@ -1,24 +1,29 @@
-/** Our own parser for the parts of Compose files that paws-top needs. Unlike `docker compose config`, it starts no process. */
-import { arrayOrEmpty } from '../../base/fields.ts';
+/**
+ * Reduces the model that `docker compose config` prints to what paws-top needs. That model still has variables and short
+ * forms if Compose could not interpolate it. So have the included stack's files, which are needed before Compose is installed.
+ */
+import { arrayOrEmpty, recordOrEmpty } from '../../base/fields.ts';
 import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
 import type { ComposeFile, ComposeService, DeclaredNetwork, PublishedPort, ServiceDependency } from './compose-file.ts';
 import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
+import { listRequiredVariables, splitPort, splitWords, toEnvironmentMap, toStringMap } from './templates.ts';
 
-/** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
-const requiredVariablePattern = /\$\{(\w+):?\?/g;
 /** Matches a value that consists of one such variable, or of a variable that has one as its default. */
 const onlyRequiredVariablePattern = /^\$\{(\w+)(?::?\?[^}]*|:-\$\{\w+:?\?[^}]*\})\}$/;
 
-/** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is invalid. */
-export function parseComposeFile(
-  text: string,
-  variables: ComposeVariables,
-  overrides: readonly string[] = [],
-): ComposeFile | null {
-  const raw = mergeComposeTexts([text, ...overrides]);
-  if (!isRecord(raw) || !isRecord(raw.services)) return null;
+/** Reads one of paws-top's own files; null if it is invalid. */
+export function parseComposeFile(text: string, variables: ComposeVariables): ComposeFile | null {
+  const raw = parseYamlMapping(text, { maxAliasCount: 10_000 });
+  return isRecord(raw?.services) ? toComposeFile(raw, variables, [text]) : null;
+}
 
-  const services = Object.entries(raw.services).map(([name, body]) =>
+/** `texts` are the files that the model was made from. */
+export function toComposeFile(
+  raw: Readonly<Record<string, unknown>>,
+  variables: ComposeVariables,
+  texts: readonly string[],
+): ComposeFile {
+  const services = Object.entries(recordOrEmpty(raw.services)).map(([name, body]) =>
     parseService(name, isRecord(body) ? body : {}, variables, raw.networks),
   );
 
@@ -26,29 +31,8 @@ export function parseComposeFile(
     name: typeof raw.name === 'string' ? interpolateVariables(raw.name, variables) : null,
     services,
     subnets: networksOf(raw).flatMap((network) => parseSubnets(network, variables)),
-    requiredVariables: listRequiredVariables([text, ...overrides]),
+    requiredVariables: listRequiredVariables(texts),
   };
-}
-
-export function listRequiredVariables(texts: readonly string[]): readonly string[] {
-  const matches = [...texts.join('\n').matchAll(requiredVariablePattern)];
-  return [...new Set(matches.map((match) => match[1] ?? ''))];
-}
-
-/** Large projects merge one anchor into dozens of services. */
-const maxAliasCount = 10_000;
-
-/** Merges the files without interpolating them. Returns null if one of them is neither a mapping nor empty. */
-export function mergeComposeTexts(texts: readonly string[]): unknown {
-  let merged: unknown = null;
-  for (const text of texts) {
-    const mapping = parseYamlMapping(text, { maxAliasCount });
-    // Comments and the document marker `---` are not content.
-    const hasContent = /^[ \t]*[^#\s-]/m.test(text);
-    if (mapping === null && hasContent) return null;
-    merged = mergeConfig(merged, mapping);
-  }
-  return merged;
 }
 
 function parseService(
@@ -66,7 +50,7 @@ function parseService(
     name,
     profiles: arrayOrEmpty(body.profiles).map(interpolate),
     image: body.image === undefined ? null : interpolate(body.image),
-    argv: [...toArgv(body.entrypoint), ...toArgv(body.command)].map(interpolate),
+    argv: [body.entrypoint, body.command].flatMap(splitWords).map(interpolate),
     environment: Object.fromEntries(environment.map(([key, value]) => [key, interpolate(value)])),
     labels: Object.fromEntries(labels.map(([key, value]) => [key, interpolate(value)])),
     ports: arrayOrEmpty(body.ports).flatMap((port) => parsePort(port, variables)),
@@ -131,14 +115,6 @@ function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] 
   return [protocol && protocol.toLowerCase() !== 'tcp' ? { ...parsed, isNotTcp: true } : parsed];
 }
 
-/** Splits at the colons outside `${…}` and `[…]`. */
-export const splitAtColons = (text: string): readonly string[] => text.match(/(?:\$\{[^}]*\}|\[[^\]]*\]|[^:])+/g) ?? [];
-
-export function splitPort(text: string): { hostIp: string; published: string; target: string } {
-  const parts = splitAtColons(text);
-  return { hostIp: parts.slice(0, -2).join(':'), published: parts.at(-2) ?? '', target: parts.at(-1) ?? '' };
-}
-
 /** Parses the short (`data:/var/lib:ro`) or long volume syntax. */
 function parseVolume(volume: unknown, interpolate: (value: unknown) => string): { name: string; target: string }[] {
   const isLongSyntax = isRecord(volume);
@@ -163,12 +139,9 @@ function parseNetworks(
 
   return Object.entries(toMapByName(body.networks ?? ['default'])).map(([key, entry]) => {
     const settings = isRecord(entry) ? entry : {};
-    const { name, external } = isRecord(definitions[key]) ? definitions[key] : {};
-    // An external network is named by its key, or by `external.name` in the older syntax.
-    const externalName = isRecord(external) ? (external.name ?? key) : external && key;
     return {
       key,
-      name: interpolate(name || externalName || '') || null,
+      name: interpolate(recordOrEmpty(definitions[key]).name) || null,
       ipv4: interpolate(settings.ipv4_address) || null,
       ipv6: interpolate(settings.ipv6_address) || null,
       aliases: arrayOrEmpty(settings.aliases).map(interpolate),
@@ -207,38 +180,3 @@ function parseSize(text: string): number | null {
   const exponent = unit ? 'bkmg'.indexOf(unit.toLowerCase()) : 0;
   return Number(amount) * 1024 ** exponent;
 }
-
-/** Merges like Compose (compose-spec, 13-merge.md): maps by key; lists are appended, except command and entrypoint. */
-function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
-  if (override === null || override === undefined) return base;
-  if (key === 'environment') return { ...toEnvironmentMap(base), ...toEnvironmentMap(override) };
-  if (key === 'depends_on') return mergeConfig(toMapByName(base), toMapByName(override));
-  if (key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
-  if (isRecord(base) && isRecord(override)) {
-    const changed = Object.entries(override).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
-    return { ...base, ...Object.fromEntries(changed) };
-  }
-
-  const shouldAppend = Array.isArray(base) && Array.isArray(override) && key !== 'command' && key !== 'entrypoint';
-  return shouldAppend ? [...base, ...override] : override;
-}
-
-/** Normalizes `environment` to a map. A bare NAME takes its value from the shell (05-services.md), so it becomes `$NAME`. */
-export function toEnvironmentMap(value: unknown): Record<string, string> {
-  const map = toStringMap(value);
-  const bareNames = isRecord(value)
-    ? Object.keys(value).filter((key) => value[key] === null)
-    : arrayOrEmpty(value).map(String);
-  for (const name of bareNames) if (/^\w+$/.test(name)) map[name] = `$${name}`;
-  return map;
-}
-
-/** Normalizes a map or a list of `KEY=value` strings to a map. */
-export function toStringMap(value: unknown): Record<string, string> {
-  if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, String(item ?? '')]));
-  const assignments = arrayOrEmpty(value).map((entry) => String(entry).split('='));
-  return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
-}
-
-const toArgv = (value: unknown): string[] =>
-  typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : arrayOrEmpty(value).map(String);

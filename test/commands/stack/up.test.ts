@@ -466,26 +466,8 @@ test.each([
   expect(existsSync(join(folder, 'state/paws-top/theirs/secrets.env'))).toBe(false);
 });
 
-test.each([
-  ['shared: { external: false }', ['theirs_db theirs_shared']],
-  ['shared: [ # not external', ['theirs_db theirs_shared']],
-  ['other: { external: true }', ['theirs_db theirs_shared']],
-  ['theirs_shared:\r\n\r\n# kept\r\n    external: true', ['theirs_db']],
-  ['other: { external: true, name: theirs_shared }', ['theirs_db']],
-  ['other: { external: { name: theirs_shared } }', ['theirs_db']],
-  ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
-  ['shared: { external: true', []],
-  ['shared: external', []],
-  ['shared: [\nx-app: { MODE: external, path: ./external/a }', ['theirs_db theirs_shared']],
-  ['shared:\n    external=true', []],
-  ['shared: *keep\nnetworks:\n  front: &keep { external: true }', []],
-  ['shared:\nexternal: true', []],
-  ['shared:\n  external: { name: other }', []],
-  ['shared: [\nnetworks:\n  front: { external: true }', ['theirs_db theirs_shared']],
-  ['shared:\n  external: true', []],
-  ['shared: { <<: *keep }\nx-keep: &keep { external: true }', []],
-])('down --volumes by name, with a broken file that declares %j, deletes %j', async (declaration, deleted) => {
-  writeFileSync(join(folder, 'compose.yaml'), `services: [\nvolumes:\n  db:\n  ${declaration}\n`);
+test('down --volumes by name deletes nothing while the file is broken', async () => {
+  writeFileSync(join(folder, 'compose.yaml'), 'services: [\nvolumes:\n  db:\n  shared:\n');
   const mounts = ['theirs_db', 'theirs_shared'].map((name) => ({ type: 'volume', name, destination: `/${name}` }));
   const fake = fakeDocker([{ ...member('db'), mounts }], [], {
     'docker volume ls': 'theirs_db\ntheirs_shared',
@@ -493,9 +475,9 @@ test.each([
   });
   const run: RunSubprocess = async (argv, options) =>
     argv.includes('config') ? { exitCode: 15, stdout: '', stderr: 'invalid' } : fake.run(argv, options);
-  expect(await downWith({ ...fake, run }, { composeFile: null, volumes: true })).toBe(0);
-  const removals = fake.changed().filter((line) => line.includes('volume'));
-  expect(removals).toEqual(deleted.map((names) => `docker volume rm ${names}`));
+  const result = downWith({ ...fake, run }, { composeFile: null, volumes: true });
+  expect(await result.catch(() => 1)).toBe(1);
+  expect(fake.changed()).toEqual([]);
 });
 
 test('the table of a take-down names services', () => {

@@ -105,16 +105,6 @@ services:
   });
 });
 
-test('files are merged as in Compose: maps by key, lists appended, commands replaced', () => {
-  const base = `services: { a: { image: x, command: [one, two], environment: [A=1, B=2], ports: ['1:1'] } }`;
-  const over = `services: { a: { command: [three], environment: { B: 3 }, ports: ['2:2'] }, b: { profiles: [more] } }`;
-  const file = parseComposeFile(base, {}, [over]);
-  expect(file?.services).toMatchObject([
-    { image: 'x', argv: ['three'], environment: { A: '1', B: '3' }, ports: [{ hostPort: 1 }, { hostPort: 2 }] },
-    { name: 'b', profiles: ['more'] },
-  ]);
-});
-
 test.each(['', 'just text', 'a: [1', '- list', 'services: 3', '\u0000'])('%j is not a compose file', (text) => {
   expect(parseComposeFile(text, {})).toBeNull();
 });

@@ -157,26 +157,6 @@ test('container labels give the compose files, overrides, env files and project 
   expect(composeFilesFromLabels(relative)).toBeNull();
 });
 
-test('a file with includes is resolved by Compose, and the error explains if Compose is missing', async () => {
-  const path = put('theirs/compose.yaml', 'include: [more.yaml]\nservices: { db: { image: postgres } }');
-  put('theirs/.env', 'COMPOSE_PROJECT_NAME=named\n');
-  const read = { name: 'theirs', services: { db: { image: 'postgres' }, more: { command: ['echo', '$$HOME'] } } };
-  const commands: string[] = [];
-  const run: RunSubprocess = async (argv) => {
-    commands.push(argv.join(' ').replaceAll(folder, ''));
-    return { exitCode: 0, stdout: argv.includes('version') ? '2.26.1\n' : JSON.stringify(read), stderr: '' };
-  };
-  const project = await loadComposeProject({ project: null, composeFile: path, env: {}, run });
-  expect(project.name).toBe('named');
-  expect(project.file.services).toMatchObject([{ image: 'postgres' }, { name: 'more', argv: ['echo', '$HOME'] }]);
-  const files = '--project-directory /theirs --project-name named --file /theirs/compose.yaml --env-file /theirs/.env';
-  expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --no-consistency --format json`);
-  const none: RunSubprocess = async () => ({ exitCode: 127, stdout: '', stderr: '' });
-  await expect(loadComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
-    errorWith('precondition.no-compose', path),
-  );
-});
-
 test('without secrets, required variables get placeholders so that `down` works, but only for the shipped file', async () => {
   put('compose/compose.yaml', stack);
   const { run, calls } = recordingRun();

@@ -21,7 +21,7 @@ import {
 import { listComposePaths, listNamedEnvFiles, readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
 import type { ServerTest } from '../jobs.ts';
-import { mergeComposeTexts } from '../parse-compose-file.ts';
+import { mergeComposeTexts, usesAdvancedComposeSyntax } from '../templates.ts';
 import { parseComposeWarnings } from './dry-run.ts';
 
 /** A platform with the programs and settings that are needed to read or change a Compose project on it. */
@@ -234,7 +234,7 @@ export async function readTemplates(engine: ProjectEngine, project: ComposeProje
   };
   const { texts, defaults } = await readComposeFiles(project, alwaysSet);
   let merged = mergeComposeTexts(texts);
-  if (merged === null || project.hasHiddenFiles) {
+  if (merged === null || (!project.isShipped && texts.some(usesAdvancedComposeSyntax))) {
     const compose = createInputRunner(engine, { project, values: {} }, ['*']);
     const result = await compose([...configArgs, '--no-interpolate', '--format', 'json'], { timeoutMs });
     // Some versions cannot parse a port that is a variable. The main files still show most variables.

@@ -47,7 +47,9 @@ export async function readFileTimes(files: ComposeFilePaths): Promise<FileTimes>
 
 /** Lists the paths in `include`, `extends` and `env_file`. Variables and remote addresses are not resolved. */
 function listReferences(text: string): Readonly<Record<'composeFiles' | 'envFiles', readonly string[]>> {
-  const tree = /\b(include|extends|env_file)["']?\s*:/.test(text) ? parseYamlMapping(text) : null;
+  const tree = /\b(include|extends|env_file)["']?\s*:/.test(text)
+    ? parseYamlMapping(text, { maxAliasCount: 10_000 })
+    : null;
   const services = Object.values(isRecord(tree?.services) ? tree.services : {}).filter(isRecord);
   const extended = services.map((service) => (isRecord(service.extends) ? service.extends.file : null));
   return {

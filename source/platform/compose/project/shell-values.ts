@@ -16,7 +16,7 @@ import {
   listVariableNames,
   parseTemplate,
 } from '../compose-variables.ts';
-import { splitAtColons, splitPort, toEnvironmentMap, toStringMap } from '../parse-compose-file.ts';
+import { splitAtColons, splitPort, splitWords, toEnvironmentMap, toStringMap } from '../templates.ts';
 
 /** A service as its files define it, before interpolation. */
 export type ServiceTemplate = Readonly<Record<string, unknown>>;
@@ -151,13 +151,6 @@ function pairCommand(words: readonly string[], argv: readonly string[]): readonl
   const literals = pairs.filter(({ template }) => !template.includes('$'));
   const isAligned = literals.length > 0 && literals.every(({ template, actual }) => template === actual);
   return isAligned ? pairs : [];
-}
-
-/** Splits a command at the spaces outside quotes, and removes the quotes. */
-function splitWords(command: unknown): readonly string[] {
-  if (typeof command !== 'string') return arrayOrEmpty(command).map(String);
-  const words = command.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
-  return words.map((word) => word.replace(/^(["'])(.*)\1$/s, '$2'));
 }
 
 /** Pairs the host's side of a port mapping with the published port, if the container has exactly one, and it is fixed. */

@@ -2,7 +2,7 @@
 import type { ContainerDetails } from '../../container.ts';
 import { listPasswordVariables } from '../compose-file.ts';
 import { type ComposeVariables, listVariableNames } from '../compose-variables.ts';
-import { listRequiredVariables, toEnvironmentMap } from '../parse-compose-file.ts';
+import { listRequiredVariables, toEnvironmentMap } from '../templates.ts';
 import type { Definition } from './definitions.ts';
 import { digest } from './init-variables.ts';
 import type { RememberedService } from './last-start.ts';

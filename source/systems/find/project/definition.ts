@@ -1,4 +1,4 @@
-/** Reads a project's Compose files. The result is cached until they change, because reading may have to run Compose. */
+/** Reads a project's Compose files. The result is cached until they change, because reading runs Compose. */
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { type ComposeProject, loadComposeProject } from '../../../platform/compose/compose.ts';
@@ -10,6 +10,8 @@ export type Definition = {
   readonly project: ComposeProject | null;
   /** Why the files cannot be read now. Null if they can, and also if they were deleted or are on another machine. */
   readonly problem: string | null;
+  /** Set if only a missing Compose could read them. */
+  readonly unchecked?: string;
   readonly times: FileTimes;
 };
 
@@ -57,8 +59,9 @@ async function readDefinition(
     return { project, problem: null, times };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
-    // Files that are gone, or that only a missing Compose could read, are not at fault.
-    const isInvalid = existsSync(files.path) && error.code !== 'precondition.no-compose';
-    return { project: previous?.project ?? null, problem: isInvalid ? error.message : null, times };
+    const project = previous?.project ?? null;
+    if (error.code === 'precondition.no-compose')
+      return { project, problem: null, unchecked: `missing services, because ${error.message}`, times };
+    return { project, problem: existsSync(files.path) ? error.message : null, times };
   }
 }

@@ -33,7 +33,7 @@ type Query = {
    * Undefined for a single discovery.
    */
   readonly watch: ProjectWatch | undefined;
-  /** Do not wait for files that only Compose can parse, but ask for another discovery soon. */
+  /** Do not wait for Compose to read the files, but ask for another discovery soon. */
   readonly skipSlowCompose: boolean;
 };
 
@@ -49,7 +49,7 @@ export type DiscoveredProject = {
   readonly complete: (stack: DiscoveredStack) => DiscoveredStack;
 };
 
-/** How long a quick discovery waits for the files: enough for paws-top's own parser, but not for running Compose. */
+/** How long a quick discovery waits for the files: enough for a cached model, but not for running Compose. */
 const quickLoadMs = 150;
 
 /** Returns what the project's files add to its containers; null if no files are known. */
@@ -117,13 +117,15 @@ async function readAdvice(
 
 /** Compares the parsed files with the containers. If the files have never been readable, it adds only their problem. */
 async function applyDefinition(
-  { project, problem, times }: Definition,
+  { project, problem, times, ...definition }: Definition,
   query: Query,
   { explicit }: Selection,
   advice: Advice,
 ): Promise<DiscoveredProject & { readonly haveJobImagesChanged?: () => boolean }> {
   if (project === null) {
-    const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
+    const remark =
+      problem === null ? definition.unchecked && { unchecked: definition.unchecked } : { fileProblem: problem };
+    const facts = remark ? { project: { profiles: [], inactiveServices: [], ...remark } } : {};
     const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
     return { expectedServices: null, serviceNames: [], file: null, matchesFiles: () => false, complete };
   }

@@ -105,7 +105,8 @@ test('a project that is down lists its services', async () => {
   expect(report).toMatchObject({ stack: name, project: { state: 'stopped' } });
   expect(report.verdict).toMatchObject({ level: 'unknown', reasons: [{ code: 'containers.project-stopped' }] });
   expect(report.containers.map(({ isNotStarted }) => isNotStarted)).toEqual(Array(7).fill(true));
-  expect(countComposeRuns()).toBe(0);
+  // One run finds Compose, and one reads the files.
+  expect(countComposeRuns()).toBeLessThanOrEqual(2);
 });
 
 test('only the database may be started, then the rest, and neither is an incident', async () => {
