@@ -1,9 +1,9 @@
-import { connect } from 'node:net';
+import { connect, type NetConnectOpts } from 'node:net';
 
 const timeoutMs = 1_000;
 
-function acceptsConnection(path: string): Promise<boolean> {
-  const socket = connect({ path, signal: AbortSignal.timeout(timeoutMs) });
+export function acceptsConnection(target: NetConnectOpts): Promise<boolean> {
+  const socket = connect({ ...target, signal: AbortSignal.timeout(timeoutMs) });
   return new Promise<boolean>((resolve) => {
     socket.once('connect', () => resolve(true)).on('error', () => resolve(false));
   }).finally(() => socket.destroy());
@@ -13,6 +13,7 @@ function acceptsConnection(path: string): Promise<boolean> {
 export async function findFirstListeningSocket<T extends { readonly address: string }>(
   sockets: readonly T[],
 ): Promise<T | undefined> {
-  for (const socket of sockets) if (await acceptsConnection(socket.address.replace('unix://', ''))) return socket;
+  for (const socket of sockets)
+    if (await acceptsConnection({ path: socket.address.replace('unix://', '') })) return socket;
   return undefined;
 }

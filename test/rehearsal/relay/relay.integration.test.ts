@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
-import { connect } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { Redis } from 'ioredis';
@@ -169,6 +169,11 @@ describe('PostgreSQL', () => {
     const relay = await startRelay(urlAt(servers.postgres.port));
     onTestFinished(relay.close);
     await openClient(relay.url);
+
+    const identServer = createServer((socket) => socket.destroy()).listen(113, '127.0.0.1');
+    await once(identServer, 'listening');
+    const refused = startRelay(urlAt(servers.postgres.port)).finally(() => identServer.close());
+    await expect(refused).rejects.toMatchObject({ code: 'precondition.relay-needs-password' });
   });
 
   test.each(['prefer', 'require'])('with channel_binding=%s, a client still needs the password', async (mode) => {

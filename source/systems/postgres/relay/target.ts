@@ -10,6 +10,7 @@ import { isPostgresUri } from '../../../config/connection-string.ts';
 import { securityVariables, unsupportedOptionError } from '../../../config/libpq-options.ts';
 import type { ListedMember } from '../../../config/project-file.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import { acceptsConnection } from '../../../platform/listeners/first-listening.ts';
 import { noEndpointError } from '../../clients/failures.ts';
 import type { HostAndPort, RelaySource, RelayTarget } from '../../contract/relay/types.ts';
 import { formatUrlLogin, redirectUrl } from '../../contract/relay/urls.ts';
@@ -54,10 +55,12 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
   }
 
   // With the method `none`, the server asks for no password: it uses `trust`, or `ident`, which would log every client
-  // in as our user. So clients may use `none` only if the address's own role cannot log in with another method.
+  // in as our user. So clients may use `none` only if the address's own role cannot log in with another method, and this
+  // machine has no server that could answer for `ident` (PostgreSQL manual, "Ident Authentication"; RFC 1413).
   const authenticatingMethods = permitted.filter((method) => method !== 'none');
-  const { allowed, ssl, login } = await logIn(authenticatingMethods).catch((error: unknown) => {
+  const { allowed, ssl, login } = await logIn(authenticatingMethods).catch(async (error: unknown) => {
     if (needsPassword || !(error instanceof StackError) || !refusedMethodCodes.includes(error.code)) throw error;
+    if (await acceptsConnection({ host: 'localhost', port: 113 })) throw error;
     return logIn(permitted);
   });
 
@@ -87,7 +90,7 @@ async function checkLogin(access: MemberAccess, hasRequireAuth: boolean): Promis
   const { name } = access.member;
   const isWritable = await withPostgresClient(access, loginTimeoutMs, isPostgresWritable).catch((error: unknown) => {
     if (hasRequireAuth || !(error instanceof StackError) || error.code !== 'precondition.require-auth') throw error;
-    const why = 'it asks for no password (peer or trust authentication), so the relay would let others in';
+    const why = 'it asks for no password (peer, ident or trust authentication), so the relay would let others in';
     const hint = 'use a role with a password, or a TCP address without --listen';
     throw new StackError('precondition.relay-needs-password', `cannot relay ${name}: ${why}; ${hint}`);
   });
