@@ -7,8 +7,6 @@ const shownOutputLines = 20;
 
 /** Runs the application's server behind the relays. */
 export type AppLauncher = {
-  /** True if paws-top starts the process. False for the user's container, which is restarted only after a failure. */
-  readonly ownsProcess: boolean;
   /** Starts the application, without waiting until it is ready. Each further call restarts it. @throws StackError */
   start(): Promise<void>;
   /** Called once, at the end. */
@@ -31,7 +29,6 @@ export function createProcessLauncher(
   }
 
   return {
-    ownsProcess: true,
     async start() {
       await stop();
       signal.throwIfAborted();

@@ -65,12 +65,12 @@ async function restart(rehearsal: Rehearsal): Promise<void> {
 
 /**
  * Whether to restart a working application after its trials, to see whether its start repeats their work. That needs a
- * process that paws-top may end, and a trial that may have left work in it.
+ * trial that may have left work in it.
  */
 function needsClosingRestart(rehearsal: Rehearsal): boolean {
   const { launcher, runsSinceStart } = rehearsal;
   const holdsWork = (run: TrialRun): boolean => run.observation.health === 'working' && mayWriteLate(rehearsal, run);
-  return launcher?.ownsProcess === true && runsSinceStart.some(holdsWork);
+  return launcher !== null && runsSinceStart.some(holdsWork);
 }
 
 /** Runs one trial. A fault's requests are judged by their sum, so a write without an id counts for the last of them. */

@@ -269,7 +269,6 @@ type Settings = Partial<RehearsalSettings> & {
   readonly hasRead?: boolean;
   /** The read returns the number of all orders. */
   readonly readsCounter?: boolean;
-  readonly ownsProcess?: boolean;
   readonly reorder?: (cuts: points.CutPoint[]) => points.CutPoint[];
 };
 
@@ -293,7 +292,7 @@ export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cu
     // No rows can be read, so the statements decide.
     rowSources: [{ system: 'postgres', open: links === undefined ? null : () => simulateRowReader(links) }],
     canBypassRelays: true,
-    launcher: { ...launcher, ownsProcess: settings.ownsProcess ?? true },
+    launcher,
     argv: [],
     env: {},
     signal: new AbortController().signal,

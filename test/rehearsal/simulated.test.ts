@@ -461,11 +461,6 @@ describe.each([{ hasRead: true }, { hasRead: false }])(
       const { outcomes } = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, only: kinds.split(',') });
       expect(outcomes[0]).toBe(twice);
     });
-
-    test("is not sought by restarting the user's running service", async () => {
-      const settings = { ...shortWaits, hasRead, only: ['answer-lost'], ownsProcess: false };
-      expect(await rehearseSimulatedShop(shop, settings)).toMatchObject({ verdict: 'passed', isDamaged: false });
-    });
   },
 );
 

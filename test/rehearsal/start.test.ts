@@ -15,7 +15,6 @@ import { simulateServer } from './simulated-server.ts';
 
 const { signal } = new AbortController();
 const launcher = {
-  ownsProcess: true,
   start: async () => {},
   stop: async () => {},
   describeExit: () => null,

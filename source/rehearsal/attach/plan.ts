@@ -229,6 +229,6 @@ function listEffects(purpose: AttachPurpose, client: string, members: readonly s
   if (purpose === 'trace') return [...effects, `If ${client} crashes, paws-top detaches and starts it again.`];
   return [
     ...effects,
-    `Cuts its connections many times, and restarts ${client} if it exits or hangs. The test rows stay.`,
+    `Cuts its connections many times, and restarts ${client} if it exits, hangs or may hold unfinished work. The test rows stay.`,
   ];
 }

@@ -79,12 +79,11 @@ export async function rehearseAttached(
   }
 }
 
-/** The first `start` attaches to the running containers, and each later one restarts those that have failed. */
+/** The first `start` attaches to the running containers, and each later one restarts those that have exited, or else all. */
 function createLauncher(containers: readonly RehearsedContainer[], signal: AbortSignal): AppLauncher {
   const listExited = () => containers.filter(({ exit }) => exit !== null);
   let starts: readonly Promise<void>[] = [];
   return {
-    ownsProcess: false,
     async start() {
       signal.throwIfAborted();
       // Unless one has exited, any of them may be the one that hangs.
