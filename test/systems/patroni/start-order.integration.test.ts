@@ -176,6 +176,7 @@ test.each(stores)('with its keys %s, damaged files and rival timelines need a ch
     [copyWithDamage('crashed', 'global/pg_control', zeroAt(20)), 'standby'],
     [copyWithDamage('crashed', 'global/pg_control', rmSync), 'standby'],
     [copyWithDamage('crashed', segment, zeroAt(offset - 5_000)), 'stale'],
+    [copyWithDamage('stopped', segment, zeroAt(0)), 'demoted'],
     ['promoted', 'twin'],
   ];
   for (const names of doubtful) {

@@ -194,6 +194,12 @@ export async function findWalEnd(read: ReadDataFiles, control: Control): Promise
   let end = control.redo;
   const listUsable = (): readonly Timeline[] => known.filter(({ id }) => id >= timeline);
   const cursor: Cursor = { position: end, segment: null, load: (number) => readSegment(read, listUsable(), number) };
+  // Recovery checks the headers of the segment and of the page in which it begins (xlogreader.c, ReadPageInternal).
+  for (const unit of [segmentBytes, pageBytes]) {
+    cursor.position = end - (end % unit);
+    if ((await readBytes(cursor, 1)) === null) return null;
+  }
+  cursor.position = end;
   while (await skipRecord(cursor)) {
     end = cursor.position;
     timeline = cursor.segment?.timeline ?? timeline;
