@@ -28,7 +28,10 @@ function compareHoldings(a: string, b: string): number {
 /** Returns null if the text offers no way to go on. */
 export function chooseAnswer(output: string): Answer | null {
   const text = output.replace(/\s+/g, ' ');
-  const holdings = /\(((?:redis|patroni)\d [^()]*)\)\. Choose with/.exec(text)?.[1]?.split('; ');
+  // The included stack's nodes may ask only after the start, and the verdict then has their question.
+  const [, inRefusal, inVerdict] =
+    /\(((?:redis|patroni)\d [^()]*)\)\. Choose with|found: (redis\d .*?) fix: To choose/.exec(text) ?? [];
+  const holdings = (inRefusal ?? inVerdict)?.split('; ');
   const leader = holdings?.toSorted(compareHoldings)[0]?.match(memberName)?.[0] ?? /--leader (\w+\d)/.exec(text)?.[1];
   if (leader !== undefined) return { kind: 'leader', member: leader };
 
