@@ -45,7 +45,7 @@ function addGuard(action: Action): Action {
 
   /** For an action that deletes a member's data on purpose, checks that the member could copy that data again. */
   async function checkCopies(context: ActionContext, choice: string): Promise<WipeCheck> {
-    if (action.danger !== 'destroys') return { refusal: null, warnings: [] };
+    if (action.danger !== 'destroys') return { refusal: null, doubts: [] };
 
     const stackChanges = (await changes?.(context, choice)) ?? [];
     const { dependencies, stackState } = context;
@@ -72,18 +72,24 @@ function addGuard(action: Action): Action {
       // A choice with an `input` changes nothing. It only opens the dialog again.
       const choices = preview.choices.filter(({ id, input }) => id !== cancelChoice.id && input === undefined);
       const ids = choices.map(({ id }) => id);
-      const { refusal, warnings } = await checkCopies(context, ids[0] ?? '');
+      const { refusal, doubts } = await checkCopies(context, ids[0] ?? '');
       if (refusal !== null) return refusedPreview(refusal);
-      return addAnswers(preview, choices, await askGuard(context, ids), warnings);
+      const answers = await askGuard(context, ids);
+      return addAnswers(
+        preview,
+        choices,
+        answers.map((answer) => ({ ...answer, dangers: [...answer.dangers, ...doubts] })),
+      );
     },
     async run(context) {
       if (context.choice === cancelChoice.id) return cancelledMessage;
       const [choice = '', ...allowed] = context.choice.split('+');
       const [answer] = await askGuard(context, [choice]);
-      const refused = answer?.dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`));
-      const refusal = refused?.text ?? (await checkCopies(context, choice)).refusal;
+      const copies = await checkCopies(context, choice);
+      const dangers = [...(answer?.dangers ?? []), ...copies.doubts];
+      const refusal = copies.refusal ?? dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`))?.text ?? null;
       if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
-      return action.run({ ...context, choice, acceptedDangers: answer?.dangers.map(({ text }) => text) ?? [] });
+      return action.run({ ...context, choice, acceptedDangers: dangers.map(({ text }) => text) });
     },
   };
 }
@@ -93,12 +99,7 @@ const toSentence = (text: string): string =>
   `${text.replace(/^(an?|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
 
 /** Adds the guard's findings to the preview, and lists harmful choices last. `answers[i]` is about `choices[i]`. */
-function addAnswers(
-  preview: ActionPreview,
-  choices: readonly ActionChoice[],
-  answers: readonly GuardAnswer[],
-  copyWarnings: readonly string[],
-) {
+function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], answers: readonly GuardAnswer[]) {
   const safe: ActionChoice[] = [];
   const harmful: ActionChoice[] = [];
   const dangers: string[] = [];
@@ -118,7 +119,7 @@ function addAnswers(
     dangers.push(...answer.dangers.map(({ text }) => (isAnySafe ? `With "${choice.label}", ${text}` : text)));
   }
 
-  const warnings = [...answers.flatMap((answer) => answer.warnings), ...copyWarnings];
+  const warnings = answers.flatMap((answer) => answer.warnings);
   const effects = [...new Set([...dangers.map(toSentence), ...preview.effects, ...warnings.map(toSentence)])];
   const losses = [...dangers.map(toSentence), ...(preview.losses ?? []), ...warnings.map(toSentence)];
   const warned = losses.length === 0 ? { ...preview, effects } : { ...preview, effects, losses };

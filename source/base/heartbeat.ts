@@ -10,6 +10,8 @@ export type HeartbeatState = {
   readonly why: string | null;
   /** Set if a single test write was refused only because of its login, its command or its key. */
   readonly isForbidden?: true;
+  /** Set if the server answered a single test write with an error of its own resources, which waiting does not end. */
+  readonly isRejected?: true;
 };
 
 /** After this long without an acknowledged write, the system counts as down. */
@@ -34,6 +36,7 @@ export function describeUnacknowledgedWrites(
   if (ms === null) return null;
 
   const why = beat?.why == null ? '' : `: ${sanitizeLine(beat.why)}`;
+  if (beat?.isRejected) return { level: 'down', text: `rejected a test write${why}` };
   // Writes have been failing for less than a second, so there is no duration to report.
   if (ms < 1_000) return { level: 'degraded', text: `did not acknowledge a test write${why}` };
 

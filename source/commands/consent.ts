@@ -19,7 +19,7 @@ type ConsentRequest = {
   /** Shown above the question, if the caller has not printed a plan. */
   readonly summary?: string;
   /** What a person must type on this machine. By default, `y` is enough. */
-  readonly word?: string;
+  readonly word?: string | undefined;
   /** Saves a snapshot. Set it if the change loses data, so that a person is offered one first. */
   readonly saveSnapshot?: (() => Promise<void>) | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -230,12 +230,13 @@ class StackInspection {
       const directory = (await inspection.dataDirectory(platform, details)) ?? findOnlyVolume(details);
       if (directory === null) throw new StackError('rejected.setting-unknown', 'its data directory is unknown');
 
-      const toGauge = (space: DiskSpace): Gauge => toDiskGauge(name, directory, space);
+      const isLeader = listClusterLeaders(context.report, system).includes(name);
+      const stopsWrites = isLeader && inspection.needsDiskForWrites === true;
+      const toGauge = (space: DiskSpace): Gauge => toDiskGauge(name, directory, space, stopsWrites);
       const local = await readLocalDiskSpace(platform, details, directory);
       if (local !== null) return toGauge(local);
 
       // An exec is expensive for the engine, so it is used only where a full disk would matter most.
-      const isLeader = listClusterLeaders(context.report, system).includes(name);
       if (!isLeader && !context.hasKnownProblem(system, name)) return null;
       const readSpace = () => runDf(platform, details, directory);
       return toGauge(await this.#cachedDisks([system, name], this.#options.now(), readSpace, hasRoom));

@@ -187,6 +187,11 @@ export function listStoreDirectories(details: ContainerDetails): readonly string
   return isStored || findStore(details) !== undefined ? [...new Set([declared, ...customary])] : customary;
 }
 
+/** Whether one of `listStoreDirectories` belongs to a store that paws-top knows, by its program, image or usual path. */
+export const isRecognisedStore = (details: ContainerDetails, directory: string): boolean =>
+  findStore(details) !== undefined ||
+  stores.some(({ findDeclaredDirectory }) => findDeclaredDirectory({ argv: [], env: {} }) === directory);
+
 /** Lists the volumes that may hold data. An anonymous one inside a bind mount only hides a part of the host's folder. */
 export function listVolumeDirectories({ mounts = [] }: ContainerDetails): readonly string[] {
   const binds = mounts.filter(({ type }) => type === 'bind');

@@ -130,12 +130,18 @@ function findFateOfLoadedFile(change: ContainerChange, data: MemberData): DataFa
  * Judges whether the next start uses the same data directory. `nextStart` is the answer for the present container,
  * whose configuration file may have been edited. `doubt` says why the directory of its replacement is unknown.
  */
-function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nextStart }: MemberData): DataFate {
+function findFateOfDirectory(
+  { disruption, move, doubt }: ContainerChange,
+  { nextStart, isReported }: MemberData,
+): DataFate {
   // With a `move`, the replacement has another directory than `nextStart` assumes. `findDetachedData` judges that.
   const isAtRisk = move === undefined && nextStart !== undefined && nextStart.outcome !== 'kept';
   if (!isAtRisk) return doubt === undefined ? { outcome: 'kept' } : { outcome: 'unknown', why: doubt };
-  // A removal starts nothing, so the configuration file can still be corrected.
-  return disruption === 'remove' ? { outcome: 'unknown', why: nextStart.why } : nextStart;
+  if (disruption !== 'remove') return nextStart;
+  // A removal starts nothing. If the server has said where its files are, it matters only that an edit is known to move them.
+  if (isReported && nextStart.outcome === 'unknown') return { outcome: 'kept' };
+  // The configuration file can still be corrected, but once the container is gone, nothing shows that it must be.
+  return { outcome: 'unknown', why: nextStart.why };
 }
 
 /** Whether a server whose files survive a change would find them afterwards. */

@@ -2,6 +2,7 @@
  * Decides whether a change would destroy data or leave two leaders. It first finds the *fate* of each member's data, which
  * is kept, lost or unknown. It then judges each cluster: by its quorum if it has one, and otherwise by its *sources*, the
  * members that the others copy from. The result is a list of dangers, which need the user's consent, and of warnings.
+ * An unknown fate is judged as a loss would be: it is a danger, unless the loss itself would do no harm.
  */
 
 import { formatList, sanitizeLine } from '../base/format.ts';
@@ -15,6 +16,7 @@ import type {
   DataFate,
   GuardAnswer,
   Harm,
+  MemberData,
   StackChange,
   StackStorage,
 } from '../model/guard.ts';
@@ -23,6 +25,7 @@ import { isWithinFolder } from '../platform/storage.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { toDoubt } from './doubt.ts';
 import { describeFailedRead } from './failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from './fate.ts';
 import { type ClusterRules, dataRulesBySystem } from './rules.ts';
@@ -49,18 +52,16 @@ type Cluster = {
   readonly stackChange: StackChange;
 };
 
-/** A danger, or a warning if `harm` is null. `doubted` names the member if the warning is that its fate is unknown. */
-type Remark = Danger | { readonly harm: null; readonly text: string; readonly doubted?: string };
+/** A danger, or a warning if `harm` is null. */
+type Remark = Danger | { readonly harm: null; readonly text: string };
 const dataLoss = (text: string, fix?: string): Remark =>
   fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
+const isDanger = (remark: Remark): remark is Danger => remark.harm !== null;
 const describeEmptyStart = (name: string, why: string): Remark =>
   warning(`${name} will start without its data next time: ${why}; a named volume would keep it`);
-const describeDoubt = ({ name, why }: DataDoubt): Remark => ({
-  harm: null,
-  text: `cannot tell whether ${name} keeps its data: ${why}`,
-  doubted: name,
-});
+const describeDoubt = ({ name, why }: DataDoubt): Remark =>
+  toDoubt(`cannot tell whether ${name} keeps its data: ${why}`);
 
 /** Judges changes that happen one after the other. Without a `state`, any member may hold the only copy. Pure. */
 export function guardChanges(
@@ -71,13 +72,9 @@ export function guardChanges(
   const allRemarks = stackChanges.flatMap((stackChange) => assessChange(stackChange, state, storage));
   const remarksByText = new Map(allRemarks.map((remark) => [remark.text, remark]));
   const remarks = [...remarksByText.values()];
-  const warnings = remarks.filter((remark) => remark.harm === null);
-  const doubtedMembers = new Map<string, string>();
-  for (const { text, doubted } of warnings) if (doubted !== undefined) doubtedMembers.set(text, doubted);
   return {
-    dangers: remarks.filter((remark) => remark.harm !== null),
-    warnings: warnings.map(({ text }) => text),
-    ...(doubtedMembers.size > 0 && { doubtedMembers }),
+    dangers: remarks.filter(isDanger),
+    warnings: remarks.filter(({ harm }) => harm === null).map(({ text }) => text),
   };
 }
 
@@ -131,7 +128,7 @@ function assessSystem(
     }
 
     const cluster = { system: systems[name] as System, rules, report, members, stackChange };
-    remarks.push(...assessData(cluster), ...assessSplitBrain(cluster, state), ...describeUnknown(members));
+    remarks.push(...assessData(cluster), ...assessDoubts(cluster), ...assessSplitBrain(cluster, state));
   }
 
   // No other copy is known of the data of a container that is in no polled cluster.
@@ -147,8 +144,8 @@ function assessFailedRead({ disruption }: ContainerChange, container: ContainerD
 }
 
 /**
- * Judges a program that paws-top does not monitor, whose files may not matter. Losing files that are on no lasting
- * storage is only a warning. Consent is needed if the files last, but the replacement container would not find them.
+ * Judges a program that paws-top does not monitor. No other copy is known of a recognised database. Of any other program,
+ * only the files that were given lasting storage are taken to matter.
  */
 function assessStores(change: ContainerChange, container: ContainerData | undefined): Remark[] {
   const { disruption, move, remounts = [] } = change;
@@ -161,14 +158,20 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     if (remarksByMount.has(place?.mount)) continue;
 
     const fate = data.fates[disruption];
-    // `isDoubtful` marks a volume of which nothing else suggests that it holds data.
-    const toRemark = data.isDoubtful ? warning : dataLoss;
     // The replacement's new data directory concerns only the store that is in the old one.
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
-    if (fate.outcome === 'lost') remarksByMount.set(place?.mount, describeEmptyStart(container.name, fate.why));
-    else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
+    const remark = assessStore(container.name, data, fate, why);
+    if (remark !== null) remarksByMount.set(place?.mount, remark);
   }
   return [...remarksByMount.values()];
+}
+
+/** `detached` says why the replacement would not find the store's files. */
+function assessStore(name: string, { isRecognised }: MemberData, fate: DataFate, detached: string | null) {
+  if (fate.outcome === 'lost')
+    return isRecognised ? describePossiblyOnlyCopy({ name, fate }) : describeEmptyStart(name, fate.why);
+  if (detached !== null) return dataLoss(`${name} may lose its data: ${detached}`);
+  return fate.outcome === 'unknown' && isRecognised ? describeDoubt({ name, why: fate.why }) : null;
 }
 
 /** Reports a data directory that is named after the host name, if the next container gets another host name. */
@@ -188,9 +191,9 @@ function assessHostname({ disruption, hostname }: ContainerChange, container: Co
   const text = sanitizeLine(
     `${name} would not find its data in ${hostData.directory}, because its next container has another host name`,
   );
-  const fix = sanitizeLine(`set \`hostname: "${hostData.hostname}"\` for the service`);
-  const needsConsent = disruption !== 'remove' && store?.fates.remove.outcome !== 'lost';
-  return [needsConsent ? dataLoss(text, fix) : warning(`${text}; ${fix}`)];
+  const apply = disruption === 'remove' ? ', and apply that with `paws-top up` first' : '';
+  const fix = sanitizeLine(`set \`hostname: "${hostData.hostname}"\` for the service${apply}`);
+  return [dataLoss(text, fix)];
 }
 
 /** Adds the containers that are replaced together with the changed ones, such as the others of a Kubernetes pod. */
@@ -258,7 +261,7 @@ const losesData = (member: Member): member is MemberLosingData => member.fate.ou
 const isExpectedBack = ({ change }: Member): boolean => change !== undefined && change.disruption !== 'remove';
 const formatNames = (members: readonly Member[]): string => formatList(members.map(({ name }) => name));
 
-const describePossiblyOnlyCopy = ({ name, fate }: MemberLosingData): Remark =>
+const describePossiblyOnlyCopy = ({ name, fate }: Pick<MemberLosingData, 'name' | 'fate'>): Remark =>
   dataLoss(`${name} would lose its data, which may be the only copy: ${fate.why}`, fate.fix);
 
 function describeUnknown(members: readonly Member[]): Remark[] {
@@ -269,11 +272,22 @@ function describeUnknown(members: readonly Member[]): Remark[] {
   return remarks;
 }
 
+/** Reports the members whose fate is unknown, if it would be a danger that they lose their data. */
+function assessDoubts(cluster: Cluster): Remark[] {
+  const doubts = describeUnknown(cluster.members);
+  if (doubts.length === 0) return [];
+  const atWorst = (member: Member): Member =>
+    member.fate.outcome === 'unknown'
+      ? { ...member, fate: { outcome: 'lost', why: member.fate.why, keepsFiles: false } }
+      : member;
+  return assessData({ ...cluster, members: cluster.members.map(atWorst) }).some(isDanger) ? doubts : [];
+}
+
 /** Judges whether the cluster as a whole keeps its data. If it does, judges each member that loses its own copy. */
 function assessData(cluster: Cluster): Remark[] {
   const quorum = cluster.rules.quorum?.(cluster.report);
   const clusterRemarks = quorum === undefined ? assessReplication(cluster) : assessQuorum(cluster, quorum);
-  if (clusterRemarks.some(({ harm }) => harm !== null)) return clusterRemarks;
+  if (clusterRemarks.some(isDanger)) return clusterRemarks;
   return [...clusterRemarks, ...cluster.members.filter(losesData).flatMap((member) => assessReturn(member, cluster))];
 }
 
@@ -359,12 +373,15 @@ function assessReturn({ name, fate, change }: MemberLosingData, { rules, report 
   if (change?.disruption === 'wipe') return [];
   const refills = rules.refills(report, fate.keepsFiles);
   if (refills === 'yes') return [warning(`${name} loses its data and copies it again when it starts: ${fate.why}`)];
-  if (refills === 'unknown')
-    return [warning(`${name} loses its data, and paws-top cannot tell whether it copies it again: ${fate.why}`)];
+  // A member that is removed is not expected back.
+  const isRemoved = change?.disruption === 'remove';
+  if (refills === 'unknown') {
+    if (isRemoved) return [warning(`${name} loses its copy of the data: ${fate.why}`)];
+    return [toDoubt(`${name} loses its data, and paws-top cannot tell whether it copies it again: ${fate.why}`)];
+  }
 
   const text = `${name} would lose its data, and could not rejoin its cluster by itself: ${fate.why}`;
-  // A member that is removed is not expected back.
-  return [change?.disruption === 'remove' ? warning(text) : dataLoss(text, fate.fix)];
+  return [isRemoved ? warning(text) : dataLoss(text, fate.fix)];
 }
 
 function assessSplitBrain(cluster: Cluster, state: StackState | null): Remark[] {
@@ -377,7 +394,8 @@ function assessSplitBrain(cluster: Cluster, state: StackState | null): Remark[] 
 
   const outcome = describeSecondLeader(cluster);
   if (outcome === null) return [];
-  if (leavesTwoLeaders === null) return [warning(`cannot tell whether a standby takes over; if one does, ${outcome}`)];
+  if (leavesTwoLeaders === null)
+    return [toDoubt(`cannot tell whether a standby takes over; if one does, ${outcome}`, 'split-brain')];
   return [{ harm: 'split-brain', text: `a standby would take over, and ${outcome}` }];
 }
 

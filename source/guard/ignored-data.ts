@@ -33,17 +33,14 @@ export type StartRisks = Required<Pick<StackChange, 'dangers' | 'doubts'>>;
 export const maxReadBytes = 8 * 1_024 * 1_024;
 export const noRisks: StartRisks = { dangers: [], doubts: [] };
 
-/** Whether the container runs a system whose start can ignore stored data at all. */
-export const mayIgnoreData = (startup: Startup): boolean => findSystemRules(startup)?.findIgnoredData !== undefined;
-
-export const describeDoubt = (name: string, why: string): StartRisks => ({
+const describeDoubt = (name: string, why: string): StartRisks => ({
   dangers: [],
   doubts: [{ name: sanitizeLine(name), why: sanitizeLine(why) }],
 });
 
 /**
  * A loss that the files confirm is a danger, and so is a log that the engine fails to send. Unreadable files and
- * uncertain settings give a warning.
+ * uncertain settings are a doubt.
  */
 export async function checkForIgnoredData(start: Start): Promise<StartRisks> {
   const { name, startup, readSettings, readData } = start;

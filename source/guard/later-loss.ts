@@ -16,7 +16,7 @@ export type LaterChange = {
 export function mayLoseDataLater(startup: Startup, storage: ContainerData | undefined, change: LaterChange): boolean {
   if (storage === undefined) return needsOwnDirectory(startup);
 
-  const members = Object.values(storage.data);
+  const members = [...Object.values(storage.data), ...(storage.stores ?? []).filter((store) => store.isRecognised)];
   if (change.followsEdit) return members.length > 0 || needsOwnDirectory(startup);
-  return members.some(({ fates }) => fates[change.disruption].outcome === 'lost');
+  return members.some(({ fates }) => fates[change.disruption].outcome !== 'kept');
 }

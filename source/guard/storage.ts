@@ -14,11 +14,19 @@ import { type ContainerStorage, type Disruption, findStorageArea } from '../plat
 import type { DataLocation, DataRules, DataSetup, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
-import { findHostDirectory, listStoreDirectories, listVolumeDirectories } from './directories.ts';
+import { searchDataDirectory } from '../systems/find/stored-directory.ts';
+import {
+  findHostDirectory,
+  isRecognisedStore,
+  listStoreDirectories,
+  listVolumeDirectories,
+  needsOwnDirectory,
+} from './directories.ts';
 import { checkReads } from './failed-reads.ts';
 import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
+import { describeStoredMember } from './start-order.ts';
 
 /**
  * Reads the storage of one stack's `containers`. What cannot be read is reported as unknown or as `failedRead`. Members
@@ -133,8 +141,13 @@ async function readMemberData(
     rules.locate(member).catch(fallbackOnStackError<DataLocation>({ directories: null })),
     access !== null && rules.isEmpty?.(access).catch(fallbackOnStackError(false)),
   ]);
-  const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
-  const data = { ...toMemberData({ ...located, directories }, storage), isEmpty };
+  const configured = located.directories && (await resolveDirectories(platform, details, located.directories));
+  const directories = configured ?? (await searchMounts(rules, member, storage));
+  const data = {
+    ...toMemberData({ ...located, directories }, storage),
+    isEmpty,
+    isReported: located.isReported === true,
+  };
   // The configuration of the included stack (`isShipped`) is not read, so its next start is not predicted.
   const setup = details.origin.isShipped
     ? null
@@ -161,19 +174,41 @@ async function readMemberData(
   };
 }
 
+/** Looks for a server's files, if neither its settings nor its mounts show whether they last. Null if none are found. */
+async function searchMounts(
+  { storedFiles }: DataRules,
+  { platform, details }: LocatedMember,
+  storage: ContainerStorage | null,
+): Promise<readonly string[] | null> {
+  const stored = describeStoredMember({ platform, access: async () => [] }, details, false);
+  if (stored === null || findDataFate({ directories: null }, storage, 'remove').outcome !== 'unknown') return null;
+
+  for (const marker of storedFiles.markers) {
+    const search = { likely: [], names: storedFiles.folders, marker };
+    const found = await searchDataDirectory(stored, search).catch(fallbackOnStackError('unknown'));
+    if (typeof found !== 'string') return [found.path];
+  }
+  return null;
+}
+
 const unconfirmedFile: DataFate = {
   outcome: 'unknown',
   why: 'it does not report its settings, and paws-top cannot find the file that its next start would load',
 };
 
+/** An empty directory is to be expected of a server that has never run, or that saves nothing. */
+const mayBeEmpty = ({ container }: ContainerDetails, { files, isCertain }: DataSetup): boolean =>
+  container.state === 'created' || (isCertain && files?.length === 0);
+
 /** Checks that the configured directory is the one `inUse` now or, if that is unknown, that it is not empty. */
 async function predictNextStart(
   rules: DataRules,
   { platform, details }: LocatedMember,
-  { source, directory, isCertain }: DataSetup,
+  setup: DataSetup,
   inUse: string | undefined,
 ): Promise<DataFate> {
   const { container, workingDirectory } = details;
+  const { source, directory, isCertain } = setup;
   // `source` is the file or script that sets the directory. Without one, no edit can have changed it.
   if (source === null) return { outcome: 'kept' };
   if (directory === null) return { outcome: 'unknown', why: describeUnreadSetup(source) };
@@ -182,6 +217,7 @@ async function predictNextStart(
     sanitizeLine(`according to ${source}, its next start would look for the data in ${place}`);
   const path = posix.resolve(workingDirectory || '/', directory);
   if (inUse === undefined) {
+    if (mayBeEmpty(details, setup)) return { outcome: 'kept' };
     const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(null));
     if (isEmpty === null) return { outcome: 'unknown', why: explain(`${path}, which paws-top cannot read`) };
     if (!isEmpty) return { outcome: 'kept' };
@@ -218,10 +254,14 @@ async function readStores(
   for (const directory of new Set([...likely, ...listVolumeDirectories(details)])) {
     const data = toMemberData({ directories: [directory] }, storage);
     // A client that runs in a server's image gets that image's volume too, and leaves it empty.
+    const isRecognised = likely.includes(directory) && isRecognisedStore(details, directory);
+    // The engine cannot see into a tmpfs, so one counts as used while its server runs.
+    const isInMemory = data.fates.restart.outcome === 'lost' && isRecognised && details.pid !== null;
     const isUnused =
+      !(isInMemory && needsOwnDirectory(details)) &&
       data.fates.remove.outcome === 'lost' &&
       (await platform.isFolderEmpty?.(details.container.id, directory).catch(fallbackOnStackError(false)));
-    if (!isUnused) stores.push({ ...data, isDoubtful: !likely.includes(directory) });
+    if (!isUnused) stores.push({ ...data, isRecognised });
   }
   return stores;
 }

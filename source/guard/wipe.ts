@@ -1,13 +1,14 @@
-/** A member's data may be deleted on purpose only if the member could copy it again. No option overrides that. */
+/** A member's data may be deleted on purpose only if the member could copy it again. No option overrides a known obstacle. */
 import { sanitizeLine } from '../base/format.ts';
 import { storageKeyOf } from '../base/topology.ts';
 import type { MemberAccess } from '../model/access.ts';
-import type { StackChange } from '../model/guard.ts';
+import type { Danger, StackChange } from '../model/guard.ts';
 import type { Report } from '../model/report.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { systemByName } from '../systems/systems.ts';
+import { toDoubt } from './doubt.ts';
 import { dataRulesBySystem } from './rules.ts';
 
 type Stack = {
@@ -17,15 +18,15 @@ type Stack = {
   readonly report: Report;
 };
 
-/** `refusal` says why the changes must not be made. Otherwise, `warnings` say what could not be checked. */
-export type WipeCheck = { readonly refusal: string | null; readonly warnings: readonly string[] };
+/** `refusal` says why the changes must not be made. Otherwise, `doubts` say what could not be checked. */
+export type WipeCheck = { readonly refusal: string | null; readonly doubts: readonly Danger[] };
 
 /** Checks that each member whose data the changes delete could copy it from its leader again. @throws StackError */
 export async function checkWipes(stackChanges: readonly StackChange[], stack: Stack): Promise<WipeCheck> {
   const wipes = stackChanges.flatMap(({ containers }) => containers).filter(({ disruption }) => disruption === 'wipe');
   const wiped = stack.access.filter(({ member }) => wipes.some(({ container }) => container === storageKeyOf(member)));
 
-  const warnings: string[] = [];
+  const doubts: Danger[] = [];
   for (const access of wiped) {
     const { system, name, container } = access.member;
     const source = findSource(access, stack);
@@ -36,16 +37,18 @@ export async function checkWipes(stackChanges: readonly StackChange[], stack: St
     const check = await dataRulesBySystem.get(system)?.checkCopy?.(member, source);
     if (check === undefined) continue;
     if ('unknowns' in check) {
-      warnings.push(
-        ...check.unknowns.map((what) => sanitizeLine(`${name} may be left empty: it is unknown whether ${what}`)),
+      doubts.push(
+        ...check.unknowns.map((what) =>
+          toDoubt(sanitizeLine(`${name} may be left empty: it is unknown whether ${what}`)),
+        ),
       );
       continue;
     }
 
     const problem = `${name} could not copy its data from ${source.member.name} again, and would be left empty`;
-    return { refusal: sanitizeLine(`${problem}: ${check.obstacle}; correct that first`), warnings: [] };
+    return { refusal: sanitizeLine(`${problem}: ${check.obstacle}; correct that first`), doubts: [] };
   }
-  return { refusal: null, warnings };
+  return { refusal: null, doubts };
 }
 
 /** Returns the leader of the member's cluster, which it would copy its data from. */

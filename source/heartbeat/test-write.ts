@@ -49,7 +49,13 @@ export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatStat
     const answer = await Promise.race([write.answer, timeout.promise]);
     return answer.outcome === 'acked'
       ? { member, since: null, why: null }
-      : { member, since: write.since, why: answer.why, ...(answer.isForbidden && { isForbidden: true }) };
+      : {
+          member,
+          since: write.since,
+          why: answer.why,
+          ...(answer.isForbidden && { isForbidden: true }),
+          ...(answer.isRejected && { isRejected: true }),
+        };
   } finally {
     cancelTimeout();
   }

@@ -34,8 +34,10 @@ export type MemberData = {
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
   readonly isCache: boolean;
-  /** The directory is a volume, but nothing else suggests that it holds data. Its loss is therefore only a warning. */
-  readonly isDoubtful?: boolean;
+  /** The running server has named its directory. */
+  readonly isReported?: boolean;
+  /** For one of `stores`: it belongs to a database that paws-top recognises, and not to an unknown program. */
+  readonly isRecognised?: boolean;
   /** The member has just said that it holds no data. */
   readonly isEmpty?: boolean;
 };
@@ -63,8 +65,13 @@ export type ContainerData = {
 /** Keyed by container name. A member without a container has the key `SYSTEM NAME` (see `storageKeyOf`). */
 export type StackStorage = Readonly<Record<string, ContainerData>>;
 
-/** What a system discards in a crash by design, such as PostgreSQL's unlogged tables. */
-export type CrashLoss = { readonly container: string; readonly text: string };
+/** What a member discards by design in a crash or a failover, such as unlogged tables. `text` follows "a crash of NAME". */
+export type CrashLoss = {
+  readonly container: string;
+  readonly system: SystemName;
+  readonly name: string;
+  readonly text: string;
+};
 
 /** What a change does to one container. Its replacement is the new container, if the change recreates it. */
 export type ContainerChange = {
@@ -107,16 +114,21 @@ export type StackChange = {
 /** What the guard refuses unless the user consents, as with `--allow-data-loss` or `--allow-split-brain`. */
 export type Harm = 'data-loss' | 'split-brain';
 
-/** A reason to refuse a change. With `hasFix`, the text ends with a fix, and no general advice is appended. */
-export type Danger = { readonly harm: Harm; readonly text: string; readonly hasFix?: true };
+/** A reason to refuse a change. */
+export type Danger = {
+  readonly harm: Harm;
+  readonly text: string;
+  /** The text ends with a fix, so no general advice is appended. */
+  readonly hasFix?: true;
+  /** The harm is neither certain nor ruled out. A person at a terminal is asked about it, instead of being refused. */
+  readonly isDoubt?: true;
+};
 
 /** Why it is unknown whether the member of this name keeps its data. */
 export type DataDoubt = { readonly name: string; readonly why: string };
 
 export type GuardAnswer = {
   readonly dangers: readonly Danger[];
-  /** Losses that need no consent, such as data that a replica copies again, and what the guard cannot tell. */
+  /** Losses that need no consent, such as data that a replica copies again. What the guard cannot tell is a danger. */
   readonly warnings: readonly string[];
-  /** Maps the text of each warning that comes from a `DataDoubt` to its member's name. */
-  readonly doubtedMembers?: ReadonlyMap<string, string>;
 };

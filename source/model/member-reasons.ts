@@ -3,6 +3,7 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { shell } from '../base/quoting.ts';
+import type { Tolerance } from '../base/tolerance.ts';
 import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
@@ -155,6 +156,13 @@ function startupReasons(system: SystemName, members: readonly AnyMember[], isUnk
     const text = `${list} ${isSingle ? 'has' : 'have'} not been polled yet`;
     return createReason(`${system}.member-not-polled`, 'unknown', member, text);
   });
+}
+
+/** Says why no tolerance is shown. */
+export function unreadToleranceReasons(system: SystemName, { unread }: Tolerance): readonly Finding[] {
+  if (unread === undefined) return [];
+  const text = `it is unknown whether the cluster can lose a member, because ${unread} is not read`;
+  return [createReason(`${system}.tolerance-unknown`, 'ok', null, text)];
 }
 
 const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>

@@ -37,7 +37,8 @@ const canLoseContainers = (containers: ReadonlySet<string>, report: Report): boo
       const affected = working.filter(({ container }) => containers.has(container)).length;
       if (affected === 0) return true;
 
-      const tolerance = (systems[system] as System).canLose?.(clusterReport) ?? working.length - 1;
+      const { canLose }: System = systems[system];
+      const tolerance = canLose === undefined ? working.length - 1 : (canLose(clusterReport) ?? 0);
       return affected <= tolerance;
     }),
   );

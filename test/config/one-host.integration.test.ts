@@ -151,7 +151,7 @@ postgresql:
       `patroni: { members: { pg1: "127.0.0.1:${rest[0]}", pg2: "127.0.0.1:${rest[1]}" } }`,
     );
     const { verdict, patroni } = await json<Report>(config, 'status', '--wait', '--timeout', '90');
-    expect(verdict).toEqual({ level: 'ok', reasons: [] });
+    expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'patroni.tolerance-unknown' }] });
     expect(patroni?.members.map(({ postgres }) => postgres.reading)).toEqual(['ok', 'ok']);
     const { unread } = await completeDiagnosis(() => json<Diagnosis>(config, 'doctor'));
     expect(unread).toEqual([expect.stringContaining('listed by address')]);

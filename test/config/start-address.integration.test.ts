@@ -115,8 +115,9 @@ describe('Patroni', () => {
   test.for(Object.entries(ways))('the whole cluster is found from %s', async ([, way]) => {
     const [args, env, hasEtcd] = way();
     const { stack, verdict, patroni, etcd } = await healthy(args, env);
+    const reasons = hasEtcd ? [] : [expect.objectContaining({ code: 'patroni.tolerance-unknown' })];
     expect({ stack, verdict, etcd: namesIn(etcd) }).toEqual({
-      ...{ stack: 'metal', verdict: { level: 'ok', reasons: [] } },
+      ...{ stack: 'metal', verdict: { level: 'ok', reasons } },
       etcd: hasEtcd ? ['etcd1'] : undefined,
     });
     expect(patroni?.members.map(({ name, postgres }) => `${name} ${postgres.reading}`)).toEqual([

@@ -20,6 +20,16 @@ test.each([
   expect(reasons.map(({ code }) => code)).toEqual(codes);
 });
 
+test.each([
+  [true, 0.1, 'down'],
+  [true, 10, 'degraded'],
+  [false, 0.1, 'degraded'],
+])('a disk that writes depend on (%s), with %d MiB available, is %s', (stopsWrites, available, level) => {
+  const space = { usedBytes: 160 * MiB, availableBytes: available * MiB };
+  const gauge = { ...toDiskGauge('pg1', '/data', space, stopsWrites), system: 'patroni' as const };
+  expect(createTrendTracker()([gauge], 0).flatMap((row) => gauge.judge?.(row) ?? [])).toMatchObject([{ level }]);
+});
+
 test('the time until a resource is full follows from its recent growth', () => {
   const addTrends = createTrendTracker();
   expect(addTrends([disk(100, 60)], 0)).toMatchObject([{ perSecond: null, fullInMs: null }]);

@@ -132,7 +132,7 @@ test('pg_auto_failover is healthy, and has no failover without its monitor', { t
   );
   await compose('up', '--detach', 'b');
   await waitForLine('primary ➜ primary');
-  expect((await waitForOk()).postgres).toMatchObject({ manager: 'pg_auto_failover', canLose: 1 });
+  expect((await waitForOk()).postgres).toMatchObject({ manager: 'pg_auto_failover', canLose: 0, canLoseAtBest: 1 });
 
   await compose('stop', 'monitor');
   expect(await waitForFinding('postgres.failover-obstacle')).toMatchObject({ member: 'b' });

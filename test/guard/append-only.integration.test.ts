@@ -96,15 +96,16 @@ test.each(['ps', 'down'])('a file in a built image is checked after the build, f
   expect(await send(project, 'get', 'order')).toBe('42');
 });
 
-test('a doubt that remains after the build does not block Rebuild', async () => {
+test('a doubt that remains after the build needs consent, and an option of the server rules it out', async () => {
   const command = "sh -c 'echo protected-mode no > /tmp/own.conf && exec redis-server /tmp/own.conf --appendonly no'";
   const project = await startWithKey({ build: '.', command });
   await project.compose('down');
   setAppendOnly(project, 'yes');
-  await project.compose('create --build');
-  const { progress } = await withActions(({ act }) => act('container.rebuild', { on: 'store' }), project.name);
-  expect(progress.stage, progress.result ?? '').toBe('done');
-  expect(progress.steps.map(({ text }) => text).join()).toContain('settings cannot all be read');
+  await expectRefusal(project, 'up . --yes --build');
+  project.edit('compose.yaml', '--appendonly yes', '--port 6379');
+  await expectRefusal(project);
+  project.edit('compose.yaml', '--port 6379', '--appendonly no');
+  await expectQuietStart(project, '42');
 });
 
 test('a file in a volume is checked, and consent lets the server start empty', async () => {
@@ -152,8 +153,7 @@ test('an append-only file that is older than the snapshot needs consent only if 
   await project.compose('kill');
   await project.compose('down');
   setAppendOnly(project, 'yes');
-  expect(await project.paws('up . --yes')).toMatchObject({ code: 0, stderr: expect.stringContaining('cannot tell') });
-  expect(await send(project, 'get', 'order')).toBe('42');
+  await expectQuietStart(project, '42');
 
   setAppendOnly(project, 'no');
   await start(project);

@@ -56,7 +56,12 @@ function ask(
 }
 
 function summarize({ dangers, warnings }: ReturnType<typeof guardChanges>): string {
-  return [...dangers.map(({ harm }) => harm), ...warnings.map(() => 'warning')].join(' ') || 'safe';
+  return (
+    [
+      ...dangers.map(({ harm, isDoubt }) => (isDoubt ? `doubt of ${harm}` : harm)),
+      ...warnings.map(() => 'warning'),
+    ].join(' ') || 'safe'
+  );
 }
 
 const a = { container: 'a' };
@@ -67,18 +72,33 @@ const switchover = { switchesOverFirst: true };
 const tolerate = (count: number) => vi.spyOn(systems.postgres, 'canLose').mockReturnValue(count);
 
 test.each<[string, Record<string, Member>, Change[], Partial<StackChange>, string]>([
-  ['a restart of a volatile replica', { a: {}, b: volatile }, [b], {}, 'warning'],
+  ['a restart of a volatile replica', { a: {}, b: volatile }, [b], {}, 'doubt of data-loss'],
+  ['a removal of such a replica', { a: {}, b: volatile }, [{ ...b, disruption: 'remove' }], {}, 'warning'],
+  [
+    'a removal of a replica whose fate is unknown',
+    { a: {}, b: { fate: unknown } },
+    [{ ...b, disruption: 'remove' }],
+    {},
+    'safe',
+  ],
+  [
+    'a removal of such a leader',
+    { a: { fate: unknown }, b: {} },
+    [{ ...a, disruption: 'remove' }],
+    {},
+    'doubt of data-loss',
+  ],
   ['the same without an answer from the leader', { a: silent, b: volatile }, [b], {}, 'data-loss'],
   ['a wipe of a replica', { a: {}, b: {} }, [{ ...b, disruption: 'wipe' }], {}, 'safe'],
   ['a wipe of the leader', { a: {}, b: {} }, [{ ...a, disruption: 'wipe' }], {}, 'data-loss'],
-  ['a switchover from a volatile leader', { a: volatile, b: {} }, [a], switchover, 'warning'],
+  ['a switchover from a volatile leader', { a: volatile, b: {} }, [a], switchover, 'doubt of data-loss'],
   ['the same to a silent replica', { a: volatile, b: silent }, [a], switchover, 'data-loss'],
   [
     'a stop of a leader that was not inspected',
     { a: { isUninspected: true }, b: {} },
     [{ ...a, disruption: 'stop' }],
     {},
-    'warning',
+    'doubt of data-loss',
   ],
   [
     'a restart of a silent leader that has no container',
@@ -87,7 +107,7 @@ test.each<[string, Record<string, Member>, Change[], Partial<StackChange>, strin
     {},
     'safe',
   ],
-  ['a restart of a leader whose data is not listed', { a: { data: {} } }, [a], {}, 'warning'],
+  ['a restart of a leader whose data is not listed', { a: { data: {} } }, [a], {}, 'doubt of data-loss'],
   ['a restart of a silent, volatile leader', { a: { ...volatile, ...silent } }, [a], {}, 'data-loss'],
   ['the same if it has stopped', { a: { ...volatile, ...silent, isRunning: false } }, [a], {}, 'safe'],
   [
@@ -158,10 +178,7 @@ test('a replica may become the leader if any of several sources is changed', () 
   expect(summarize(ask(members, [a, b], {}, 'redis'))).toBe('data-loss');
 });
 
-test('a doubt names its member, and a fix is marked', () => {
-  const doubted = ask({ a: { fate: unknown }, b: volatile }, [a]);
-  expect([...(doubted.doubtedMembers ?? [])]).toEqual([[doubted.warnings[0], 'a']]);
-  expect(ask({ a: {}, b: volatile }, [b])).not.toHaveProperty('doubtedMembers');
+test('a fix is marked', () => {
   expect(ask({ a: volatile }, [a]).dangers).toEqual([{ harm: 'data-loss', text: expect.stringContaining('tmpfs') }]);
   expect(ask({ a: { fate: { ...lost, fix: 'edit it' } } }, [a]).dangers).toMatchObject([{ hasFix: true }]);
 });
@@ -192,7 +209,7 @@ const cutOff = { ...b, disruption: 'suspend', isCutOff: true } as const;
 
 test.each<[string, boolean | null, Record<string, Member>, Change[], string]>([
   ['a restart of the leader', true, { a: {}, b: {} }, [a], 'split-brain'],
-  ['the same with an unknown manager', null, { a: {}, b: {} }, [a], 'warning'],
+  ['the same with an unknown manager', null, { a: {}, b: {} }, [a], 'doubt of split-brain'],
   ['the same with one of two standbys', true, { a: {}, b: {}, c: {} }, [a, b], 'split-brain'],
   ['the isolation of the only standby', true, { a: {}, b: {} }, [cutOff], 'split-brain'],
   ['the isolation of one of two', true, { a: {}, b: {}, c: {} }, [cutOff], 'safe'],

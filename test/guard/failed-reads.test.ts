@@ -42,7 +42,7 @@ async function listHarms(fault: Fault, disruption: ContainerChange['disruption']
   });
   const storage = await readStackStorage(platform, [details], []);
   const { dangers } = guardChanges([{ containers: [{ container: 'db', disruption }] }], null, storage);
-  return dangers.map(({ harm }) => harm);
+  return dangers.filter(({ isDoubt }) => !isDoubt).map(({ harm }) => harm);
 }
 
 test.each(['volume', 'file', 'command', 'processes'])(

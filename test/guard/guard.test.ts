@@ -59,12 +59,11 @@ test.each([['/dev/shm/pg'], [dataDirectory, '/dev/shm/wal']])(
   },
 );
 
-test('what the guard cannot tell is a warning in the plan, and no blocker', async () => {
+test('what the guard cannot tell blocks a drill, and names the option', async () => {
   const snapshot = snapshotOf(primary('a'));
   const storage = await stackStorageOf(snapshot, () => '--mount type=tmpfs', { directories: null });
   expect(await planOn(snapshot, 'postgres-primary-kill', storage)).toMatchObject({
-    missing: [],
-    warnings: [expect.stringMatching(/^cannot tell whether a /)],
+    missing: [expect.stringMatching(/^cannot tell whether a .*--allow-data-loss$/)],
   });
 });
 
@@ -235,7 +234,7 @@ test('a login that cannot see a failover manager blocks the drills of a cluster,
   const lesser = { lacksMonitorRole: true } as const;
   const cluster = snapshotOf(primary('a', lesser), standby('b', 'a', lesser));
   const plan = await planOn(cluster, 'postgres-primary-kill', await durable(cluster));
-  expect(plan.missingCodes).toEqual(['precondition.failover-blocked']);
+  expect(plan.missingCodes).toEqual(['precondition.failover-blocked', 'precondition.split-brain']);
   expect(plan.drill.does).not.toContain('no automatic failover');
   const alone = snapshotOf(primary('a', lesser));
   expect((await planOn(alone, 'postgres-primary-kill', await durable(alone))).missingCodes).toEqual([]);

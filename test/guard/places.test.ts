@@ -158,7 +158,9 @@ async function ask(server: Server, change: Omit<ContainerChange, 'container'>) {
 
 async function judge(server: Server, change: Omit<ContainerChange, 'container'>): Promise<string> {
   const { dangers, warnings } = await ask(server, change);
-  return [...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')].join() || 'safe';
+  return (
+    [...dangers.map(({ isDoubt }) => (isDoubt ? 'doubt' : 'danger')), ...warnings.map(() => 'warning')].join() || 'safe'
+  );
 }
 
 const judgeEdit = async (server: Server, edit: Partial<Server>, renewsVolumes = false): Promise<string> =>
@@ -205,7 +207,7 @@ test.each<[string, string, Server, Partial<Server>]>([
   ['another host name', 'danger', { ...rabbit, hostname: 'a' }, { hostname: 'b' }],
   ['the advised host name', 'safe', rabbit, { hostname: root.slice(0, 12) }],
   ['another host name than one without files', 'safe', { ...rabbit, hostname: 'new' }, { hostname: 'b' }],
-  ['a first volume', 'warning', minio, { mount: 's3:/export' }],
+  ['a first volume', 'danger', minio, { mount: 's3:/export' }],
   [
     "an unknown server's option",
     'danger',
@@ -214,7 +216,7 @@ test.each<[string, string, Server, Partial<Server>]>([
   ],
   [
     "an application's other volume",
-    'warning',
+    'danger',
     { command: 'node', mount: 'a:/app/uploads' },
     { mount: 'b:/app/uploads' },
   ],
@@ -227,17 +229,19 @@ test.each<[string, string, Server, Partial<Server>]>([
 
 test.each<[Server, string, string, string]>([
   [{ ...postgres, mount: ':/pg' }, 'safe', 'danger', 'danger'],
-  [{ ...mysql, mount: ':/var/lib/mysql' }, 'safe', 'danger', 'warning'],
-  [{ ...rabbit, mount: ':/var/lib/rabbitmq', hostname: 'mq' }, 'safe', 'danger', 'warning'],
-  [{ ...rabbit, mount: ':/var/lib/rabbitmq' }, 'warning', 'danger,warning', 'warning'],
-  [rabbit, 'danger', 'danger', 'warning'],
+  [{ ...mysql, mount: ':/var/lib/mysql' }, 'safe', 'danger', 'danger'],
+  [{ command: 'start.sh', mount: ':/var/lib/mysql' }, 'safe', 'danger', 'danger'],
+  [{ command: 'mongod', mount: ':/data/db' }, 'safe', 'danger', 'danger'],
+  [{ ...rabbit, mount: ':/var/lib/rabbitmq', hostname: 'mq' }, 'safe', 'danger', 'danger'],
+  [{ ...rabbit, mount: ':/var/lib/rabbitmq' }, 'danger', 'danger,danger', 'danger'],
+  [rabbit, 'danger', 'danger', 'danger'],
   [{ ...rabbit, hostname: 'mq' }, 'safe', 'safe', 'safe'],
   [{ ...rabbit, env: { RABBITMQ_NODENAME: 'rabbit@localhost' } }, 'safe', 'safe', 'safe'],
   [{ command: 'store', mount: ':/var/lib/store' }, 'safe', 'danger', 'warning'],
-  [minio, 'warning', 'warning', 'warning'],
+  [minio, 'danger', 'danger', 'danger'],
   [mysql, 'safe', 'safe', 'safe'],
-  [{ command: 'n8n', mount: ':/home/node/.n8n' }, 'safe', 'warning', 'warning'],
-  [{ command: 'search', mount: ':/data.ms' }, 'safe', 'warning', 'warning'],
+  [{ command: 'n8n', mount: ':/home/node/.n8n' }, 'safe', 'danger', 'warning'],
+  [{ command: 'search', mount: ':/data.ms' }, 'safe', 'danger', 'warning'],
   [{ command: 'next', mount: ':/app/.next' }, 'safe', 'safe', 'safe'],
   [{ ...app, mount: ':/data/app/node_modules' }, 'safe', 'safe', 'safe'],
 ])('%j when replaced: %s; with new anonymous volumes: %s; when removed: %s', async (server, ...expected) => {
@@ -356,8 +360,8 @@ test.each<[string, string, Server, Server]>([
   ['a first append-only file', 'danger', redis, { ...redis, command: 'redis-server --appendonly yes' }],
   ['a rebuild and appendonly', 'danger', built(''), built(' --appendonly yes')],
   ['no file at all', 'danger', inline('redis-server --appendonly yes --save ""'), inline('redis-server --save ""')],
-  ['a variable', 'warning', redis, { ...redis, env: { REDIS_ARGS: '--appendonly yes' } }],
-  ['a computed option', 'warning', redis, inline('redis-server --bind $(hostname -i) --appendonly yes')],
+  ['a variable', 'doubt', redis, { ...redis, env: { REDIS_ARGS: '--appendonly yes' } }],
+  ['a computed option', 'doubt', redis, inline('redis-server --bind $(hostname -i) --appendonly yes')],
   [
     'no file and a new image',
     'danger',
@@ -368,7 +372,7 @@ test.each<[string, string, Server, Server]>([
   ['snapshots alone', 'safe', redisWith('appendonly yes'), redis],
   ['another dbfilename', 'danger', redis, redisWith('dbfilename b.rdb')],
   ['another setting', 'safe', redisWith(''), redisWith('maxmemory 1gb')],
-  ['an unreadable file', 'warning', redisWith('dir /data/b'), unreadable],
+  ['an unreadable file', 'doubt', redisWith('dir /data/b'), unreadable],
   ['data_directory', 'danger', postgres, postgresWith("include 'more'", "data_directory = '/pg/b' # moved")],
   ['a comment', 'safe', postgres, postgresWith("#data_directory = 'ConfigDir'")],
   ['data-dir', 'danger', etcdWith('data-dir: /data/a'), etcdWith('data-dir: /data/b')],
@@ -382,10 +386,10 @@ test.each<[Server, string | null, string]>([
   [redisWith(''), '/data/b', 'danger'],
   [redisWith('dir b/'), '/data/b', 'safe'],
   [scripted('redis-server --dir /data/b'), '/data', 'danger'],
-  [scripted('cd b; redis-server'), '/data/b', 'warning'],
-  [unreadable, '/data', 'warning'],
-  [redisWith('dir /data/new'), null, 'warning'],
-  [{ ...redisWith('dir /data/new'), isStopped: true }, null, 'warning'],
+  [scripted('cd b; redis-server'), '/data/b', 'doubt'],
+  [unreadable, '/data', 'doubt'],
+  [redisWith('dir /data/new'), null, 'doubt'],
+  [{ ...redisWith('dir /data/new'), isStopped: true }, null, 'doubt'],
   [postgresWith("data_directory = '/pg/b'"), '/pg/data', 'danger'],
   [postgresWith(''), '/pg/data', 'safe'],
   [etcdWith('data-dir: /data/new'), null, 'danger'],
@@ -397,7 +401,9 @@ test.each<[Server, string | null, string]>([
   }
   expect(await judge(server, { disruption: 'restart' })).toBe(expected);
   expect(await judgeEdit(server, {})).toBe(expected);
-  expect(await judge(server, { disruption: 'remove' })).toBe(expected.replace('danger', 'warning'));
+  // A removal starts nothing, so it needs only the server's word on where its files are.
+  const isProven = expected === 'safe' || (expected === 'doubt' && reported !== null);
+  expect(await judge(server, { disruption: 'remove' })).toBe(isProven ? 'safe' : 'doubt');
 });
 
 const withLog = redisWith('appendonly yes');
@@ -409,7 +415,7 @@ test.each<[Server, string, string]>([
   [{ ...withLog, isStopped: true }, '', 'safe'],
   [withLog, 'appendonlydir/appendonly.aof.manifest', 'safe'],
   [withLog, 'appendonly.aof', 'safe'],
-  [redisWith('dbfilename b.rdb'), 'dump.rdb', 'warning'],
+  [redisWith('dbfilename b.rdb'), 'dump.rdb', 'doubt'],
   [{ ...withLog, reports: {} }, 'appendonly.aof', 'danger'],
   [{ ...withLog, reports: { appendonly: 'yes' } }, '', 'safe'],
 ])('a replacement or removal of %j, with "%s" on disk: %s', async (server, file, expected) => {
@@ -442,7 +448,7 @@ test.each(['$([ -n "$PW" ] && echo "--requirepass $PW")', `"\${PW:+--requirepass
 
 test("a user's own entry point may choose the directory", async () => {
   vi.spyOn(platform, 'readFile').mockResolvedValue('exec "$@" --dir /data/$NODE');
-  expect(await judge({ ...redisWith(''), reports: { dir: '/data/a' } }, { disruption: 'restart' })).toBe('warning');
+  expect(await judge({ ...redisWith(''), reports: { dir: '/data/a' } }, { disruption: 'restart' })).toBe('doubt');
 });
 
 test.each([
@@ -479,7 +485,7 @@ const logOf = (base: string, commands: string): Stored => ({
 async function judgeStart(server: Server, awaitsBuild = false): Promise<string> {
   const change = { container: 'next', kind: 'create', outcome: 'runs' } as const;
   const { dangers, doubts } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
-  return [...dangers.map(() => 'danger'), ...doubts.map(() => 'warning')].join() || 'safe';
+  return [...dangers.map(() => 'danger'), ...doubts.map(() => 'doubt')].join() || 'safe';
 }
 
 test.each<[string, string, Server, Stored]>([
@@ -489,28 +495,29 @@ test.each<[string, string, Server, Stored]>([
   ['a newer log', 'safe', withLog, { ...withKey, ...logOf('', '') }],
   ['the log of Redis 6', 'safe', withLog, { ...withKey, 'appendonly.aof': '' }],
   ['a stale log of Redis 6', 'danger', withLog, { 'appendonly.aof': '', ...withKey }],
-  ['an older log that begins with the key', 'warning', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
-  ['an older log that sets the key', 'warning', withLog, { ...logOf('', setTo('b')), ...withKey }],
+  ['an older log that begins with the key', 'safe', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
+  ['an older log that sets the key', 'safe', withLog, { ...logOf('', setTo('b')), ...withKey }],
   ['an older log of another key', 'danger', withLog, { ...logOf('', '$2\r\nab\r\n'), ...withKey }],
   ['an older log of another value', 'danger', withLog, { ...logOf('', setTo('c')), ...withKey }],
-  ['an older log that computes the value', 'warning', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
-  ['a long older log', 'warning', withLog, { ...logOf('', '…'), ...withKey }],
-  ['an unknown type', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
-  ['a name that is cut off', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
-  [
-    'a compressible name',
-    'warning',
-    withLog,
-    { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) },
-  ],
+  ['an older log that computes the value', 'safe', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
+  ['a long older log', 'doubt', withLog, { ...logOf('', '…'), ...withKey }],
+  ['an unknown type', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
+  ['a name that is cut off', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
+  ['a compressible name', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) }],
   ['a master', 'safe', redisWith('appendonly yes\nreplicaof main 6379'), withKey],
   ['snapshots alone', 'safe', redis, withKey],
-  ['unreadable settings', 'warning', unreadable, withKey],
+  ['unreadable settings', 'doubt', unreadable, withKey],
   [
     'an old snapshot that was copied last',
     'safe',
     withLog,
     { ...logOf('', ''), 'dump.rdb': snapshotOf('\xfa\x05ctime\xc2\x01\0\0\0\0\x01a\x01b') },
+  ],
+  [
+    'unreadable settings that an option overrides',
+    'safe',
+    { ...unreadable, command: `${unreadable.command} --appendonly no` },
+    withKey,
   ],
   ['unreadable settings and no data', 'safe', unreadable, {}],
 ])('the start of a removed Redis with %s: %s', async (_, expected, server, stored) => {
@@ -518,10 +525,10 @@ test.each<[string, string, Server, Stored]>([
   expect(await judgeStart(server)).toBe(expected);
 });
 
-test('a start that cannot be checked says so', async () => {
-  expect(await judgeStart(withLog, true)).toBe('warning');
+test('a start that cannot be checked is a doubt, unless the check follows its build', async () => {
   vi.spyOn(platform, 'openFiles').mockRejectedValue(new StackError('timeout.condition', 'no answer'));
-  expect(await judgeStart(withLog)).toBe('warning');
+  expect(await judgeStart(withLog, true)).toBe('safe');
+  expect(await judgeStart(withLog)).toBe('doubt');
   expect(await judgeStart(redis)).toBe('safe');
 });
 

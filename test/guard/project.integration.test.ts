@@ -101,7 +101,8 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   await project.exec('queue', 'mkdir', '-p', '/var/lib/rabbitmq/mnesia/node');
   await project.exec('queue', 'touch', '/var/lib/rabbitmq/mnesia/node/marker');
 
-  const { code, stdout, stderr } = await project.paws('profile --remove sql --yes');
+  await expectExit(project, 'profile --remove sql --yes', 1);
+  const { code, stdout, stderr } = await project.paws('profile --remove sql --yes --allow-data-loss');
   expect([code, stdout + stderr]).toEqual([0, expect.stringContaining(String(mysql))]);
   expect(await expectExit(project, 'down . --service solr --yes')).toContain(solr);
   expect(await project.running()).toEqual(['cache-1', 'client-1', 'queue-1']);

@@ -7,12 +7,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { readCrashLosses } from '../../source/guard/crash-losses.ts';
 import { checkReads } from '../../source/guard/failed-reads.ts';
-import {
-  checkContainerForIgnoredData,
-  checkForIgnoredData,
-  describeStarts,
-  mayIgnoreData,
-} from '../../source/guard/ignored-data.ts';
+import { checkContainerForIgnoredData, checkForIgnoredData, describeStarts } from '../../source/guard/ignored-data.ts';
 import { readLastRun, rememberLastRuns } from '../../source/guard/last-run.ts';
 import { createRestartReader, readBoundFile } from '../../source/guard/next-start.ts';
 import { describeRemoval, describeTakeDown } from '../../source/guard/removal.ts';
@@ -66,14 +61,14 @@ test('a removal moves the leader first, and only the removal of everything is a 
   expect(describeTakeDown([redis()])).toEqual({ ...removal, isTakeDown: true });
 });
 
-test('only a member that tells what a crash discards is listed', async () => {
+test('a member is listed if a crash discards data, or if it does not tell', async () => {
   vi.spyOn(postgresDataRules, 'describeCrashLoss').mockImplementation(async ({ member }) => {
     if (member.name === 'silent') throw timeout;
     return member.name === 'db' ? 'empties 2 tables' : null;
   });
   const servers = ['db', 'safe', 'silent'].map((name) => accessOf('postgres', name));
   const losses = await readCrashLosses([...servers, accessOf('redis', 'cache'), accessOf('haproxy', 'proxy')]);
-  expect(losses).toEqual([{ container: 'db', text: expect.stringContaining('2 tables') }]);
+  expect(losses).toMatchObject([{ container: 'db', text: 'empties 2 tables' }, { container: 'silent' }]);
 });
 
 test.each(['listFolder', 'isFolderEmpty'] as const)('%s is sent twice, but only once after a failure', async (name) => {
@@ -132,7 +127,6 @@ test.each([
 test('only a server that may ignore its data is checked', async () => {
   const others = [containerWith({ argv: ['postgres'] }), containerWith({ argv: ['app'] })];
   const shipped = redis({}, { origin: { ...redis().origin, isShipped: true } });
-  expect([redis(), ...others].map(mayIgnoreData)).toEqual([true, false, false]);
   for (const details of [...others, shipped])
     expect(await checkContainerForIgnoredData(toPlatform({}), details)).toEqual({ dangers: [], doubts: [] });
 });

@@ -37,8 +37,10 @@ const inMemory: readonly EngineLayout[] = [
   'a volume that is a tmpfs',
 ];
 const autoRemoved: readonly EngineLayout[] = ['--rm', '--rm with a named volume'];
-const outlivingPod: readonly PodLayout[] = ['a claim', 'an inline nfs volume', 'a hostPath'];
+const outlivingPod: readonly PodLayout[] = ['a claim', 'an inline nfs volume'];
 const lostWithPod: readonly PodLayout[] = [
+  // The next pod may run on another node.
+  'a hostPath',
   'an emptyDir',
   'an emptyDir, and a hostPath for /etc/localtime',
   'an emptyDir, and a claim for backups',
@@ -82,7 +84,8 @@ describe('drills', () => {
       ...[...etcdKills, 'cascade'],
     ]);
     expect(await refusedDrills(single, layout)).toEqual(primaryDrills);
-    expect(await refusedDrills(replicated, layout)).toEqual(primaryDrills);
+    // Whether a plain standby copies its data again is up to its entry point.
+    expect(await refusedDrills(replicated, layout)).toEqual([...primaryDrills, 'postgres-standby-kill']);
   });
 
   test.each(autoRemoved)('with %s, no container is stopped', async (layout) => {
@@ -110,6 +113,27 @@ describe('drills', () => {
       ...removals('postgres-primary'),
       'node-drain:node1',
     ]);
+  });
+
+  test('a drill that empties unlogged tables needs the option, whether by a crash or by a failover', async () => {
+    const state = stackStateOf(full);
+    const leader = state.report.patroni?.members.find(({ name }) => name === state.report.patroni?.leader);
+    const { name = '', container = '' } = leader ?? {};
+    const crashLosses = [{ container, system: 'patroni', name, text: 'empties its unlogged tables' }] as const;
+    const storage = await stackStorageOf(full, () => 'a named volume');
+    const refusedWith = (allowed: readonly 'data-loss'[]) =>
+      applicableDrills(state)
+        .filter((drill) =>
+          planDrill(drill, state, { ...facts, storage, crashLosses, allowed })
+            .missing.join()
+            .includes('unlogged'),
+        )
+        .map(({ id }) => id);
+    expect(refusedWith([])).toEqual(
+      expect.arrayContaining(['patroni-leader-kill', 'patroni-leader-stop', 'patroni-switchover']),
+    );
+    expect(refusedWith([]).filter((id) => /^(redis|sentinel)|replica|standby/.test(id))).toEqual([]);
+    expect(refusedWith(['data-loss'])).toEqual([]);
   });
 
   test('on Kubernetes without a volume, a pod is not even killed', async () => {

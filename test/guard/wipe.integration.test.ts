@@ -82,5 +82,13 @@ test('a replica is reinitialised only if it could copy the leader again', async 
     const preview = await action?.preview(context);
     expect(preview?.refused).toBeNull();
     expect(preview?.effects.join()).not.toMatch(/unknown whether/);
+    expect(preview?.choices[0]?.id).toBe('go');
+
+    // Without df, the size of the disk cannot be read.
+    await stack.compose('exec', '-T', '--user', 'root', name, 'sh', '-c', 'rm "$(command -v df)"');
+    const ids = (await action?.preview(context))?.choices.map(({ id }) => id) ?? [];
+    expect(ids.slice(0, 2)).toEqual(['leave', 'go+allow-data-loss']);
+    expect(ids).not.toContain('go');
+    await expect(action?.run({ ...context, choice: 'go' })).rejects.toThrow('the disk has room');
   }, project);
 });

@@ -51,7 +51,7 @@ test('only a wiped member whose leader is known is examined, with its own contai
   const wipes = [replica, 'unlisted', 'etcd1'].map((container) => ({ container, disruption: 'wipe' }) as const);
   expect(await checkWipes([{ containers: wipes }], { platform, containers, access, report })).toEqual({
     refusal: null,
-    warnings: [],
+    doubts: [],
   });
   expect(check.mock.calls).toEqual([[{ platform, access: wiped, details: containers[1] }, source]]);
 });

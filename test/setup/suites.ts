@@ -166,6 +166,7 @@ export const filesOutsideGate = [
   'evidence/prerequisites/postgres.integration.test.ts',
   'evidence/prerequisites/redis.integration.test.ts',
   'guard/append-only.integration.test.ts',
+  'guard/doubts.integration.test.ts',
   'guard/failed-reads.integration.test.ts',
   'monitor/freshness.e2e.test.ts',
   'platform/compose/multi-file-project.integration.test.ts',

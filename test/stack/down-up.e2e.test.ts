@@ -136,6 +136,17 @@ test('up on a running stack keeps its containers', async () => {
   expect(await runningIds()).toEqual(before);
 });
 
+test('the guard has no doubt about the stack, whether it runs or is stopped', async () => {
+  async function expectQuietTakeDown(): Promise<void> {
+    const { code, stderr } = await runCli(['down', '--dry-run', ...projectArgs]);
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.not.stringContaining('cannot tell') });
+  }
+  await expectQuietTakeDown();
+  await Promise.all((await runningIds()).map((id) => docker.getContainer(id).stop({ t: 10 })));
+  await expectQuietTakeDown();
+  await upTo('full');
+});
+
 test('a port conflict is reported before anything starts, with the variable that changes the port', async () => {
   const port = process.env.PAWS_REDIS1_PORT ?? '';
   const { code, stderr } = await runOnSecond(['up', 'minimal'], { ...secondEnv, PAWS_REDIS1_PORT: port });

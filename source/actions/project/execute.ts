@@ -17,9 +17,9 @@ import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import {
+  listAwaitedMembers,
   listClusterContainers,
   listQuorumSystems,
-  listStartedMembers,
   moveLeadersAway,
   startsWholeCluster,
   waitForMembers,
@@ -160,20 +160,15 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
   const ask = (change: PreparedChange) =>
     guardChange(change, openDependencies, { switchesOverFirst: handover?.isChosen === true });
   assertUnblocked(current.plan);
-  const { dangers, warnings, doubtedMembers } = await ask(current);
+  const { dangers, warnings } = await ask(current);
   assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
   // The members' volumes are read through their images, so a plan that was made before a pull lacks these losses.
   const newLosses = (current.facts.order?.losses ?? []).filter((text) => !confirmed.facts.order?.losses.includes(text));
   if (current === confirmed || dangers.length + warnings.length + newLosses.length === 0) return true;
 
-  const earlier = await ask(confirmed);
-  const shown = listRemarks(earlier);
+  const shown = listRemarks(await ask(confirmed));
   const unseen = [...newLosses, ...listRemarks({ dangers, warnings })].filter((text) => !shown.includes(text));
-  // The user was told that it is unknown whether these members keep their data. After a build, the same doubt may come
-  // with another reason. That is no cause to ask again, because a new plan, made before its build, could not show it.
-  const doubtedEarlier = [...(earlier.doubtedMembers?.values() ?? [])];
-  const isKnownDoubt = (text: string): boolean => doubtedEarlier.some((name) => name === doubtedMembers?.get(text));
-  if (!isUnattended && !unseen.every(isKnownDoubt)) return false;
+  if (!isUnattended && unseen.length > 0) return false;
   for (const text of unseen) progress.note(text);
   return true;
 }
@@ -219,7 +214,8 @@ export async function waitForChange(
   }));
   const acceptance = createAcceptanceCheck(plan.project, openDependencies);
   const quorumSystems = listQuorumSystems(applied);
-  if (listStartedMembers(applied).length === 0 && quorumSystems.length === 0)
+  const members = listAwaitedMembers(applied, started);
+  if (members.length === 0 && quorumSystems.length === 0)
     return waitForContainers(engine.platform, started, progress, acceptance);
 
   const { signal = new AbortController().signal } = progress;
@@ -228,8 +224,8 @@ export async function waitForChange(
     await waitForContainers(engine.platform, started, { ...progress, signal: stopped }, acceptance);
     await waitUnlessFailing(engine.platform, started, acceptance, async (failed) => {
       const context = { dependencies, signal: AbortSignal.any([failed, stopped]) };
-      await waitForMembers(applied, context, progress);
-      for (const system of quorumSystems) await waitForQuorum(system, { ...context, log: progress.note });
+      await waitForMembers(applied, members, context, progress);
+      for (const system of quorumSystems) await waitForQuorum(system, context);
     });
   }
   // A health check may take minutes to give up on a member that the verdict has already explained.

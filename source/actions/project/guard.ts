@@ -1,6 +1,7 @@
 /** Asks the guard whether a plan or a removal would destroy data, and turns its answer into refusals and warnings. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { toDoubt } from '../../guard/doubt.ts';
 import { checkReads, describeFailedRead } from '../../guard/failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
@@ -44,7 +45,7 @@ const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' 
 
 /**
  * Describes a plan as one change for the guard, because all its containers may go down at once. The result lists the
- * containers that go down, and the risks that are known already: `dangers` refuse the plan, and `doubts` only warn.
+ * containers that go down, and the risks that are known already.
  */
 export async function describeToGuard({
   plan,
@@ -54,7 +55,7 @@ export async function describeToGuard({
   facts,
 }: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
-  const dangers: Danger[] = [...(facts.order?.dangers ?? [])];
+  const dangers: Danger[] = [...(facts.order?.dangers ?? []), ...(plan.sharedData ?? []).map((text) => toDoubt(text))];
   const doubts: DataDoubt[] = [...(facts.order?.doubts ?? [])];
   const builds = plan.calls.filter(isImageCall).filter(({ step }) => step === 'build');
   const built = builds.flatMap((call) => call.services);
@@ -120,11 +121,11 @@ async function askGuard(
   return guardChanges([change], state, storage);
 }
 
-/** Whether the data would go with its container, or the next container would not load it or not find it. */
+/** Whether the data may go with its container, or the next container may not load it or not find it. */
 function isAtRisk(planned: ContainerChange, data: MemberData): boolean {
   if (data.isEmpty) return false;
-  if (data.fates.remove.outcome === 'lost') return true;
-  return findFateAtNextStart(planned, data).outcome === 'lost' || findDetachedData(planned, data) !== null;
+  if (data.fates.remove.outcome !== 'kept') return true;
+  return findFateAtNextStart(planned, data).outcome !== 'kept' || findDetachedData(planned, data) !== null;
 }
 
 /**
@@ -182,18 +183,31 @@ export async function guardProfilePlan(
 
 export type GuardOptions = {
   readonly allowDataLoss?: boolean;
+  /** The caller will ask a person about the guard's doubts, so they are printed and not refused. */
+  readonly asksAboutDoubts?: boolean;
+  /** The texts of the doubts that a person has accepted. */
+  readonly acceptedDoubts?: readonly string[];
   readonly openDependencies: ActionDependenciesOpener;
   readonly progress: Pick<ProgressReporter, 'note'>;
 };
 
-/** Prints the guard's warnings. @throws StackError `precondition` if data would be lost, and that is not allowed */
-export async function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<void> {
+export function isAllowed(
+  { isDoubt, text }: Danger,
+  options: Omit<GuardOptions, 'openDependencies' | 'progress'>,
+): boolean {
+  const { allowDataLoss = false, asksAboutDoubts = false, acceptedDoubts = [] } = options;
+  return allowDataLoss || (isDoubt === true && (asksAboutDoubts || acceptedDoubts.includes(text)));
+}
+
+/** Prints and returns the guard's answer. @throws StackError `precondition` if data would be lost, and that is not allowed */
+export async function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<GuardAnswer> {
   const answer = await guardRemoval(removal, options.openDependencies);
-  if (answer.dangers.length > 0 && !options.allowDataLoss) {
+  if (!answer.dangers.every((danger) => isAllowed(danger, options))) {
     const lines = ['nothing was removed:', ...answer.dangers.map(describeRefusal), ...answer.warnings];
     throw new StackError(harmCodes['data-loss'], lines.join('\n'));
   }
   printAnswer(answer, options);
+  return answer;
 }
 
 /** Says what a plan would cost. The stack is opened and polled only if a member would lose its data. */
@@ -223,7 +237,7 @@ export function assertNoDangers(dangers: GuardAnswer['dangers']): void {
 /** Prints and returns the guard's answer. @throws StackError `precondition` if data would be lost, and that is not allowed */
 export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<GuardAnswer> {
   const answer = await guardChange(change, options.openDependencies);
-  if (!options.allowDataLoss) assertNoDangers(answer.dangers);
+  if (!answer.dangers.every((danger) => isAllowed(danger, options))) assertNoDangers(answer.dangers);
   printAnswer(answer, options);
   return answer;
 }

@@ -119,15 +119,36 @@ export function listQuorumSystems(change: PreparedChange): readonly SystemName[]
   return systemNames.filter((system) => dataRulesBySystem.get(system)?.quorum !== undefined && isCluster(system));
 }
 
-const answerTimeoutMs = 30_000;
+/**
+ * Lists the servers that must answer. Those among the `awaited` containers that already run count too, or a second `up`
+ * would pass where the first has failed. A cluster's members are left to its verdict or its quorum.
+ */
+export function listAwaitedMembers(
+  change: PreparedChange,
+  awaited: readonly { readonly name: string }[],
+): readonly MemberService[] {
+  const started = listStartedMembers(change);
+  if (startsWholeCluster(change) || listQuorumSystems(change).length > 0) return started;
+  const services = change.launch.services
+    .filter(({ containers }) => containers.some(({ container }) => awaited.some(({ name }) => name === container.name)))
+    .map(({ declared }) => declared.name);
+  return listMemberServices(change).filter(
+    ({ service, isRunning }) =>
+      started.some((member) => member.service === service) ||
+      (isRunning && services.includes(service) && change.plan.staying.includes(service)),
+  );
+}
+
+/** A first start may run init scripts before it listens. */
+const answerTimeoutMs = 180_000;
 
 /** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
 export async function waitForMembers(
   change: PreparedChange,
+  started: readonly MemberService[],
   context: Pick<ActionRunContext, 'dependencies' | 'signal'>,
   { note, detail }: ChangeProgress,
 ): Promise<void> {
-  const started = listStartedMembers(change);
   if (started.length === 0) return;
 
   const since = Date.now();
@@ -141,8 +162,7 @@ export async function waitForMembers(
   const options = { timeoutMs: answerTimeoutMs, what, signal: context.signal };
   await context.dependencies.waitUntil(haveAnswered, options).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
-    // A server may listen only on a socket, or be busy with its first start. Its container has started all the same.
-    note(`warning: ${error.message}; \`paws-top status\` shows the cause`);
+    throw new StackError(error.code, `${error.message}; \`paws-top status\` shows the cause`);
   });
 }
 

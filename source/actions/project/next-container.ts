@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { findDataDirectory, readDataSetup, type Startup } from '../../guard/directories.ts';
 import { describeUnreadSetup } from '../../guard/fate.ts';
-import { maxReadBytes, mayIgnoreData } from '../../guard/ignored-data.ts';
+import { maxReadBytes } from '../../guard/ignored-data.ts';
 import { createRestartReader, readBoundFile } from '../../guard/next-start.ts';
 import type { ContainerChange } from '../../model/guard.ts';
 import { declaredSystemOf } from '../../platform/compose/compose-file.ts';
@@ -130,7 +130,9 @@ async function compareDirectories(
   current: ContainerDetails,
   next: Startup,
   readNext: ReadContainerFile,
-): Promise<NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt' | 'nextFile'>> {
+): Promise<
+  NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt'> & Required<Pick<ContainerChange, 'nextFile'>>
+> {
   const before = await readDataSetup(current, createRestartReader(platform, current));
   const after = await readDataSetup(next, readNext, current);
   const nextFile = { name: after?.loads, isCertain: after?.isCertain === true };
@@ -170,16 +172,17 @@ export async function describeReplacement(
   const remounts = current.mounts === undefined ? [] : listRemounts(mounts, nextMounts);
 
   const serviceWithKnownImage = awaitsBuild ? { ...service, image: null } : service;
-  const readNext = createNextReader(platform, serviceWithKnownImage, nextMounts, current, {
-    mayUseHelper: mayIgnoreData(current),
-  });
-  const { from, to, ...nextLoad } = await compareDirectories(
+  const readNext = createNextReader(platform, serviceWithKnownImage, nextMounts, current, { mayUseHelper: true });
+  const { from, to, doubt, nextFile } = await compareDirectories(
     platform,
     current,
     predictStartup(service, current),
     readNext,
   );
-  const next = { ...nextLoad, remounts, hostname: predictHostname(service) };
+  // The files of an image that is yet to be built or pulled are no doubt: `executeChanges` asks again once it exists.
+  const isPutOff = serviceWithKnownImage.image === null;
+  const nextLoad = isPutOff && !nextFile.isCertain ? { nextFile: { name: undefined, isCertain: false } } : { nextFile };
+  const next = { ...nextLoad, doubt: isPutOff ? undefined : doubt, remounts, hostname: predictHostname(service) };
   if (from === to) return next;
 
   const place = findPlace(from, mounts);

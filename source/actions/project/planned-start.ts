@@ -6,9 +6,7 @@
 import {
   checkContainerForIgnoredData,
   checkForIgnoredData,
-  describeDoubt,
   maxReadBytes,
-  mayIgnoreData,
   noRisks,
   type StartRisks,
 } from '../../guard/ignored-data.ts';
@@ -34,9 +32,8 @@ export async function checkPlannedStart(
 
   // A new container's files are read through its image. If that is missing or about to be built, the check is put off:
   // `executeChanges` asks again once the images are built and pulled, before it changes a container.
-  if (current === undefined && image === null) return noRisks;
+  if (awaitsBuild || (current === undefined && image === null)) return noRisks;
   const startup = predictStartup(service, current);
-  if (awaitsBuild && mayIgnoreData(startup)) return describeDoubt(declared.name, 'that is checked after the build');
   const keepsContainer = current !== undefined && kind !== 'replace';
   if (keepsContainer) return checkContainerForIgnoredData(platform, current);
   if (image === null) return noRisks;

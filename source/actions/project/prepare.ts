@@ -168,7 +168,6 @@ async function checkPlan(
     effects: [
       ...ignoredEdits,
       ...takenNames.warnings,
-      ...dataInUse.doubts,
       ...plan.effects,
       ...leaving.effects,
       ...describeOmitted(engine.platform),
@@ -176,7 +175,7 @@ async function checkPlan(
     blockers,
     commands,
     sharesNetwork: takenNames.warnings.length > 0,
-    mayShareData: dataInUse.doubts.length > 0,
+    sharedData: dataInUse.doubts,
   };
 }
 

@@ -42,7 +42,7 @@ type DataUser = {
   /** Set for a server that needs only some files of its directory, as in `DataSetup`. */
   readonly files?: readonly string[] | 'unknown';
   readonly isReplica?: boolean | undefined;
-  /** The server already runs on the same data as another one, so a refusal would protect nothing. */
+  /** The server already runs on the same data as another one, so the user may accept that. */
   readonly isSharing?: boolean;
 };
 
@@ -112,12 +112,12 @@ function haveSameData({ place, files }: DataUser, other: DataUser): boolean {
 }
 
 /**
- * Whether one server may be the other's replica, which saves the same keys, so that sharing their data only gets a
- * warning. Any replica counts, because it may reach its master under an alias.
+ * Whether one server may be the other's replica, which saves the same keys, so that the user may accept that they
+ * share their data. Any replica counts, because it may reach its master under an alias.
  */
 const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.isReplica || other.isReplica);
 
-/** Returns a warning if two servers can reach the same mount, and the files of at least one of them are unknown. */
+/** Returns a doubt if two servers can reach the same mount, and the files of at least one of them are unknown. */
 function describeDoubt(user: DataUser, other: DataUser): string | null {
   if (user.files !== 'unknown' && other.files !== 'unknown') return null;
   const mayWriteFiles = ({ files = [] }: DataUser): boolean => files === 'unknown' || files.length > 0;
@@ -127,7 +127,7 @@ function describeDoubt(user: DataUser, other: DataUser): string | null {
 
   const names = user === other ? `the replicas of ${user.name}` : `${user.name} and ${other.name}`;
   return sanitizeLine(
-    `Cannot tell whether ${names} overwrite each other's data in ${shared.source}, because a script or an unreadable file configures that. Check that each has its own directory.`,
+    `cannot tell whether ${names} overwrite each other's data in ${shared.source}, because a script or an unreadable file configures that; give each its own volume`,
   );
 }
 
@@ -153,7 +153,7 @@ function describeUse(user: DataUser, holder: DataUser, isOrphan: boolean): strin
   return isOrphan ? describeOrphanUse(user, holder) : null;
 }
 
-/** `problem` completes "cannot start". A tolerated conflict is only a warning. */
+/** `problem` completes "cannot start". A tolerated conflict is a doubt, which the user can accept. */
 type Conflict = { readonly problem: string; readonly hint: string; readonly isTolerated: boolean | undefined };
 
 const toBlocker = ({ problem, hint }: Conflict): Blocker => ({
@@ -161,8 +161,8 @@ const toBlocker = ({ problem, hint }: Conflict): Blocker => ({
   message: sanitizeLine(`cannot start ${problem}, and two servers would damage it; ${hint}`),
 });
 
-const toWarning = ({ problem, hint }: Conflict): string =>
-  sanitizeLine(`It is risky to start ${problem}, and two servers may damage it; ${hint}.`);
+const toDoubt = ({ problem, hint }: Conflict): string =>
+  sanitizeLine(`it is risky to start ${problem}, and two servers may damage it; ${hint}`);
 
 function listConflicts(user: DataUser, holder: DataUser, isOrphan: boolean): readonly Conflict[] {
   const use = describeUse(user, holder, isOrphan);
@@ -210,7 +210,7 @@ async function readHolders(
 /**
  * Compares the data of each `starting` service with that of the running containers, of the other starting services, and of
  * its own replicas. `all` has the containers of every project, and `orphans` those of this one that its files no longer
- * define. `doubts` are sentences for the plan.
+ * define. `doubts` are for the guard.
  */
 export async function findDataInUse(
   platform: Platform,
@@ -253,7 +253,7 @@ export async function findDataInUse(
     earlier.push({ ...user, isSharing });
   }
   const blockers = conflicts.filter(({ isTolerated }) => !isTolerated).map(toBlocker);
-  doubts.push(...conflicts.filter(({ isTolerated }) => isTolerated).map(toWarning));
+  doubts.push(...conflicts.filter(({ isTolerated }) => isTolerated).map(toDoubt));
   // The engine's order varies, and a changed preview needs another confirmation.
   return { blockers, doubts: doubts.filter((doubt) => doubt !== null).sort() };
 }

@@ -215,6 +215,6 @@ export type PrintablePlan = ProjectPlan &
     readonly commands: readonly string[];
     /** Another project has services of the same names on one of this project's networks. */
     readonly sharesNetwork?: boolean;
-    /** The plan warns that two servers may use the same data. */
-    readonly mayShareData?: boolean;
+    /** Says of each pair of servers that they may use the same data. The guard asks about that. */
+    readonly sharedData?: readonly string[];
   };

@@ -12,12 +12,13 @@ import {
 import { hasStore } from '../../actions/snapshots/store.ts';
 import { plural } from '../../base/format.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
+import type { Danger } from '../../model/guard.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { findRemoteName, type Platform } from '../../platform/platform.ts';
 import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { selectStack } from '../../systems/find/select-stack.ts';
-import { isConfirmedByFlag, requireConsent, requireDataLossFlag } from '../consent.ts';
+import { hasTerminal, isConfirmedByFlag, requireConsent, requireDataLossFlag } from '../consent.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
@@ -80,24 +81,39 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   if (context.dryRun) printTakeDown(context.stdout, plan);
   else if (changesAnything) printTakeDown(stderr, plan);
   else for (const warning of plan.warnings) progress.note(warning);
+  const asks = changesAnything && !context.dryRun && !isConfirmedByFlag(context, findRemoteName(platform));
   // The guard refuses to lose data. With `--volumes`, the user has asked for exactly that.
-  if (!volumes) await assertRemovalIsSafe(removal, context);
+  const answer = volumes
+    ? null
+    : await assertRemovalIsSafe(removal, { ...context, asksAboutDoubts: asks && hasTerminal() });
   if (context.dryRun) return;
   if (volumes && changesAnything && !plan.ownsLabel) requireDataLossFlag(name, context);
 
-  const remote = findRemoteName(platform);
-  const asks = changesAnything && !isConfirmedByFlag(context, remote);
-  const saveSnapshot = volumes || context.allowDataLoss ? offerSnapshot(context, platform, name) : undefined;
-  if (asks) await requireConsent(context, { remote, saveSnapshot, signal: context.signal });
+  const acceptedDoubts = asks ? await confirm(context, platform, name, answer?.dangers ?? []) : [];
   await withStackLock(env, name, async () => {
     // Another change may have ended since the plan was made.
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
     // Check again, because a server that was empty may have received data while the prompt was open.
-    if (asks && !volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
+    if (asks && !volumes)
+      await assertRemovalIsSafe(removal, { ...context, acceptedDoubts, progress: { note: () => {} } });
     await applyPlan(plan, context);
   });
   if (volumes && (await hasStore(platform, name)))
     stderr.write('kept the snapshots, which `paws-top snapshot list` shows\n');
+}
+
+/** Returns the texts of the guard's doubts, which the person has then accepted. @throws StackError */
+async function confirm(context: Context, platform: Platform, name: string, dangers: readonly Danger[]) {
+  // Without the flag, any danger that has got this far is a doubt.
+  const doubts = context.allowDataLoss ? [] : dangers.map(({ text }) => text);
+  const losesData = context.volumes || context.allowDataLoss || doubts.length > 0;
+  await requireConsent(context, {
+    remote: findRemoteName(platform),
+    word: doubts.length > 0 ? name : undefined,
+    saveSnapshot: losesData ? offerSnapshot(context, platform, name) : undefined,
+    signal: context.signal,
+  });
+  return doubts;
 }
 
 function printTakeDown(output: ProgressOutput, plan: TakeDownPlan): void {

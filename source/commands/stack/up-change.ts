@@ -8,10 +8,11 @@ import { isHarmlessStart } from '../../actions/project/consent.ts';
 import { summariseChanges } from '../../actions/project/describe.ts';
 import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
-import { assertChangeIsSafe } from '../../actions/project/guard.ts';
+import { assertChangeIsSafe, isAllowed } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
 import { listStartedMembers, startsWholeCluster } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
+import { OutputError } from '../../actions/project/progress.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
 import { exists, isEnabled } from '../../actions/project/select.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
@@ -43,6 +44,8 @@ type Context = Omit<UpOptions, 'project'> &
     readonly files: FileChoice;
     readonly mover: LeadershipMover;
     readonly containers: readonly ContainerDetails[];
+    /** `review` adds those that a person has accepted. */
+    readonly acceptedDoubts: string[];
   };
 
 /** Translates the flags of `up` into a request for the planner. */
@@ -76,11 +79,13 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
   if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
-  const { dangers } = await assertChangeIsSafe(change, context);
+  const { dangers } = await assertChangeIsSafe(change, { ...context, asksAboutDoubts: asksOnTerminal });
   if (!mayAsk(context)) return change;
 
+  // Without the flag, any danger that has got this far is a doubt.
+  const hasDoubts = dangers.length > 0 && !context.allowDataLoss;
   const needsConsent =
-    plan.departures.length > 0 || !isHarmlessStart(change) || (asksOnTerminal && needsAttention(change));
+    hasDoubts || plan.departures.length > 0 || !isHarmlessStart(change) || (asksOnTerminal && needsAttention(change));
   // A harmless start goes ahead unasked. The user has then not agreed to `possibleChanges`, which would follow from a
   // new image, so they are left out of the confirmed plan.
   if (!needsConsent) return { ...change, plan: { ...plan, possibleChanges: [] } };
@@ -88,7 +93,9 @@ async function review(context: Context, proposed: PreparedChange): Promise<Prepa
   const { platform } = context.setup;
   const losesData = dangers.length + plan.losses.length > 0;
   const saveSnapshot = losesData ? offerSnapshot(context, platform, plan.project) : undefined;
-  await requireConsent(context, { remote: findRemoteName(platform), saveSnapshot, signal: context.signal });
+  const word = hasDoubts ? plan.project : undefined;
+  await requireConsent(context, { remote: findRemoteName(platform), word, saveSnapshot, signal: context.signal });
+  context.acceptedDoubts.push(...dangers.map(({ text }) => text));
   return change;
 }
 
@@ -142,7 +149,7 @@ export async function startProject(context: Context): Promise<void> {
   async function wait(applied: AppliedChange): Promise<void> {
     const jobs = applied.started.filter(({ mustComplete }) => mustComplete);
     if (promisesVerdict) return waitForContainers(context.setup.platform, jobs, waitOptions.progress);
-    await warnOfLastingCauses(context, applied);
+    await assertNoLastingCause(context, applied);
     return waitForChange({ ...applied, started: [...applied.started, ...listUnchangedTargets(applied)] }, waitOptions);
   }
 
@@ -150,7 +157,7 @@ export async function startProject(context: Context): Promise<void> {
     ...waitOptions,
     lock,
     isUnattended: !mayAsk(context),
-    isAccepted: () => context.allowDataLoss === true,
+    isAccepted: (danger) => isAllowed(danger, context),
     confirmAgain: mayAsk(context) ? (next) => reviewAgain(context, next) : undefined,
     wait,
   });
@@ -171,15 +178,14 @@ function assertAnyServiceIsOn({ launch: { project }, facts, request }: PreparedC
 }
 
 /**
- * Warns of the clusters' lasting problems if `up` starts none of their members. `up` does not wait for a healthy
- * verdict in that case, and its success could be mistaken for a repair.
+ * Fails on the clusters' lasting problems if `up` starts none of their members. `up` does not wait for a healthy
+ * verdict in that case, and its success would be mistaken for a repair. @throws StackError
  */
-async function warnOfLastingCauses({ openDependencies, progress }: Context, change: PreparedChange): Promise<void> {
+async function assertNoLastingCause({ openDependencies }: Context, change: PreparedChange): Promise<void> {
   if (!startsWholeCluster(change) || listStartedMembers(change).length > 0) return;
   const causes = (await diagnoseProject(change.plan.project, openDependencies))?.lastingCauses ?? [];
-  if (causes.length === 0) return;
-  progress.note(`warning: ${lastingSummary}`);
-  for (const line of causes.flatMap(describeCause)) progress.note(line);
+  if (causes.length > 0)
+    throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
 }
 
 /** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */

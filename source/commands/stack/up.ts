@@ -134,7 +134,16 @@ async function startSelected(
 
   // Existing containers take their Compose files from the folder, or else from their own labels.
   const files = composeFile === null ? (folder ? 'folder' : 'labels') : 'given';
-  const context = { ...options, project, files, profile, setup: { ...engine, platform }, containers } as const;
+  const acceptedDoubts: string[] = [];
+  const context = {
+    ...options,
+    project,
+    files,
+    profile,
+    setup: { ...engine, platform },
+    containers,
+    acceptedDoubts,
+  } as const;
   await (profile === null ? startProject(context) : startProfile(context, profile));
 }
 

@@ -1,10 +1,12 @@
 import { storageKeyOf } from '../../base/topology.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
-import type { ContainerChange, StackStorage } from '../../model/guard.ts';
+import type { ContainerChange, CrashLoss, Danger, StackStorage } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
+import { clustersIn } from '../../stack/clusters.ts';
 import { makesMemberUnavailable, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillFacts, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
+import { systemByName } from '../../systems/systems.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 
 /** Whether the fault cuts a member off from its peers. To a failover manager, a very bad network looks the same. */
@@ -39,9 +41,9 @@ function listContainerChanges(breaks: DrillPlan['breaks'], storage: StackStorage
 type FaultRisks = {
   /** The dangers that the user has not allowed. */
   readonly blockers: readonly DrillReason[];
-  /** The dangers that the user has allowed, the `losses`, and the guard's warnings. */
+  /** The dangers that the user has allowed, and the guard's warnings. */
   readonly warnings: readonly string[];
-  /** Sentences about the data that a crash discards by design. */
+  /** Sentences about the data that a crash or a failover discards by design. They are among the dangers. */
   readonly losses: readonly string[];
 };
 
@@ -56,14 +58,37 @@ export function guardFaults(
 
   const containers = listContainerChanges(breaks, storage);
   const movesLeader = breaks.some(({ fault }) => findRequestFault(fault.kind)?.request.movesLeader);
-  const { dangers, warnings } = guardChanges([{ containers, movesLeader, followsWrites: true }], state, storage);
+  const answer = guardChanges([{ containers, movesLeader, followsWrites: true }], state, storage);
+  const losses = crashLosses.flatMap((loss) => describeCrashLoss(loss, breaks, state) ?? []);
+  const dangers = [...answer.dangers, ...losses.map((text): Danger => ({ harm: 'data-loss', text, hasFix: true }))];
   const refused = dangers.filter(({ harm }) => !allowed.includes(harm));
   const accepted = dangers.filter(({ harm }) => allowed.includes(harm));
-  const crashed = breaks.filter(({ fault }) => isCrash(fault)).flatMap(({ targets }) => targets.map(storageKeyOf));
-  const losses = crashLosses.filter(({ container }) => crashed.includes(container)).map(({ text }) => text);
   return {
     losses,
     blockers: refused.map((danger) => ({ code: harmCodes[danger.harm], text: describeRefusal(danger) })),
-    warnings: [...accepted.map(({ text }) => text), ...losses, ...warnings],
+    warnings: [...accepted.map(({ text }) => text), ...answer.warnings],
   };
+}
+
+/** Returns a sentence if the faults crash this member, or may make another member take over from it; else null. */
+function describeCrashLoss(
+  { container, system, name, text }: CrashLoss,
+  breaks: DrillPlan['breaks'],
+  { report }: StackState,
+): string | null {
+  const faults = breaks
+    .filter(({ targets }) => targets.some((target) => storageKeyOf(target) === container))
+    .map(({ fault }) => fault);
+  if (faults.some(isCrash)) return `A crash of ${name} ${text}`;
+
+  const { leader, canLose, canLoseAtBest } = systemByName(system) ?? {};
+  const cluster = clustersIn(report, system).find((other) => leader?.(other.report) === name)?.report;
+  if (cluster === undefined) return null;
+  const isMoved = breaks.some(
+    ({ fault, targets }) =>
+      findRequestFault(fault.kind)?.request.movesLeader && targets.some((target) => target.system === system),
+  );
+  const canFailOver = (canLoseAtBest?.(cluster) ?? canLose?.(cluster) ?? 0) > 0;
+  const isLost = faults.some((fault) => makesMemberUnavailable(fault) || cutsOff(fault));
+  return isMoved || (canFailOver && isLost) ? `A failover from ${name} ${text}` : null;
 }

@@ -21,10 +21,14 @@ const nearlyFullAt = (capacity: number): number => Math.max(nearLimitRatio * cap
 
 export const hasRoom = (space: DiskSpace): boolean => space.usedBytes < nearlyFullAt(capacityOf(space));
 
-export function toDiskGauge(member: string, directory: string, space: DiskSpace): Gauge {
+/** `stopsWrites`: the member takes the clients' writes, and cannot without room on this disk. */
+export function toDiskGauge(member: string, directory: string, space: DiskSpace, stopsWrites = false): Gauge {
   const limit = capacityOf(space);
   const fix = `Free up space on the disk that holds ${directory}, or enlarge it. Do not delete files from the data directory.`;
-  const judge = judgeLimit('cannot write data, because its disk is full', fix, nearlyFullAt(limit));
+  const judgeSpace = judgeLimit('cannot write data, because its disk is full', fix, nearlyFullAt(limit));
+  const isDown = stopsWrites && space.usedBytes >= limit;
+  const judge: Gauge['judge'] = (row) =>
+    judgeSpace(row).map((finding) => (isDown ? { ...finding, level: 'down' } : finding));
   return { member, name: 'disk space', unit: 'bytes', used: space.usedBytes, limit, judge };
 }
 

@@ -174,11 +174,14 @@ function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJud
 
   const state = listeners.open.some(isOwnPort) ? 'serving' : 'running';
   if (!publishesServerPort(input)) return { state, remarks: [] };
-  const worksWithoutPort = state === 'serving' || container.health === 'healthy';
+  // A health check may pass without touching the port, so it counts only for a server that may use UDP.
+  const worksWithoutPort = state === 'serving' || (mayServeUdp && container.health === 'healthy');
   if (!worksWithoutPort && isStillStarting(input)) return starting;
+  if (observed.isIdle) return { state, remarks: [] };
 
   const text = `does not listen on ${subject}${mayServeUdp ? ' over TCP; UDP is not checked' : ''}`;
-  return { state, remarks: observed.isIdle ? [] : [toNote('containers.port-unused', text)] };
+  const isClosed = listeners.open.length === 0 && !mayServeUdp;
+  return { state, remarks: [toNote('containers.port-unused', text)], ...(isClosed && { isClosed }) };
 }
 
 /** Returns a failure if the program listens on another port than the published one. `subject` names the latter. */

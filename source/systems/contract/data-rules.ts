@@ -21,6 +21,8 @@ export type DataRules<Report = never> = {
    * @throws StackError
    */
   locate(member: LocatedMember): Promise<DataLocation>;
+  /** If `locate` fails: the files that show a data directory, and the names that one often has inside a mount. */
+  readonly storedFiles: { readonly markers: readonly string[]; readonly folders: readonly string[] };
   /** The data directory that these settings select, unless a configuration file overrides it; null if they select none. */
   findDeclaredDirectory(settings: ServerSettings): string | null;
   /**
@@ -52,7 +54,7 @@ export type DataRules<Report = never> = {
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
   isEmpty?(access: MemberAccess): Promise<boolean>;
   /**
-   * Says which data the system discards by design in a crash, in words that follow "a crash of NAME". Null if it
+   * Says which data the system discards in a crash or a failover, in words that follow "a crash of NAME". Null if it
    * discards none. @throws StackError
    */
   describeCrashLoss?(access: MemberAccess): Promise<string | null>;
@@ -109,6 +111,8 @@ export type DataSetup = {
   /** `loads` is the file that the server loads at its start, and `snapshot` its snapshot file. It may write neither. */
   readonly loads?: string;
   readonly snapshot?: string;
+  /** An option of the server's own command decides between the two, whatever its files and scripts say. */
+  readonly isLoadFixed?: boolean;
   readonly isReplica?: boolean;
   /** The host that it is set to replicate from. */
   readonly master?: string | undefined;

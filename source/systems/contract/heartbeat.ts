@@ -1,3 +1,4 @@
+import type { HeartbeatState } from '../../base/heartbeat.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { WriteOutcome } from './drills/ledger-store.ts';
 
@@ -27,7 +28,7 @@ export type HeartbeatConnection = {
 
 export type OpenHeartbeatConnection = (access: MemberAccess, name: string) => HeartbeatConnection;
 
-export type TestWriteOutcome = WriteOutcome & { readonly isForbidden?: true };
+export type TestWriteOutcome = WriteOutcome & Pick<HeartbeatState, 'isForbidden' | 'isRejected'>;
 
 /** A single test write that leaves no data behind, for a one-off report. */
 export type WriteTest = { ready(): Promise<true>; write(): Promise<TestWriteOutcome>; close(): void };

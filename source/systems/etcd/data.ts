@@ -14,6 +14,7 @@ export const etcdDataRules: DataRules<EtcdReport> = {
     const isKnown = isStartedDirectly || etcdSetting(config, 'data-dir') !== null;
     return { directories: isKnown ? etcdDataDirectories(config) : null };
   },
+  storedFiles: { markers: ['member'], folders: ['data', 'etcd', 'default.etcd'] },
   findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'data-dir') ?? env.ETCD_DATA_DIR ?? null,
   async readSetup({ argv, env }, read) {
     const commands = extractCommands(argv, env);

@@ -5,10 +5,13 @@ import { extractCommands } from '../find/command.ts';
 import { parseYamlConfig, readMemberConfig, stringAtPath } from '../find/config.ts';
 import { mayOverrideDirectory } from '../find/start-script.ts';
 import { loadPostgresData, loadUnloggedTables } from '../postgres/index.ts';
+import { dataFolderNames, includedDirectory } from './data-folders.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniReport } from './types.ts';
 
 export async function readPatroniDataDirectory(platform: Platform, details: ContainerDetails): Promise<string | null> {
+  // Its start script names the configuration file, which a stopped container's command therefore does not show.
+  if (details.origin.isShipped) return includedDirectory;
   const { env, file } = await readMemberConfig(platform, details, patroniDiscovery);
   return env.PATRONI_POSTGRESQL_DATA_DIR ?? stringAtPath(file, 'postgresql', 'data_dir') ?? env.PGDATA ?? null;
 }
@@ -19,6 +22,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     const { locatePostgresData } = await loadPostgresData();
     return locatePostgresData(member, () => readPatroniDataDirectory(member.platform, member.details));
   },
+  storedFiles: { markers: ['PG_VERSION'], folders: dataFolderNames },
   findDeclaredDirectory: ({ env }) => env.PATRONI_POSTGRESQL_DATA_DIR ?? env.PGDATA ?? null,
   /** Reads the data directory from the YAML file on the command line; null if there is none, or a variable overrides it. */
   async readSetup({ argv, env }, read) {

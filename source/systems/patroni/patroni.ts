@@ -1,4 +1,5 @@
 import { findMemberByAddress } from '../../base/members.ts';
+import { findKnownTolerance } from '../../base/tolerance.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { requireCapability } from '../../platform/platform.ts';
@@ -79,7 +80,8 @@ export const patroni: System<Patroni> = {
   locateSettings: locatePatroniSettings,
   // `etcd.shared` is the state of etcd's quorum.
   assess: (snapshot, { etcd }) => assessPatroni(snapshot, etcd?.shared ?? null),
-  canLose: ({ canLose }) => canLose,
+  canLose: findKnownTolerance,
+  canLoseAtBest: ({ canLoseAtBest }) => canLoseAtBest ?? null,
   leader: ({ leader }) => leader,
   changes: patroniChanges,
   interpretFact: interpretPrimaryFact,

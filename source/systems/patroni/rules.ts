@@ -16,8 +16,15 @@ import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } f
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { joinShellWords, shell } from '../../base/quoting.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
+import { describeTolerance, findKnownTolerance, type Tolerance } from '../../base/tolerance.ts';
 import type { Finding } from '../../model/finding.ts';
-import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
+import {
+  createReason,
+  hasFailoverObstacle,
+  memberProblemReasons,
+  nameWithRole,
+  unreadToleranceReasons,
+} from '../../model/member-reasons.ts';
 import {
   describeAllDown,
   type FailoverWait,
@@ -90,7 +97,7 @@ export function assessPatroni(
     paused: cluster.paused,
     syncMode: cluster.syncMode,
     ...unwrittenMsField(findWriteState(snapshot, 'patroni', leader?.name), snapshot.at),
-    canLose: outlook.canLose,
+    ...outlook.tolerance,
     members: cluster.members,
   };
   return { report, reasons };
@@ -155,7 +162,7 @@ type FailoverOutlook = {
   /** How many members may fail, assuming that the DCS keeps working. */
   readonly replicaTolerance: number;
   /** How many members may fail, counting the DCS voters that would fail with them. */
-  readonly canLose: number;
+  readonly tolerance: Tolerance;
   /** Why no member can replace a leader that is gone. */
   readonly noCandidate: string | null;
 };
@@ -171,7 +178,7 @@ function assessFailover(cluster: ClusterState, snapshot: Snapshot): FailoverOutl
 
   return {
     replicaTolerance,
-    canLose: Math.min(replicaTolerance, dcs.limit?.members ?? replicaTolerance),
+    tolerance: describeTolerance(Math.min(replicaTolerance, dcs.limit?.members ?? replicaTolerance), dcs.unread),
     noCandidate: needsCandidate ? noFailoverCandidateReason(nodes, members, rules) : null,
   };
 }
@@ -182,6 +189,8 @@ function clusterReasons(cluster: ClusterState, outlook: FailoverOutlook, snapsho
     ...leaderReasons(cluster, outlook.noCandidate),
     ...splitBrainReasons(nodes, snapshot.intervalMs),
     ...(dcs.loss === null ? fragileDcsReasons(dcs.limit, outlook) : lostDcsReasons(dcs.loss, servingLeader)),
+    // A monitored etcd that does not answer has findings of its own.
+    ...(dcs.isMonitored ? [] : unreadToleranceReasons('patroni', outlook.tolerance)),
   ];
 
   if (servingLeader !== null) {
@@ -195,7 +204,7 @@ function clusterReasons(cluster: ClusterState, outlook: FailoverOutlook, snapsho
 
 function memberReasons(
   cluster: ClusterState,
-  { canLose, noCandidate }: FailoverOutlook,
+  { tolerance, noCandidate }: FailoverOutlook,
   snapshot: Snapshot,
 ): readonly Finding[] {
   const { nodes, members, leader, servingLeader, isSystemUnknown, settings } = cluster;
@@ -204,7 +213,7 @@ function memberReasons(
       system: 'patroni',
       role: (node) => formatRole(members.find((entry) => entry.name === node.name)?.role ?? null),
       isSystemUnknown,
-      canLose: servingLeader !== null && !isSystemUnknown ? canLose : null,
+      canLose: servingLeader !== null && !isSystemUnknown ? findKnownTolerance(tolerance) : null,
       override: (node) => assessLeaderOutage(node, leader, nodes, noCandidate),
     }),
   ];

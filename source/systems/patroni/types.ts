@@ -3,6 +3,7 @@
 import type { ErrorFields } from '../../base/errors.ts';
 import type { Level } from '../../base/levels.ts';
 import type { ReadingStatus } from '../../base/reading.ts';
+import type { Tolerance } from '../../base/tolerance.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { PostgresFacts } from '../postgres/index.ts';
 
@@ -108,7 +109,7 @@ export type PatroniRow = MemberRowBase & {
   };
 };
 
-export type PatroniReport = {
+export type PatroniReport = Tolerance & {
   readonly verdict: Level;
   readonly scope: string | null;
   readonly leader: string | null;
@@ -118,7 +119,6 @@ export type PatroniReport = {
   readonly syncMode: 'off' | 'on' | 'quorum' | null;
   /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
-  readonly canLose: number;
   readonly members: readonly PatroniRow[];
 };
 

@@ -2,6 +2,7 @@
  * Works out which PostgreSQL servers form a cluster, because a stack without Patroni may have several unrelated ones.
  */
 import { findMemberByAddress } from '../../base/members.ts';
+import { addMemberAvailability, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import {
   type Cluster,
@@ -12,6 +13,7 @@ import {
   type ReplicationLink,
 } from '../contract/clusters.ts';
 import { joinHostPort } from '../find/ports.ts';
+import { assessCommits } from './sync-commits.ts';
 
 export type PostgresMember = NonNullable<Snapshot['postgres']>[number];
 
@@ -53,18 +55,53 @@ export function listPostgresLinks({ postgres }: Snapshot): readonly ReplicationL
   return links;
 }
 
-/** Makes a cluster of each replication set. Servers that belong to no set are put into the first cluster. */
+/** Whether a server shows that its cluster has or had further members, which a server that never answered may be. */
+function expectsPeers({ reading: { value } }: PostgresMember, members: readonly PostgresMember[]): boolean {
+  if (value === null) return false;
+  if (value.inRecovery) return !members.some(({ reading }) => reading.value?.inRecovery === false);
+  const hasIdleSlot = value.physicalSlots?.some(({ isActive, wasUsed }) => wasUsed && !isActive) === true;
+  const hasHadPromotion = (value.timeline ?? 1) > 1;
+  return (
+    hasIdleSlot || hasHadPromotion || value.manager != null || assessCommits(value).needed > value.replication.length
+  );
+}
+
+/**
+ * Adds the servers that never answered, and whose settings and files name no primary. Each is a cluster of its own,
+ * unless something suggests that it belongs to one of the `sets`.
+ */
+function addSilentServers(sets: readonly (readonly string[])[], snapshot: Snapshot): readonly (readonly string[])[] {
+  const nodes = addMemberAvailability(snapshot.postgres ?? [], snapshot);
+  const clusters = sets.map((names) => nodes.filter(({ name }) => names.includes(name)));
+  const placed = nodes
+    .filter(({ name }) => !sets.flat().includes(name))
+    .map((node) => {
+      const service = node.containerInfo?.service;
+      // Servers that are listed by address were given as one cluster. One that is starting will soon tell by itself.
+      const isUndecided = node.containerInfo === null || isStartingOrPending(node);
+      const cluster =
+        clusters.find((peers) => service != null && peers.some((peer) => peer.containerInfo?.service === service)) ??
+        clusters.find((peers) => peers.some((peer) => expectsPeers(peer, peers))) ??
+        (isUndecided ? clusters[0] : undefined);
+      return pairNames(node, cluster?.[0] ?? null);
+    });
+  return mergeOverlappingGroups([...sets, ...placed]);
+}
+
+/** Makes a cluster of each replication set. If no server has answered, nothing tells them apart. */
 export function splitPostgresClusters(snapshot: Snapshot): readonly Cluster[] {
   const members = snapshot.postgres ?? [];
-  const groups = findPostgresReplicationSets(snapshot);
-  if (groups.length < 2) return [{ name: firstSortedName(groups.flat()), snapshot }];
+  const sets = findPostgresReplicationSets(snapshot);
+  const groups = sets.length === 0 ? [] : addSilentServers(sets, snapshot);
+  // A server that never answered does not rename the cluster that it is taken to belong to.
+  const nameOf = (names: readonly string[]): string =>
+    firstSortedName(sets.find(([name = '']) => names.includes(name)) ?? names);
+  if (groups.length < 2) return [{ name: nameOf(groups.flat()), snapshot }];
 
-  const groupedNames = new Set(groups.flat());
-  return groups.map((names, index) => {
-    const takesUngrouped = index === 0;
-    const postgres = members.filter(({ name }) => names.includes(name) || (takesUngrouped && !groupedNames.has(name)));
+  return groups.map((names) => {
+    const postgres = members.filter(({ name }) => names.includes(name));
     const clusterSnapshot = { ...snapshot, postgres, ...dropOtherClustersHeartbeat(snapshot, 'postgres', postgres) };
-    return { name: firstSortedName(names), snapshot: clusterSnapshot };
+    return { name: nameOf(names), snapshot: clusterSnapshot };
   });
 }
 

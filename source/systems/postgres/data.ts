@@ -86,13 +86,14 @@ async function readPostgresSetup({ argv, env }: ServerSettings, read: ReadContai
 /** Describes where a server's data is and which members have a copy, for the checks that prevent accidental data loss. */
 export const postgresDataRules: DataRules<PostgresReport> = {
   locate: (member) => locatePostgresData(member, async () => findConfiguredDataDirectory(member.details)),
+  storedFiles: { markers: ['PG_VERSION'], folders: ['data', 'pgdata', 'userdata', 'main'] },
   findDeclaredDirectory: findConfiguredDataDirectory,
   readSetup: readPostgresSetup,
   describeCrashLoss: describeUnloggedTables,
   checkpoint,
   // Whether an empty server gets its data back is up to its entry point, which may clone the primary or run initdb.
   refills: () => 'unknown',
-  // A server that has never answered is listed in the first cluster, but may be an unrelated database.
+  // A server that has never answered may be listed in a cluster, and yet be an unrelated database.
   copies: ({ members }) => members.filter(({ role }) => role !== null).map(({ name }) => name),
   // After an automatic failover, the old primary returns as a second primary, unless the manager demotes it.
   leavesTwoLeaders({ hasAutomaticFailover, leader }, snapshot) {

@@ -141,12 +141,12 @@ function listLogins({ env }: Pick<MemberConfig, 'env'>): readonly Credentials[] 
 
 const findSuperuser = (config: Pick<MemberConfig, 'env'>): Credentials => listLogins(config)[0] ?? noCredentials;
 
-/** Reads a standby's primary from postgresql.auto.conf (pg_basebackup -R), in order to use the primary's password. */
+/** Reads a standby's primary from postgresql.auto.conf (pg_basebackup -R). That names its cluster, and whose password it has. */
 async function readPrimaryHost(
   { env }: Pick<MemberConfig, 'env'>,
   read: ReadContainerFile,
 ): Promise<MemberConfig['file']> {
-  if (findSuperuser({ env }).password !== null || !env.PGDATA?.startsWith('/')) return null;
+  if (!env.PGDATA?.startsWith('/')) return null;
 
   const text = (await read(`${env.PGDATA}/postgresql.auto.conf`)) ?? '';
   const quoted = [...text.matchAll(/^\s*primary_conninfo\s*=?\s*'(.*)'/gm)].at(-1)?.[1];
@@ -187,9 +187,9 @@ function findNamedHosts({ argv, env }: ContainerDetails, config: MemberConfig | 
 /** Matches a standby's setup, such as `pg_basebackup -R`. Without -R, a copy may be independent (manual, "pg_basebackup"). */
 const standbySetup = /pg_basebackup\b[^;&|]*\s(?:-[a-zA-Z]*R|--write-recovery-conf)|standby\.signal|primary_conninfo/;
 
-/** Returns the server's name together with its primary's, if its command or Bitnami's variables set it up as a standby. */
+/** Returns the server's name together with its primary's, if its command, its files or Bitnami's variables set it up as a standby. */
 function findDeclaredSet(
-  { env }: MemberConfig,
+  { env, file }: MemberConfig,
   { name, argv }: { readonly name: string; readonly argv: readonly string[] },
 ): readonly string[] {
   const command = expandCommand(argv, env);
@@ -201,7 +201,7 @@ function findDeclaredSet(
   const mode = env.POSTGRESQL_REPLICATION_MODE ?? env.POSTGRES_REPLICATION_MODE;
   const isStandby = image === 'postgresql' && mode === 'slave';
   const primary = isStandby ? (env.POSTGRESQL_MASTER_HOST ?? env.POSTGRES_MASTER_HOST) : undefined;
-  const primaries = [...inCommand, primary].filter((host) => host !== undefined);
+  const primaries = [...inCommand, primary, stringAtPath(file, 'primary')].filter((host) => host != null);
   const partners = image === 'postgresql-repmgr' ? listRepmgrPartners(name, env) : [];
   return primaries.length === 0 ? partners : [name, ...primaries, ...partners];
 }

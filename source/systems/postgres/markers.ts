@@ -21,6 +21,8 @@ export type TestWriteMarker = { readonly oid: string; readonly text: string };
 export type MarkerWriteResult = WriteOutcome & {
   /** The role lacks a privilege that the write needs. */
   readonly isForbidden?: true;
+  /** The server lacks a resource, such as disk space, or cannot use its files. */
+  readonly isRejected?: true;
   readonly isUnstored?: true;
   /** The text of the marker that was overwritten; null if there was none. */
   readonly previous?: string | null;
@@ -228,6 +230,8 @@ export function createTestWriteMarkerStore(client: PostgresClient) {
 /** SQLSTATEs: PostgreSQL manual, appendix A. */
 const readOnlyTransaction = '25006';
 const insufficientPrivilege = '42501';
+/** A full disk, no memory, the stop before a wraparound of transaction IDs, a system error, or corrupt data. */
+const serverFault = /^(53[012]00|54000|58\w{3}|XX00[12])$/;
 
 /** A write counts as failed only if the error proves that it had no effect. */
 function classifyWriteError(error: unknown): MarkerWriteResult {
@@ -238,5 +242,5 @@ function classifyWriteError(error: unknown): MarkerWriteResult {
   if (code === insufficientPrivilege) return { outcome: 'failed', why, readOnly: false, isForbidden: true };
   // node-postgres reports this for a statement that it did not send because the connection is gone.
   if (/is not queryable$/.test(text)) return { outcome: 'failed', why: `not sent: ${text}`, readOnly: false };
-  return { outcome: 'indeterminate', why };
+  return { outcome: 'indeterminate', why, ...(serverFault.test(code) && { isRejected: true }) };
 }

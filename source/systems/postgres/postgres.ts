@@ -1,3 +1,4 @@
+import { findKnownTolerance } from '../../base/tolerance.ts';
 import type { OpenProbe } from '../clients/connection.ts';
 import { pairRowsByName } from '../contract/changes.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metrics.ts';
@@ -73,7 +74,9 @@ export function createPostgresSystem(
     listLiveLinks: listPostgresLinks,
     locateSettings: locatePostgresSettings,
     assess: (snapshot, _, stack) => assessPostgres(snapshot, stack),
-    canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
+    canLose: (report) =>
+      report.provider === undefined && report.hasAutomaticFailover !== null ? findKnownTolerance(report) : null,
+    canLoseAtBest: ({ canLoseAtBest }) => canLoseAtBest ?? null,
     leader: ({ leader }) => leader,
     changes: (old, now) => [
       ...primaryChanges('postgres', old, now),

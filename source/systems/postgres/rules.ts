@@ -12,7 +12,7 @@ import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heart
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import { majorityOf } from '../../base/tolerance.ts';
+import { describeTolerance, findKnownTolerance, majorityOf } from '../../base/tolerance.ts';
 import type { Finding } from '../../model/finding.ts';
 import { withFix } from '../../model/finding.ts';
 import {
@@ -21,6 +21,7 @@ import {
   memberProblemReasons,
   nameWithRole,
   noCandidateReasons,
+  unreadToleranceReasons,
 } from '../../model/member-reasons.ts';
 import { addMemberAvailability, describeAllDown, isDisconnected, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -94,11 +95,14 @@ export function assessPostgres(
 
   const management = describeManagement(nodes, primary, stack);
   const { hasAutomaticFailover, possibleManager } = management;
-  const canLose = isServing
+  const canLoseAtBest = isServing
     ? failureTolerance(primary, nodes, servers, (name) => hasFailoverObstacle(snapshot, 'postgres', name))
     : 0;
+  // That the monitor's container runs does not show that it would order a failover.
+  const monitor = canLoseAtBest > 0 ? nodes.map(({ status }) => status?.manager?.monitor).find(Boolean) : undefined;
+  const tolerance = describeTolerance(canLoseAtBest, monitor && sanitizeLine(`the monitor (${monitor})`));
 
-  const reasons: Finding[] = [];
+  const reasons = [...unreadToleranceReasons('postgres', tolerance)];
   if (isPrimaryLost) reasons.push(noPrimaryReason(nodes, possibleManager));
   reasons.push(...splitBrainReasons(nodes, snapshot.intervalMs));
   if (isServing) reasons.push(...excludedStandbyReasons(nodes, primary));
@@ -108,7 +112,7 @@ export function assessPostgres(
     system: 'postgres',
     role: roleOf,
     isSystemUnknown,
-    canLose: isServing && hasAutomaticFailover ? canLose : null,
+    canLose: isServing && hasAutomaticFailover ? findKnownTolerance(tolerance) : null,
     override: (node) =>
       node === primary && node.status === null
         ? { level: 'unknown', ending: '; it is unknown whether it accepts writes' }
@@ -129,7 +133,7 @@ export function assessPostgres(
     timeline: primary?.reading.value?.timeline ?? null,
     ...management,
     ...unwrittenMsField(findWriteState(snapshot, 'postgres', primary?.name), snapshot.at),
-    canLose,
+    ...tolerance,
     members,
   };
   return { report, reasons };
@@ -220,7 +224,7 @@ function findNodeProblems(
     ...findServerProblems(node.status, clients),
     ...findInactiveSlots(node, nodes, primary),
     ...listUncheckedNotes(node, nodes),
-    ...noteCopiedPrimary(node, nodes, servers),
+    ...findCopiedPrimary(node, nodes, servers),
   ];
 }
 
@@ -287,10 +291,10 @@ export function wouldCommitsWait(
 }
 
 /**
- * Notes a primary with the system identifier of another cluster's primary. It may be a copy of an image's data, or a standby
+ * Reports a primary with the system identifier of another cluster's primary. It may be a copy of an image's data, or a standby
  * that has lost both standby.signal and its primary_conninfo; the two cannot be told apart.
  */
-function noteCopiedPrimary(
+function findCopiedPrimary(
   node: PostgresNode,
   nodes: readonly PostgresNode[],
   servers: readonly PostgresNode[],
@@ -302,7 +306,9 @@ function noteCopiedPrimary(
   if (first === undefined || nodes.some(({ name }) => name === first.name)) return [];
 
   const text = `is a copy of ${first.name}, and both accept writes; if one of them was a standby, this is a split brain`;
-  return [{ code: 'primary-copy', level: 'ok', text }];
+  const fix =
+    'If they are meant to be separate databases, add postgres.primary-copy to `accept` in .paws-top.yaml. Otherwise send all clients to one of them';
+  return [{ code: 'primary-copy', level: 'degraded', text, fix }];
 }
 
 function findShutdown({ shutdown, inRecovery }: PostgresServerStatus, containers: Snapshot['clients']): Problem | null {

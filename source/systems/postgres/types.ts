@@ -1,5 +1,7 @@
 /** What a PostgreSQL server reports about itself, and its part of the report. Sizes are in bytes, and times in ms. */
+
 import type { Level } from '../../base/levels.ts';
+import type { Tolerance } from '../../base/tolerance.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { OpenProbe } from '../clients/connection.ts';
 import type { AdvertisedAddress, RequiredProgram } from '../contract/diagnosis/prerequisites.ts';
@@ -227,7 +229,7 @@ export type PostgresRow = MemberRowBase & {
   readonly latencyMs: number | null;
 };
 
-export type PostgresReport = {
+export type PostgresReport = Tolerance & {
   readonly verdict: Level;
   /** The primary. */
   readonly leader: string | null;
@@ -243,7 +245,6 @@ export type PostgresReport = {
   readonly hasAutomaticFailover: boolean | null;
   /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
-  readonly canLose: number;
   readonly members: readonly PostgresRow[];
 };
 

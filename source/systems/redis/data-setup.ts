@@ -120,10 +120,22 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
   const setting = (name: string): string | null => optionValue(args, name) ?? directives?.[name] ?? null;
   const files = describeFiles((name) => optionValue(optionsInVariables(settings.env), name) ?? setting(name));
   const master = findDeclaredMaster([...args, ...optionsInVariables(settings.env)], directives);
+  // Options override the configuration file (redis src/config.c, loadServerConfig).
+  const isLoadFixed =
+    optionValue(args, 'appendonly') !== null &&
+    !hasHiddenOptions(server?.args ?? [], settings.env) &&
+    commands.filter(redisDiscovery.matchesCommand).length <= 1;
   if (server === undefined || directives === null) {
     // Some settings are unknown, so the files are reported only if a known one turns appendonly on.
     const showsAppendOnly = files.loads !== files.snapshot;
-    return { directory: setting('dir'), ...(showsAppendOnly && files), master, source, isCertain: false };
+    return {
+      directory: setting('dir'),
+      ...(showsAppendOnly && files),
+      ...(isLoadFixed && { isLoadFixed }),
+      master,
+      source,
+      isCertain: false,
+    };
   }
 
   const others = commands.filter((command) => command !== server && !isNeutral(command));
@@ -134,5 +146,13 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
     (await mayEntrypointSet(dataSettingInScript, commands, read));
   const isFileKnown = fileArgument === path;
   const isCertain = isFileKnown && !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
-  return { directory: setting('dir') ?? '.', ...files, isReplica: master !== undefined, master, source, isCertain };
+  return {
+    directory: setting('dir') ?? '.',
+    ...files,
+    ...(isLoadFixed && !isCertain && { isLoadFixed }),
+    isReplica: master !== undefined,
+    master,
+    source,
+    isCertain,
+  };
 }

@@ -65,6 +65,9 @@ async function isEmpty(access: MemberAccess): Promise<boolean> {
   return isConclusive && !lines.some((line) => /^(db\d+:|number_of_libraries:[1-9])/.test(line));
 }
 
+/** The working directory of the included stack's nodes (compose/Dockerfile). */
+const includedDirectory = '/data';
+
 /** Long enough to write tens of gigabytes. */
 const saveTimeoutMs = 600_000;
 
@@ -102,15 +105,16 @@ export const redisDataRules: DataRules<RedisReport> = {
 
     const config = await readMemberConfig(platform, details, redisDiscovery);
     const setting = (name: string) => optionValue(config.args, name) ?? stringAtPath(config.file, name);
-    const directory = findRedisDataDirectory(config);
+    const directory = details.origin.isShipped ? includedDirectory : findRedisDataDirectory(config);
     // A script that starts the server may pass a directory that is not visible here.
     const isStartedDirectly = extractCommands(details.argv, details.env).some(({ program }) =>
       program.endsWith('-server'),
     );
-    // So the default, `.`, is believed only without a script, or in the included stack (`isShipped`).
-    const isKnown = directory !== '.' || isStartedDirectly || details.origin.isShipped;
+    // So the default, `.`, is believed only without a script.
+    const isKnown = directory !== '.' || isStartedDirectly;
     return toLocation(isKnown ? directory : null, setting('appendonly'), setting('save'));
   },
+  storedFiles: { markers: ['appendonlydir', 'appendonly.aof', 'dump.rdb'], folders: ['data', 'redis/data'] },
   findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'dir') ?? env.REDIS_DATA_DIR ?? '.',
   readSetup: readRedisSetup,
   askSetup: askRedisSetup,

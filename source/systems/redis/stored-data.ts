@@ -69,16 +69,21 @@ function isLogged({ name, value }: SnapshotKey, log: string): boolean {
   return has(name) && (value === null || !isSearchable(value) || has(value));
 }
 
-/** Whether the snapshot is seen to have data that the append-only file never got. False proves nothing. */
-export async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
-  if (!log.every((file) => file?.isWhole)) return false;
+/** Looks for some of the snapshot's keys in the append-only file. The result is `unknown` if none could be looked for. */
+export async function compareSampledKeys(
+  saved: FileEntry,
+  log: readonly (FileEntry | null)[],
+): Promise<'current' | 'stale' | 'unknown'> {
+  if (!log.every((file) => file?.isWhole)) return 'unknown';
 
   const text = log.map((file) => file?.head.toString('latin1')).join('');
+  let hasCompared = false;
   for (const key of listSnapshotKeys(saved.head, maxComparedKeys)) {
-    if (isSearchable(key.name) && !isLogged(key, text)) return true;
+    if (isSearchable(key.name) && !isLogged(key, text)) return 'stale';
+    hasCompared ||= isSearchable(key.name);
     await yieldToEvents();
   }
-  return false;
+  return hasCompared ? 'current' : 'unknown';
 }
 
 /**
@@ -96,12 +101,12 @@ export function readRedisShutdown(lines: readonly TimedLine[]): Omit<LastRun, 's
 
 /** Finds a snapshot that a start would ignore, because appendonly is on or may be on. @throws StackError */
 export async function findIgnoredSnapshot(
-  { snapshot = 'dump.rdb', loads = snapshot, isReplica, isCertain }: DataSetup,
+  { snapshot = 'dump.rdb', loads = snapshot, isReplica, isCertain, isLoadFixed }: DataSetup,
   read: ReadDataFiles,
   readLastRun: () => Promise<LastRun | null>,
 ): Promise<IgnoredData | null> {
   const loadsLog = loads !== snapshot;
-  if (isReplica || (isCertain && !loadsLog)) return null;
+  if (isReplica || ((isCertain || isLoadFixed) && !loadsLog)) return null;
   const logName = loadsLog ? loads : defaultLog;
   const [saved, ...entries] = await read([snapshot, ...listLogNames(logName)]);
   if (!saved || !hasData(saved)) return null;
@@ -110,7 +115,9 @@ export async function findIgnoredSnapshot(
   const state = await judgeAppendOnlyFile(saved, log, await readLastRun());
   if (state === 'current') return null;
   if (!loadsLog)
-    return { doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}` };
+    return {
+      doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}; to rule that out, give the server the option --appendonly no`,
+    };
 
   const fix = 'start it without appendonly, run CONFIG SET appendonly yes, and then make the edit';
   return {
@@ -140,7 +147,8 @@ async function judgeAppendOnlyFile(
   // If the last run had appendonly off, a newer log may be a copy, or come from a run that is not known.
   if (isSavedByLastRun && !lastRun.wasAppendOnly) return isLogNewer ? 'unknown' : 'stale';
   if (isSavedByLastRun || isLogNewer) return 'current';
-  return (await lacksSampledKeys(saved, log)) ? 'stale' : 'unknown';
+  // The last run is unknown, as after a crash or `docker compose down`, so only the contents can tell.
+  return compareSampledKeys(saved, log);
 }
 
 /** Lists the files that hold the server's data; null if the files on disk do not show that. @throws StackError */

@@ -11,15 +11,13 @@ function createState(answers: readonly string[], hasQuorum: boolean): StackState
   return { snapshot: { etcd }, report: { verdict: { reasons } } } as unknown as StackState;
 }
 
-async function wait(...states: readonly StackState[]): Promise<readonly string[]> {
+async function wait(...states: readonly StackState[]): Promise<void> {
   async function waitUntil(isMet: (state: StackState) => boolean): Promise<StackState> {
     const state = states.find(isMet);
     if (state === undefined) throw new StackError('timeout.condition', 'timed out');
     return state;
   }
-  const log = vi.fn();
-  await waitForQuorum('etcd', { dependencies: { refresh: vi.fn(), waitUntil }, log } as unknown as ActionRunContext);
-  return log.mock.calls.flat();
+  await waitForQuorum('etcd', { dependencies: { refresh: vi.fn(), waitUntil } } as unknown as ActionRunContext);
 }
 
 const minority = createState(['ok', 'timeout', 'timeout'], false);
@@ -29,8 +27,8 @@ test.each([
   ['time out', silent],
   ['refuse our connections', createState(['refused', 'refused', 'refused'], false)],
   ['reject our login', createState(['unauthorized', 'unauthorized', 'unauthorized'], true)],
-])('members that all %s cause only a warning', async (_, state) => {
-  expect(await wait(state)).toEqual([expect.stringMatching(/^warning:/)]);
+])('members that all %s fail the wait', async (_, state) => {
+  await expect(wait(state)).rejects.toThrow('no member can be read');
 });
 
 test('a minority that answers fails the wait, even if it then misses a poll', async () => {
@@ -38,5 +36,5 @@ test('a minority that answers fails the wait, even if it then misses a poll', as
 });
 
 test('a quorum that forms ends the wait', async () => {
-  expect(await wait(minority, createState(['ok', 'ok', 'timeout'], true))).toEqual([]);
+  await expect(wait(silent, minority, createState(['ok', 'ok', 'timeout'], true))).resolves.toBeUndefined();
 });

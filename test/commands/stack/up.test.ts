@@ -103,6 +103,12 @@ const logsOf = (text: string) => async () => ({
   timestampsEachPart: false,
 });
 
+const readStorage = async ({ container }: ContainerDetails) => ({
+  areas: [{ path: '/', description: 'a volume', lostOn: [] }],
+  isRemovedOnStop: false,
+  unit: container.id,
+});
+
 type FakeDocker = ReturnType<typeof fakeDocker>;
 const base = ({ engine, run }: FakeDocker) => ({
   project: 'theirs',
@@ -117,7 +123,7 @@ const base = ({ engine, run }: FakeDocker) => ({
   stdout: process.stdout,
   color: false,
   yesRemote: true,
-  connect: engine.connect,
+  connect: async () => ({ ...(await engine.connect()), storage: readStorage }),
   run,
   openDependencies: async (): Promise<never> => {
     throw new StackError('precondition', 'no failover candidate');

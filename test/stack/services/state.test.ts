@@ -314,3 +314,8 @@ test.for<[string, Situation]>([
   ]);
   expect(judge(situation).remarks[0]?.text).toContain('its published port 3000');
 });
+
+test('a passing health check does not show that a closed port works', () => {
+  const container = { health: 'healthy' };
+  expect(judge({ container, uptimeMs: 2_000, quietMs: 2_000 }).state).toBe('starting');
+});

@@ -3,10 +3,30 @@ import { createKnownProblemCheck } from '../../../source/evidence/inspect.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { primary, snapshotOf, stopped } from './servers.ts';
 
-test('a stopped server that has never answered forms no cluster of its own', () => {
-  const report = assessSnapshot(snapshotOf(primary('db'), stopped({ name: 'db-test', status: null })));
-  expect(report.clusters).toBeUndefined();
-  expect(report.verdict.level).toBe('degraded');
+const unseen = stopped({ name: 'db-test', status: null });
+
+test('a stopped server that nothing links to another is down, as a cluster of its own', () => {
+  const report = assessSnapshot(snapshotOf(primary('db'), unseen));
+  expect(report.clusters).toMatchObject([
+    { name: 'db', verdict: 'ok' },
+    { name: 'db-test', verdict: 'down' },
+  ]);
+});
+
+test.each([
+  ['an idle slot', { physicalSlots: [{ name: 'slot', isActive: false, wasUsed: true }] }],
+  ['a promotion', { timeline: 2 }],
+  ['a missing sync standby', { synchronousStandbyNames: '*' }],
+])('a stopped server is taken for a member of the cluster that shows %s', (_, sign) => {
+  const report = assessSnapshot(snapshotOf(primary('a', { systemId: '8' }), primary('db', sign), unseen));
+  expect(report.clusters?.map(({ members }) => members.map(({ name }) => name))).toEqual([['a'], ['db', 'db-test']]);
+});
+
+test('a stopped server whose files name its primary is a member of that cluster', () => {
+  const snapshot = snapshotOf(primary('db'), unseen);
+  const postgres = (snapshot.postgres ?? []).map((member) => ({ ...member, declaredSet: [member.name, 'db'] }));
+  const report = assessSnapshot({ ...snapshot, postgres });
+  expect([report.clusters, report.verdict.level]).toEqual([undefined, 'degraded']);
 });
 
 test('a cluster that is down does not keep another from being inspected', () => {

@@ -7,8 +7,9 @@ import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { parseConnectionString } from '../../../source/systems/postgres/connection-string.ts';
 import type { ManagerStatus } from '../../../source/systems/postgres/types.ts';
+import { systems } from '../../../source/systems/systems.ts';
 import { haproxyMember, pgbouncerMember } from '../../helpers/proxies.ts';
-import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 import { primary, type Server, silent, snapshotOf, standby, stopped } from './servers.ts';
 
 const steps = [{ minMs: 4_000, maxMs: 8_000, text: 'it waits' }];
@@ -35,7 +36,14 @@ test.each<[string, Server[], string]>([
   ['a standby that follows the archive', [a, standby('b', 'a', archiveOnly)], 'ok true restricted-replica'],
   ['a detached standby', [a, standby('b', 'a', { ...archiveOnly, lsn: 0 })], 'degraded true replica-lagging'],
   ['a primary that has never answered', [stopped({ name: 'a', status: null }), b], 'down false no-primary member-down'],
-  ['a standby that has never answered', [a, stopped({ name: 'b', status: null })], 'degraded true member-down'],
+  [
+    'a standby that has never answered, but has left a slot',
+    [
+      primary('a', { physicalSlots: [{ name: 'b', isActive: false, wasUsed: true }] }),
+      stopped({ name: 'b', status: null }),
+    ],
+    'degraded true member-down slot-inactive',
+  ],
   ['a broken stream', [a, standby('b', 'a', { isStreaming: false })], 'degraded true not-streaming'],
   ['lag', [a, standby('b', 'a', { lsn: 0 })], 'degraded true replica-lagging'],
   ['a deliberate delay', [a, standby('b', 'a', { lsn: 0, applyDelay: '1h' })], 'ok true restricted-replica'],
@@ -100,7 +108,12 @@ test('a standby that streams under another name is no reason to turn synchronous
 
 test('unrelated servers are clusters of their own, even if their data comes from one image', () => {
   const report = assessSnapshot(snapshotOf(a, b, primary('copy'), primary('other', { systemId: '8' })));
-  expect(report.verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'postgres.primary-copy', member: 'copy' }] });
+  expect(report.verdict).toMatchObject({
+    level: 'degraded',
+    reasons: [{ code: 'postgres.primary-copy', member: 'copy' }],
+  });
+  const accepted = { ...snapshotOf(a, primary('copy')), accepted: ['postgres.primary-copy'] };
+  expect(assessSnapshot(accepted).verdict.level).toBe('ok');
   expect(report.clusters?.map(({ members }) => members.map(({ name }) => name))).toEqual([
     ['a', 'b'],
     ['copy'],
@@ -260,4 +273,26 @@ test('only a slot that the manager owns gets the advice to start its standby', (
   const { reasons } = assessSnapshot(snapshotOf(server)).verdict;
   const advised = reasons.filter(({ code, fix }) => code === 'postgres.slot-unused' && fix?.includes('standby'));
   expect(advised.map((reason) => reason.slot)).toEqual(['x']);
+});
+
+test('the tolerance is unknown if a failover depends on a monitor that is not read', () => {
+  const manager = { name: 'pg_auto_failover', failover: { voters: 1, steps: [] }, monitor: 'monitor' };
+  const snapshot = snapshotOf(primary('a', { manager }), standby('b', 'a', { manager }));
+  const report = assessSnapshot({ ...snapshot, containers: [...snapshot.containers, container('monitor', null)] });
+  expect(report.postgres).toMatchObject({ canLose: 0, canLoseAtBest: 1, unread: 'the monitor (monitor)' });
+  expect(report.postgres && systems.postgres.canLose?.(report.postgres)).toBeNull();
+  expect(report.verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'postgres.tolerance-unknown' }] });
+});
+
+test('a primary that rejects a test write for lack of space is down at once', () => {
+  const snapshot = snapshotOf(a);
+  const write = {
+    system: 'postgres',
+    member: 'a',
+    since: snapshot.at,
+    why: 'No space left on device (53100)',
+  } as const;
+  const levelWith = (more: object) =>
+    assessSnapshot({ ...snapshot, testWrites: [{ ...write, ...more }] }).verdict.level;
+  expect([levelWith({ isRejected: true }), levelWith({})]).toEqual(['down', 'degraded']);
 });

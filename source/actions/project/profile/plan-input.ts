@@ -135,7 +135,7 @@ async function planPorts(
 
 /** Whether the plan has a warning or a notice that the user should read before the start. */
 const isSurprising = ({ plan, facts }: PreparedChange): boolean =>
-  Boolean(plan.sharesNetwork || plan.mayShareData) || facts.notices.length > 0;
+  Boolean(plan.sharesNetwork || plan.sharedData?.length) || facts.notices.length > 0;
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(

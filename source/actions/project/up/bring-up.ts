@@ -12,7 +12,7 @@ import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { assertUnblocked } from '../apply.ts';
 import { listDepartures } from '../departures.ts';
 import { type Execution, waitForChange } from '../execute.ts';
-import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions, toRemoval } from '../guard.ts';
+import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions, isAllowed, toRemoval } from '../guard.ts';
 import { prepareStart } from '../included/preparation.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
 import { describeInterruptions, switchesClusterMembers } from '../members.ts';
@@ -149,7 +149,7 @@ async function startServices(context: BringUpContext, services: readonly string[
   await executeSwitch(change, {
     ...execution,
     isUnattended: review === undefined,
-    isAccepted: () => context.allowDataLoss === true,
+    isAccepted: (danger) => isAllowed(danger, context),
     async beforeRemoval(departures) {
       await assertRemovalIsSafe(toRemoval(context.setup.platform, project.name, departures), context);
       if (departures.some(mayLead)) await context.mover.move(project.name, new Set(change.plan.staying));

@@ -25,6 +25,8 @@ export type SystemInspection = {
   listCandidates?(context: InspectionContext): readonly string[];
   /** Returns the directory in the container whose disk must not fill up; null if it is unknown. */
   dataDirectory?(platform: Platform, details: ContainerDetails): Promise<string | null>;
+  /** Clients' writes fail while the leader's disk is full, although a test write may still fit into a file that exists. */
+  readonly needsDiskForWrites?: true;
   /**
    * Lists what a leader holds, so that a later inspection can tell what a failover lost. Null if it is not known now.
    * Pure.

@@ -47,6 +47,9 @@ export type DcsAssessment = {
   readonly loss: { readonly code: PatroniMemberProblem['code']; readonly cause: string } | null;
   /** If DCS voters run beside Patroni members: how many members can fail before the DCS loses its quorum. Otherwise null. */
   readonly limit: { readonly members: number; readonly cause: string } | null;
+  /** Names the DCS if paws-top has not read it. It may then be about to lose its quorum, or fail with a member. */
+  readonly unread?: string;
+  readonly isMonitored?: true;
 };
 
 /** How long the DCS must be silent to count as lost. Reads also fail briefly while a healthy DCS elects a leader. */
@@ -59,7 +62,12 @@ export function assessDcs(
   etcd: EtcdQuorumState | null,
 ): DcsAssessment {
   const nonEtcdStore = findNonEtcdDcs(nodes);
-  if (nonEtcdStore === null && etcd !== null) return { loss: etcdLosses[etcd] ?? null, limit: null };
+  if (nonEtcdStore === null && etcd !== null)
+    return {
+      loss: etcdLosses[etcd] ?? null,
+      limit: null,
+      ...(etcd === 'unknown' && { unread: 'etcd', isMonitored: true }),
+    };
 
   const store = nonEtcdStore ?? nodes.find((node) => node.store !== undefined)?.store ?? null;
   const title = store === null ? 'the DCS' : dcsTitleOf(store);
@@ -83,14 +91,17 @@ export function assessDcs(
     const cause = `no member can reach ${title}${location}`;
     return { loss: { code: 'patroni.dcs-unreachable', cause }, limit: null };
   }
-  if (votes === null) return { loss: null, limit: null };
+  // A voter that is a member has answered with it. Kubernetes keeps its state outside the members' pods.
+  const isRead = store?.kind === 'kubernetes' || votes?.up.every((member) => member !== null);
+  const unread = isRead ? {} : { unread: title };
+  if (votes === null) return { loss: null, limit: null, ...unread };
 
   // A voter that runs beside a member fails with it. If there are more of those than the quorum can spare, the DCS
   // limits how many members may fail.
   const spare = spareVotes(votes.up.length, votes.needed);
   const onMembers = votes.up.filter((member) => member !== null);
   const cause = `${title} runs on the members, and would lose its quorum with one of them (${tally})`;
-  return { loss: null, limit: onMembers.length > spare ? { members: spare, cause } : null };
+  return { loss: null, limit: onMembers.length > spare ? { members: spare, cause } : null, ...unread };
 }
 
 const noEtcdQuorum = { code: 'patroni.etcd-no-quorum', cause: 'etcd has no quorum' } as const;

@@ -35,6 +35,7 @@ export const patroniInspection: SystemInspection = {
   ...postgresInspection,
   prerequisites: [...postgresInspection.prerequisites, readPatroniPrerequisites],
   dataDirectory: readPatroniDataDirectory,
+  needsDiskForWrites: true,
   // The shared settings are Patroni's dynamic configuration, without maintenance mode.
   async readSettings(leader) {
     const [serverSettings, { pause: _, ...config }] = await Promise.all([

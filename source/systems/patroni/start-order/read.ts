@@ -6,6 +6,7 @@ import { configWithoutFiles, stringAtPath } from '../../find/config.ts';
 import type { MemberConfig } from '../../find/discovery-types.ts';
 import { mayOverrideDirectory } from '../../find/start-script.ts';
 import { type FoundDirectory, searchDataDirectory } from '../../find/stored-directory.ts';
+import { dataFolderNames, includedDirectory } from '../data-folders.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { readPatroniConfig } from '../discovery-files.ts';
 import { findWalEnd, parseControl, type ReadDataFiles, readTimelines, segmentBytes, type WalEnd } from './wal.ts';
@@ -23,8 +24,6 @@ export type ReadableNode = StoredMember & { readonly data: StoredData };
 /** `skipsRunning`: the WAL of the standbys that run is not needed. */
 type ReadOptions = { readonly skipsRunning: boolean };
 
-/** The data directory in the included stack (compose/patroni/patroni.yml). */
-const includedDirectory = '/var/lib/postgresql/data';
 /** Patroni keeps a copy of the cluster's configuration in the data directory (patroni/config.py, save_cache). */
 const settingsCopy = 'patroni.dynamic.json';
 /** The engine sends a file inside an archive, which adds its headers. */
@@ -46,7 +45,7 @@ async function findDirectory(member: StoredMember): Promise<FoundDirectory> {
   const configured = stringAtPath(await readConfigFile(member), 'postgresql', 'data_dir');
   if (configured && !(await mayOverrideDirectory('patroni', startup, readSettings))) return { path: configured };
   const likely = [configured, startup.env.PGDATA].filter((path) => path != null);
-  return searchDataDirectory(member, { likely, names: ['data', 'pgdata', 'patroni'], marker: settingsCopy });
+  return searchDataDirectory(member, { likely, names: dataFolderNames, marker: settingsCopy });
 }
 
 async function readData(member: StoredMember, options: ReadOptions): Promise<StoredNode['data']> {

@@ -43,4 +43,5 @@ export const postgresInspection: SystemInspection = {
   },
   prerequisites: [readServerPrerequisites, readManagerPrerequisites],
   dataDirectory: async (_, details) => findConfiguredDataDirectory(details),
+  needsDiskForWrites: true,
 };

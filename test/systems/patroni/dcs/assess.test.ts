@@ -3,6 +3,7 @@ import type { StateStore } from '../../../../source/base/topology.ts';
 import { mergeDiscovery } from '../../../../source/monitor/merge-discovery.ts';
 import { discoverListedMembers } from '../../../../source/systems/find/listed-members.ts';
 import { patroniDiscovery } from '../../../../source/systems/patroni/discovery.ts';
+import { systems } from '../../../../source/systems/systems.ts';
 import { planOf, stackStateWith, withPatroniSettings } from '../../../drills/stack-state.ts';
 import * as h from '../../../helpers/snapshots.ts';
 
@@ -19,18 +20,21 @@ const outside = { address: 'elsewhere:5010', container: null };
 const stopped = { address: 'witness:5010', container: 'witness', isStopped: true } as const;
 const asynchronous = withPatroniSettings({ synchronousMode: 'off' });
 
+const unread = ['tolerance-unknown'];
+
+/** `canLose` is what the members allow, if the DCS works. */
 function judge(...modifiers: h.Modifier[]) {
   const { verdict, patroni } = stackStateWith(...asynchronous, ...modifiers).report;
   const codes = verdict.reasons
     .filter(({ system }) => system === 'patroni')
     .map(({ code }) => code.slice('patroni.'.length));
-  return { canLose: patroni?.canLose, codes };
+  return { canLose: patroni?.canLoseAtBest ?? patroni?.canLose, codes };
 }
 
 test.each([
   ['three voters on the members', 'raft', on(...members), 1, []],
   ['two voters on the members', 'raft', on('patroni1', 'patroni2'), 0, ['failover-obstacle']],
-  ['two voters on the members and a witness', 'raft', [...on('patroni1', 'patroni2'), outside], 1, []],
+  ['two voters on the members and a witness', 'raft', [...on('patroni1', 'patroni2'), outside], 1, unread],
   [
     'two voters on the members and a stopped witness',
     'raft',
@@ -38,10 +42,10 @@ test.each([
     0,
     ['failover-obstacle'],
   ],
-  ['one voter on a member and two elsewhere', 'raft', [...on('patroni1'), outside, outside], 2, []],
+  ['one voter on a member and two elsewhere', 'raft', [...on('patroni1'), outside, outside], 2, unread],
   ['three voters on the members', 'zookeeper', on(...members), 1, []],
-  ['one server elsewhere', 'zookeeper', [outside], 2, []],
-  ['one agent on a member', 'consul', on('patroni1'), 2, []],
+  ['one server elsewhere', 'zookeeper', [outside], 2, unread],
+  ['one agent on a member', 'consul', on('patroni1'), 2, unread],
 ])('three asynchronous members with %s of %s', (_layout, kind, servers, canLose, codes) => {
   expect(judge(withStore(kind, servers))).toEqual({ canLose, codes });
 });
@@ -96,11 +100,19 @@ test('a DCS is unreachable once every member has been cut off from it for a few 
   expect(judge(consul, ...cutOff(60_000, ['patroni1'])).codes).not.toContain('dcs-unreachable');
 });
 
+test('no tolerance is claimed for a DCS that is not read, but a drill may test it', () => {
+  const state = stackStateWith(withStore('consul', [outside]));
+  const { patroni } = state.report;
+  expect(patroni).toMatchObject({ verdict: 'ok', canLose: 0, unread: 'Consul' });
+  expect(patroni && systems.patroni.canLose?.(patroni)).toBeNull();
+  expect(planOf('patroni-leader-kill', state).missing).toEqual([]);
+});
+
 test('an etcd that is not the DCS affects neither Patroni’s verdict nor its drills', () => {
   const consul = withStore('consul', [outside]);
   const lost = [h.stopped('etcd1'), h.stopped('etcd2')];
   expect(judge(...lost)).toEqual({ canLose: 0, codes: ['etcd-no-quorum'] });
-  expect(judge(consul, ...lost)).toEqual({ canLose: 2, codes: [] });
+  expect(judge(consul, ...lost)).toEqual({ canLose: 2, codes: unread });
   const { drill, predictions } = planOf('etcd-quorum-loss', stackStateWith(consul));
   expect([drill.expects.patroni?.outage, predictions.patroni?.maxMs]).toEqual(['none', 0]);
 });

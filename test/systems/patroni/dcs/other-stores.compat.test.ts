@@ -95,7 +95,9 @@ describe.concurrent.for(stores)('$kind', ({ kind, services }) => {
   });
   beforeAll(stack.start);
   afterAll(stack.end);
-  const isHealthy = ({ verdict, patroni }: Report) => verdict.level === 'ok' && patroni?.canLose === 1;
+  // Only Raft's voters are read, as they are the members.
+  const tolerance = kind === 'raft' ? 'canLose' : 'canLoseAtBest';
+  const isHealthy = ({ verdict, patroni }: Report) => verdict.level === 'ok' && patroni?.[tolerance] === 1;
 
   test('a killed and a partitioned leader are replaced, and the loss of the DCS is named', {
     timeout: 480_000,
