@@ -15,7 +15,7 @@ export const formatLauncher = (platform) => `${firstLines(platform)}
 if (Number(process.versions.node.split('.')[0]) >= 22) {
   // Added in Node.js 22.1.
   if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);
-  if (process.argv[2] === 'status') import('./bundle/status-launch.cjs');
+  if (['status', 'exec', 'psql', 'redis-cli'].includes(process.argv[2])) import('./bundle/status-launch.cjs');
   else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
     // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
     v8.setFlagsFromString('--no-maglev --no-turbofan');

@@ -1,16 +1,16 @@
 /**
  * `status` runs for about a second, and would spend half of that loading some 300 chunks and compiling their functions.
- * It therefore has a second build as a single script, which commands/status/launch.ts runs with V8's code cache.
- * test/package/status-script.integration.test.ts covers both.
+ * So would `exec`, `psql` and `redis-cli`. They therefore have a second build as a single script, which
+ * commands/status/launch.ts runs with V8's code cache. test/package/status-script.integration.test.ts covers both.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { build } from 'esbuild';
 
-/** The modules that cli.ts loads on the way to `status`. Its other lazy imports are the screen and the other commands. */
+/** The modules that cli.ts loads on the way to these commands. Its other lazy imports are the screen and the other commands. */
 const neededByStatus =
-  /\/base\/|\/commands\/(status\/|debug\/|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
+  /\/base\/|\/commands\/(status\/|debug\/|daily\/(exec|client)\.ts|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
 
 const omitOtherCommands = {
   name: 'omit other commands',

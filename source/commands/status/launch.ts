@@ -1,7 +1,7 @@
 /**
- * Runs `status` from a single bundled script (build/status-script.mjs), with a cache of V8's compiled code. The cache
- * is written on exit, so it includes the functions that V8 compiles lazily. That saves a fifth of the CPU time,
- * compared with Node's compile cache.
+ * Runs `status`, `exec` and the clients from a single bundled script (build/status-script.mjs), with a cache of V8's
+ * compiled code. The cache is written on exit, so it includes the functions that V8 compiles lazily. That saves a fifth
+ * of the CPU time, compared with Node's compile cache.
  */
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -17,11 +17,12 @@ declare const STATUS_SCRIPT_HASH: string;
 
 /** The cache is rewritten at this age, to add functions that earlier runs did not need. */
 const refreshAfterMs = 600_000;
-/** The exit codes of ok, degraded and down. Other runs compile too little code to be worth caching. */
-const verdictExitCodes = [0, 1, 2];
+const command = process.argv[2];
+/** Those of `status` mean ok, degraded and down. Other runs may compile too little code to be worth caching. */
+const cachedExitCodes = command === 'status' ? [0, 1, 2] : [0];
 
-const isLine = process.argv.includes('--line');
-const findCachePath = (): string => join(cacheDir(process.env), isLine ? 'status-line.code' : 'status.code');
+const isLine = command === 'status' && process.argv.includes('--line');
+const findCachePath = (): string => join(cacheDir(process.env), isLine ? 'status-line.code' : `${command}.code`);
 const headerLength = 160;
 
 /** The header includes a checksum, because V8 accepts damaged code, and then aborts the process. */
@@ -89,7 +90,7 @@ const cache = tryFileAccess(readCache);
 const script = new Script(readFileSync(filename).toString(), { filename, cachedData: cache?.code });
 process.once('exit', (code) => {
   const isCurrent = cache?.isRecent === true && !script.cachedDataRejected;
-  if (!isCurrent && verdictExitCodes.includes(code)) tryFileAccess(() => writeCache(script));
+  if (!isCurrent && cachedExitCodes.includes(code)) tryFileAccess(() => writeCache(script));
 });
 
 const importMeta = { url: pathToFileURL(filename).href, dirname: import.meta.dirname };
