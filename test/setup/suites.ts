@@ -137,6 +137,7 @@ export const filesOutsideGate = [
   'bad-days/series.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',
   'commands/completion.integration.test.ts',
+  'commands/daily/daily.e2e.test.ts',
   'commands/daily/daily.integration.test.ts',
   'commands/events/events.e2e.test.ts',
   'commands/stack/backup.e2e.test.ts',

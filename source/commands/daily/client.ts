@@ -1,3 +1,4 @@
+import process from 'node:process';
 import { buildClientCommand, listServers, selectLeader } from '../../actions/console-client.ts';
 import { runProgram } from '../../actions/console-session.ts';
 import { StackError } from '../../base/errors.ts';
@@ -19,7 +20,10 @@ export const createClientCommand =
       const details = containers.find(({ container }) => container.name === server.member.container);
       if (details === undefined) {
         const { findLocalClient } = await import('../../actions/local-console.ts');
-        return (await findLocalClient(server, env)).start(userCommand, signal);
+        const client = await findLocalClient(server, env);
+        // A terminal sends Ctrl+C to the client too, which cancels its statement and goes on.
+        if (process.stdin.isTTY) process.removeAllListeners('SIGINT').on('SIGINT', () => {});
+        return client.start(userCommand, signal);
       }
       if (details.container.state !== 'running')
         throw new StackError(

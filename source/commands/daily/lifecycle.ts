@@ -29,6 +29,9 @@ function findAction(id: string): Action {
   return action;
 }
 
+/** The screen offers an action only on some rows. But a paused container can stop, and a running one has dependencies. */
+const inAnyState = (id: string): Action => ({ ...findAction(id), unavailable: () => null });
+
 const toTarget = (row: ContainerRow): ActionTarget => ({
   name: displayName(row),
   system: null,
@@ -38,7 +41,12 @@ const toTarget = (row: ContainerRow): ActionTarget => ({
 const isRunning = ({ state }: ContainerRow): boolean => state === 'running' || state === 'restarting';
 const isStopped = (row: ContainerRow): boolean => !isRunning(row) && row.state !== 'paused';
 
-async function withSession(context: Context, use: (session: Session) => Promise<void>): Promise<number> {
+/** With `needsContainers`, a named service must have one, as in Compose's `start`. */
+async function withSession(
+  context: Context,
+  use: (session: Session) => Promise<void>,
+  needsContainers = false,
+): Promise<number> {
   const { flags, args, stderr } = context;
   const signal = flags.dryRun ? context.createInterruptSignal() : context.createMutationSignal();
   let close: () => unknown = () => {};
@@ -51,10 +59,15 @@ async function withSession(context: Context, use: (session: Session) => Promise<
     assertValidProjectFiles(state.snapshot);
 
     const allRows = state.report.containers.filter((row) => row.state !== 'missing');
-    const rows = args.length === 0 ? allRows : [...new Set(args.flatMap((name) => selectByName(allRows, name)))];
-    const isCompose = allRows.some(({ service }) => service !== null);
+    const isCompose = state.report.containers.some(({ service }) => service !== null);
     const compose = isCompose ? await dependencies.compose().catch(fallbackOnStackError(null)) : null;
-    await use({ ...context, dependencies, signal, rows, allRows, services: compose?.project.file.services ?? [] });
+    const services = compose?.project.file.services ?? [];
+    const select = (name: string): readonly ContainerRow[] =>
+      !needsContainers && services.some((service) => service.name === name)
+        ? allRows.filter(({ service }) => service === name)
+        : selectByName(allRows, name);
+    const rows = args.length === 0 ? allRows : [...new Set(args.flatMap(select))];
+    await use({ ...context, dependencies, signal, rows, allRows, services });
     return 0;
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -84,29 +97,28 @@ function sortByDependencies({ services }: Session, rows: readonly ContainerRow[]
   return rows.flatMap(({ service }) => visit(service));
 }
 
-/** Returns whether anything was to start. */
-async function startStopped(session: Session): Promise<boolean> {
-  const { args, rows, services, dependencies } = session;
-  if (rows.length === 0)
+/** Starts these containers and what they depend on, or without arguments the stack. Returns whether there was work. */
+async function start(session: Session, rows: readonly ContainerRow[]): Promise<boolean> {
+  const { args, allRows, services, dependencies } = session;
+  if (allRows.length === 0)
     throw new StackError('precondition.no-container', 'the stack has no containers; `paws-top up` creates them');
 
-  const paused = rows.filter(({ state }) => state === 'paused').map(toTarget);
-  const stopped = rows.filter(isStopped);
   const stack = { name: dependencies.project, system: null, member: null, container: null };
-  if (args.length === 0) return perform(session, findAction('stack.up'), rows.every(isRunning) ? [] : [stack]);
+  if (args.length === 0) return perform(session, findAction('stack.up'), allRows.every(isRunning) ? [] : [stack]);
 
-  const hasFiles = stopped.every((row) => services.some(({ name }) => name === row.service));
-  const hasUnpaused = await perform(session, findAction('container.unpause'), paused);
-  return (
-    (await perform(session, findAction(hasFiles ? 'container.up' : 'container.start'), stopped.map(toTarget))) ||
-    hasUnpaused
-  );
+  const paused = rows.filter(({ state }) => state === 'paused');
+  const hasUnpaused = await perform(session, findAction('container.unpause'), paused.map(toTarget));
+  const hasStarted = rows.every((row) => services.some(({ name }) => name === row.service))
+    ? await perform(session, inAnyState('container.up'), rows.map(toTarget))
+    : await perform(session, findAction('container.start'), rows.filter(isStopped).map(toTarget));
+  return hasUnpaused || hasStarted;
 }
 
-export const startCommand = (context: Context): Promise<number> =>
-  withSession(context, async (session) => {
-    if (!(await startStopped(session))) context.stderr.write('nothing to start\n');
-  });
+async function startSelected(session: Session): Promise<void> {
+  if (!(await start(session, session.rows))) session.stderr.write('nothing to start\n');
+}
+
+export const startCommand = (context: Context): Promise<number> => withSession(context, startSelected, true);
 
 export const stopCommand = (context: Context): Promise<number> =>
   withSession(context, async (session) => {
@@ -116,9 +128,8 @@ export const stopCommand = (context: Context): Promise<number> =>
     ).toReversed();
     // Applications stop before the servers that they use, even without `depends_on`.
     const ordered = rows.toSorted((a, b) => Number(a.role !== null) - Number(b.role !== null));
-    // The engine stops a paused container too.
-    const action = { ...findAction('container.stop'), unavailable: () => null };
-    if (!(await perform(session, action, ordered.map(toTarget)))) context.stderr.write('nothing to stop\n');
+    if (!(await perform(session, inAnyState('container.stop'), ordered.map(toTarget))))
+      context.stderr.write('nothing to stop\n');
   });
 
 /** Adds the running containers of the services whose `depends_on` has `restart: true`. */
@@ -134,16 +145,26 @@ function withDependents(session: Session, rows: readonly ContainerRow[]): readon
 }
 
 export const restartCommand = (context: CommandDependencies<RestartFlags>): Promise<number> =>
-  withSession(context, async (session) => {
-    const rows = context.flags.deps ? withDependents(session, session.rows) : session.rows;
-    const targets = sortByDependencies(session, rows.filter(isRunning)).map(toTarget);
-    const plan = () => (targets.length === 0 ? null : planAction(session, findAction('container.restart'), targets));
-    const confirmed = await plan();
-    await confirmed?.confirm();
-    // The stopped services start first, because the others may need them. That changes what a restart has to expect.
-    const hasStarted = await startStopped(session);
-    await (hasStarted ? await plan() : confirmed)?.run();
-  });
+  withSession(
+    context,
+    async (session) => {
+      const rows = context.flags.deps ? withDependents(session, session.rows) : session.rows;
+      const targets = sortByDependencies(
+        session,
+        rows.filter((row) => !isStopped(row)),
+      ).map(toTarget);
+      const plan = () => (targets.length === 0 ? null : planAction(session, findAction('container.restart'), targets));
+      const confirmed = await plan();
+      await confirmed?.confirm();
+      // The stopped services start first, because the others may need them. That changes what a restart has to expect.
+      const hasStarted = await start(
+        session,
+        rows.filter((row) => !isRunning(row)),
+      );
+      await (hasStarted ? await plan() : confirmed)?.run();
+    },
+    true,
+  );
 
 /** Starts what a one-off container depends on. @throws StackError */
 export async function startDependencies(

@@ -37,13 +37,15 @@ export async function withStack(
   const signal = context.createMutationSignal();
   const exitCode = await runUntilAborted(signal, async () => {
     const platform = await connectPlatform({ host, env });
-    const listed = await listForSelection(platform, flags.project);
+    const listed = await listForSelection(platform);
     const isByAddress = flags.config !== undefined || host?.startsWith(startAddressPrefix) === true;
     const query = { purpose: 'change', project: flags.project ?? null, env } as const;
     const project = isByAddress ? query.project : (await selectStack(listed, query)).name;
     announceProject(stderr, project ?? '');
     const session = createSessionDependencies(platform, { host, env, program, project: () => project });
-    return { ...session, platform, project, all: listed.filter(isInspected), signal };
+    // Without the details of one of the stack's containers, the wrong one could be chosen.
+    const all = listed.every(isInspected) ? listed : await platform.list(project ?? []);
+    return { ...session, platform, project, all, signal };
   })
     .then((stack) => use(stack).finally(() => stack.platform.close()))
     .catch((error: unknown) => (signal.aborted ? 0 : Promise.reject(error)));

@@ -31,8 +31,8 @@ export const listEngine = (options: Options): Promise<EngineListing> =>
   });
 
 /** Lists what `selectStack` needs. Only the processes of containers without a project show whether those are a stack. */
-export async function listForSelection(platform: Platform, project?: string): Promise<readonly ListedContainer[]> {
-  const listed = await retryOnce(() => listAllContainersOn(platform, project));
+export async function listForSelection(platform: Platform): Promise<readonly ListedContainer[]> {
+  const listed = await retryOnce(() => listAllContainersOn(platform));
   const inspected = await attachProcessLists(platform, listed.filter(isInspected), plainStackName);
   return [...inspected, ...listed.filter(isUninspected)];
 }

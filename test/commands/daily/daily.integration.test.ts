@@ -1,4 +1,5 @@
 /** The daily verbs of the built product, on ordinary projects. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { execa } from 'execa';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { pollUntilTrue } from '../../../source/base/wait.ts';
 import { createProject, job, type OwnProject, server } from '../../actions/project/own-project.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { cli, openTerminal, plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 
@@ -90,6 +92,19 @@ describe('with one PostgreSQL and one Redis', { timeout }, () => {
     expect(variables).toMatchObject({ PGDATABASE: 'shop', REDIS_URL: expect.stringMatching(/\/2$/) });
   });
 
+  test("with an address, this machine's psql runs, and survives Ctrl+C", async () => {
+    await ensureDebianPackages('postgresql-client-15');
+    const url = JSON.parse((await paws(['env', '--json'])).stdout).variables.DATABASE_URL;
+    expect(await paws(['psql', url, '-d', 'postgres'])).toMatchObject({ code: 64 });
+
+    const terminal = open('psql', url);
+    await terminal.waitFor(/shop=#$/, 60_000);
+    terminal.press('^C');
+    await terminal.waitFor(/shop=#.*\nshop=#$/, 60_000);
+    terminal.press('\\q\r');
+    expect(await terminal.exit).toMatchObject({ code: 0 });
+  });
+
   test("E on the application's row opens its database", async () => {
     const terminal = open();
     await terminal.waitFor(/\bworker-2\b/, 60_000);
@@ -158,10 +173,15 @@ describe('with one PostgreSQL and one Redis', { timeout }, () => {
     expect(await paws(['stop', '--yes', '--allow-data-loss'])).toMatchObject({ code: 0 });
     expect(await project.running()).toEqual([]);
     expect(await paws(['psql'])).toMatchObject({ code: 1, stderr: expect.stringContaining('not running') });
-    expect(await paws(['stop'])).toMatchObject({ code: 0 });
+    expect(await paws(['stop', 'web', 'tool'])).toMatchObject({ code: 0 });
+    expect(await paws(['start', 'tool'])).toMatchObject({ code: 1 });
 
     expect(await paws(['start', 'web'])).toMatchObject({ code: 0 });
     expect(await project.running()).toEqual(['db-1', 'web-1']);
+    await project.compose('stop db');
+    expect(await paws(['start', 'web'])).toMatchObject({ code: 0 });
+    expect(await project.running()).toEqual(['db-1', 'web-1']);
+    await project.compose('pause web');
     expect(await paws(['restart', '--yes'])).toMatchObject({ code: 0 });
     expect(await project.running()).toEqual(all);
     expect(await paws(['start'])).toMatchObject({ code: 0 });
