@@ -57,7 +57,7 @@ test('no action that follows a plan loses data without consent', async () => {
     const [cancel, ...others] = choices.map((choice) => choice.id);
     expect([id, cancel, result.progress.stage, events]).toEqual([id, 'leave', 'failed', {}]);
     expect(others).toContain('go+allow-data-loss');
-    expect(others.filter((choice) => !choice.endsWith('+allow-data-loss'))).toEqual([]);
+    expect(others.filter((choice) => !choice.includes('+allow-data-loss'))).toEqual([]);
   }
 
   await expectRefusal('stack.reset-variables');

@@ -160,6 +160,7 @@ test('a database that would get another volume needs consent', async () => {
       expect(choices.filter(({ input }) => input === undefined).map(({ id }) => id)).toEqual([
         'leave',
         expect.stringMatching(/\+allow-data-loss$/),
+        expect.stringMatching(/\+allow-data-loss\+after-snapshot$/),
       ]);
   }
 
