@@ -9,7 +9,7 @@ import { ambiguousClusterMessage } from '../stack/clusters.ts';
 import { listApplicationLinks } from '../systems/clients/application-database.ts';
 import type { ConnectionStringInput } from '../systems/clients/connection-strings.ts';
 import type { ConsoleCommand } from '../systems/contract/actions/console.ts';
-import { detectPrograms, type SessionDependencies } from './console-session.ts';
+import { detectPrograms, inferShell, type SessionDependencies } from './console-session.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 const listSystems = (servers: readonly MemberAccess[]) => [...new Set(servers.map(({ member }) => member.system))];
@@ -70,12 +70,14 @@ type ClientTarget = {
   readonly database?: string | undefined;
   /** Prefers the tool for the whole cluster, such as patronictl. */
   readonly isForCluster?: boolean;
+  /** A script may call the client often, so its presence is not checked first. The shell reports a missing one. */
+  readonly isPiped?: boolean;
 };
 
 /** Builds the command line of the client that the server's image has. @throws StackError `precondition` */
 export async function buildClientCommand(
   platform: SessionDependencies['platform'],
-  { server, details, stack, database, isForCluster }: ClientTarget,
+  { server, details, stack, database, isForCluster, isPiped }: ClientTarget,
 ): Promise<ConsoleCommand> {
   const { name, system } = server.member;
   const [operations] = await loadSystemOperations([system]);
@@ -84,11 +86,12 @@ export async function buildClientCommand(
   const consoles = [isForCluster ? operations.clusterConsole : undefined, operations.console].filter(
     (entry) => entry !== undefined,
   );
-  const { shell, installed } = await detectPrograms(
-    platform,
-    details,
-    consoles.flatMap(({ clients }) => clients),
-  );
+  const programs = consoles.flatMap(({ clients }) => clients);
+  const inferred = isPiped && programs.length === 1 ? inferShell(details) : undefined;
+  const { shell, installed } =
+    inferred === undefined
+      ? await detectPrograms(platform, details, programs)
+      : { shell: inferred, installed: new Set(programs) };
   for (const { clients, command, findDatabase } of consoles) {
     const client = clients.find((program) => installed.has(program));
     if (client === undefined) continue;

@@ -76,6 +76,10 @@ export async function detectPrograms(
   return { shell: null, installed: new Set(executed.map(({ program }) => program)) };
 }
 
+/** An image whose entry point is `sh` or a shell script has `sh`. Knowing that saves running a program to find out. */
+export const inferShell = ({ argv: [program = ''] }: ContainerDetails): readonly string[] | undefined =>
+  /(^|[/.])sh$/.test(program) ? ['sh'] : undefined;
+
 type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
 
 /**
@@ -85,8 +89,8 @@ type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
 async function chooseSupervisor(
   { platform }: SessionDependencies,
   details: ContainerDetails,
-  { mayFinish = false, shell: known }: SessionCommand,
   hasTerminal: boolean,
+  { mayFinish = false, shell: known = hasTerminal ? undefined : inferShell(details) }: SessionCommand,
 ): Promise<Supervisor | null> {
   const [shell, adoption] = await Promise.all([
     known === undefined ? detectPrograms(platform, details, []).then(({ shell }) => shell) : known,
@@ -126,7 +130,7 @@ export async function prepareProgram(
     return exitCode;
   }
 
-  const supervisor = isDetached ? null : await chooseSupervisor(dependencies, details, command, hasTerminal);
+  const supervisor = isDetached ? null : await chooseSupervisor(dependencies, details, hasTerminal, command);
   return async (signal) => {
     if (supervisor === null) return run(command.argv, signal);
 

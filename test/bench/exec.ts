@@ -15,6 +15,10 @@ const pairs = {
     ['docker', 'compose', 'exec', 'web0', 'true'],
     [cli, 'exec', 'web0', 'true'],
   ],
+  'exec without an entry script': [
+    ['docker', 'compose', 'exec', 'web1', 'true'],
+    [cli, 'exec', 'web1', 'true'],
+  ],
   'psql -c': [
     ['docker', 'compose', 'exec', 'db', 'psql', '-U', 'shop', '-c', 'select 1'],
     [cli, 'psql', '-c', 'select 1'],
@@ -45,6 +49,8 @@ for (const size of values.sizes.split(',').map(Number)) {
   };
   const environment = { DATABASE_URL: 'postgres://shop:example@db/shop' };
   for (let index = 0; index < size - 2; index++) services[`web${index}`] = { ...server, environment };
+  // paws-top has to look for a shell in this one.
+  services.web1 = { ...server, environment, command: ['sleep', '10000'] };
 
   const project = createProject({ 'compose.yaml': { services } });
   try {

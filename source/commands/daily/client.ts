@@ -31,7 +31,12 @@ export const createClientCommand =
           sanitizeLine(`${server.member.name} is not running; start it with \`paws-top start\``),
         );
 
-      const command = await buildClientCommand(stack.platform, { server, details, stack: { access, containers } });
+      const command = await buildClientCommand(stack.platform, {
+        server,
+        details,
+        stack: { access, containers },
+        isPiped: !hasTerminal(),
+      });
       const argv = [...command.argv, ...userCommand];
       return runProgram(stack, details, { ...command, argv }, { hasTerminal: hasTerminal() }, signal);
     });
