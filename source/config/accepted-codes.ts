@@ -8,7 +8,7 @@ import { systemSchemas } from './files/project-schema.ts';
  * recovered, which drills and `status --wait` rely on. A new code is therefore not acceptable until it is listed here.
  */
 const acceptableCondition =
-  /\.(failover-obstacle|limit-near|recurring-error|program-missing|clock-skew|backlog-\w+|slot-\w+|archive-failing|old-transaction|connections-high|maintenance|replay-paused|server-drained|server-in-maintenance|database-disabled|same-node|same-zone|drain-blocked|not-running|client-errors|client-waiting|requests-failing|link-idle-timeout|primary-copy|unhealthy)$|^containers\.not-serving$/;
+  /\.(failover-obstacle|limit-near|recurring-error|program-missing|clock-skew|backlog-\w+|slot-\w+|archive-failing|old-transaction|connections-high|maintenance|replay-paused|server-drained|server-in-maintenance|database-disabled|same-node|same-zone|drain-blocked|not-running|client-errors|client-waiting|requests-failing|requests-waiting|outcome-unknown|link-idle-timeout|primary-copy|unhealthy)$|^containers\.not-serving$/;
 
 /** The checks that say that the doctor could not look or that a fault remains, and those that only list the verdict. */
 const unacceptableCheck = /^machine\.(engine|listed-member|unhealed)$|\.(status|inspection|writes|kubernetes)$/;

@@ -31,11 +31,11 @@ import {
   hasWaitedForSuccess,
   haveCommandsRecovered,
   isAboutKey,
+  judgeKeyErrors,
   listHistoryWithoutProbes,
   listNeverSucceeded,
   mayCommandFail,
   minCommandFailures,
-  noteKeyErrors,
   noteRefusedCommands,
 } from './judge/commands.ts';
 import { toLastSeen } from './judge/last-seen.ts';
@@ -48,6 +48,7 @@ import { hasAddress } from './links/stack.ts';
 import type { ServiceObserver } from './observe/services.ts';
 import { type CommandSeries, readStatementWork, Series, type StatementSeries } from './observe/work.ts';
 import { hasRecovered, SavedCounters } from './recoveries.ts';
+import { listWithUpstreams, type Peer, sameRequestMs } from './upstreams.ts';
 
 type Context = StackState & {
   readonly platform: Platform;
@@ -59,8 +60,6 @@ type Context = StackState & {
 /** The time between two samples: while the outcome is open, once it is known, and while nothing fails. */
 const intervalMs = { open: 1_500, known: 5_000, harmless: 30_000 };
 const maxStatements = 6;
-/** A failed request and its error are logged within this time. */
-const sameRequestMs = 1_000;
 
 /**
  * Whether the only attempt to take a sample has failed. A second one is worth waiting for, because the server may just
@@ -96,6 +95,12 @@ export class OutcomeWatch {
 
   /** Takes the samples that are due. */
   async observe(context: Context): Promise<void> {
+    const peers = this.#listPeers();
+    for (const peer of peers) {
+      const { log } = peer;
+      const changedAt = this.#findUpstreamChangedAt(peer, peers);
+      log.requests.changedAt = Math.max(changedAt, log.startedAt, this.#findPeriod(log).since);
+    }
     await Promise.all([
       this.#observeStatements(context),
       this.#observeCommands(context),
@@ -135,21 +140,26 @@ export class OutcomeWatch {
     );
     const isCounted = (row: ErrorRow): boolean =>
       commands.some(({ member, text }) => member === row.member && text === row.text);
+    // Redis does not say whose command has failed, so a change of any client may have been the repair.
+    const clients = this.#listRunningClients();
     return [
-      ...commands.filter(({ isOngoing, lastAt }) => isOngoing || lastAt > this.#findChangedAt()),
+      ...commands.filter(({ isOngoing, lastAt }) => isOngoing || lastAt > this.#findChangedAt(clients)),
       ...rows.filter((row) => !isCounted(row)),
     ];
   }
 
   /**
    * Returns at most one finding for each client that fails requests, cannot reach a service, waits, or logs errors, and
-   * a note for each Redis server that has refused or keeps rejecting commands.
+   * one for each Redis server that has refused or keeps rejecting commands.
    */
   listSymptoms(): readonly Finding[] {
     const running = this.#listRunningClients();
-    const changedAt = this.#findChangedAt();
+    const peers = this.#listPeers();
+    const anyChangedAt = this.#findChangedAt(running);
     const endTimes = new Map(running.map((log) => [log, this.#findEndedAt(log)]));
-    const findings = running.map((log) => {
+    const findings = peers.map((peer) => {
+      const { log } = peer;
+      const changedAt = this.#findUpstreamChangedAt(peer, peers);
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
       const endedAt = endTimes.get(log) ?? 0;
@@ -160,16 +170,16 @@ export class OutcomeWatch {
       const sharesRepair = [...endTimes.values()].some((at) => at > 0 && Math.abs(at - failedUntil) <= sameRequestMs);
       const symptoms = [
         this.#judgeHops(log, changedAt),
-        judgeRefusals(log, changedAt),
+        log.lastRefusal && judgeRefusals(log, this.#findDownstreamChangedAt(peer, peers)),
         this.#judgeRequests(log, period, sharesRepair ? Infinity : changedAt),
         isClosed ? judgeWait(log, running, period) : null,
-        noteRedirectLoop(log, period, changedAt),
+        noteRedirectLoop(log, period, anyChangedAt),
         noteErrorLines(log, { ...period, since: Math.max(period.since, this.#findHopRepairedAt(log), endedAt) }),
       ].filter((symptom) => symptom !== null);
       // A note must not hide a problem.
       return symptoms.find(({ level }) => level !== 'ok') ?? symptoms[0];
     });
-    return [...findings.filter((finding) => finding !== undefined), ...this.#listRefusalNotes()];
+    return [...findings.filter((finding) => finding !== undefined), ...this.#listCommandDoubts()];
   }
 
   /** Lists what could not be checked, each as `WHAT: WHY`. */
@@ -199,18 +209,18 @@ export class OutcomeWatch {
   }
 
   /** Leaves out the errors that already count as a failure, or that are judged by a client's log. */
-  #listRefusalNotes(): readonly Finding[] {
-    const notes = [...this.#commands].map(([member, { series }]) => {
+  #listCommandDoubts(): readonly Finding[] {
+    const doubts = [...this.#commands].map(([member, { series }]) => {
       const refusals = this.#noteRefusals(member, series);
-      const note = refusals ?? noteKeyErrors(member, series, this.#judgedAt());
-      if (note === null) return null;
+      const ongoing = judgeKeyErrors(member, series, this.#judgedAt());
+      if (refusals === null && ongoing === null) return null;
 
       const rows = this.listRows().filter((row) => isOfCountingServer(row) && (row.member ?? member) === member);
       if (rows.some((row) => row.kind === 'privilege' && isFailure(row))) return null;
       const isJudged = (row: ErrorRow): boolean => isFailure(row) || (row.isOngoing && row.log !== null);
-      return refusals === null && rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? null : note;
+      return rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? refusals : (ongoing ?? refusals);
     });
-    return notes.filter((note) => note !== null);
+    return doubts.filter((doubt) => doubt !== null);
   }
 
   #noteRefusals(member: string, series: CommandSeries): Finding | null {
@@ -234,12 +244,34 @@ export class OutcomeWatch {
     });
   }
 
-  /** Returns when any service was last restarted or reloaded, or began to serve. */
-  #findChangedAt(): number {
-    const times = this.#listRunningClients().map((log) =>
-      Math.max(log.changedAt, this.#services.findRecoveredAt(log.details.container.id)),
-    );
+  /** Returns when one of these services was last restarted or reloaded, or began to serve. */
+  #findChangedAt(logs: readonly ClassifiedLog[]): number {
+    const times = logs.map((log) => Math.max(log.changedAt, this.#services.findRecoveredAt(log.details.container.id)));
     return Math.max(0, ...times);
+  }
+
+  /** Returns when a service, or one that it needs, last changed. Those are looked up only if something has failed. */
+  #findUpstreamChangedAt(peer: Peer, peers: readonly Peer[]): number {
+    const { requests, responses, errorLines } = peer.log;
+    const hasFailed =
+      requests.unresolved.length + errorLines.connections.size > 0 || responses.some(({ failed }) => failed > 0);
+    return this.#findChangedAt((hasFailed ? listWithUpstreams(peer, peers) : [peer]).map(({ log }) => log));
+  }
+
+  /** Returns when a service, or one in front of it, last changed. A proxy sets the headers that a service may refuse. */
+  #findDownstreamChangedAt(peer: Peer, peers: readonly Peer[]): number {
+    const inFront = peers.filter((other) => listWithUpstreams(other, peers).includes(peer));
+    return this.#findChangedAt(inFront.map(({ log }) => log));
+  }
+
+  #listPeers(): readonly Peer[] {
+    const observations = new Map(this.#services.list().map((observed) => [observed.id, observed]));
+    return this.#listRunningClients().map((log) => {
+      const { id } = log.details.container;
+      const moved = this.#hops.get(log)?.samples.at(-1)?.failure?.movedService;
+      const dependencies = this.#collector.listDependencies(id).concat(moved ?? []);
+      return { log, dependencies, observed: observations.get(id) };
+    });
   }
 
   /** Returns the time up to which a client's failed requests are seen to have ended; 0 if they are not. */
@@ -252,9 +284,9 @@ export class OutcomeWatch {
     const failure = this.#hops.get(log)?.samples.at(-1)?.failure ?? null;
     // `failedAt` is null if the hop is known only from a proxy's label, and not from a failed connection.
     if (failure === null || failure.failedAt === null) return failure?.finding ?? null;
-    // A service has been restarted or replaced since the failure. A proxy that looks the name up for each request then
-    // reaches it again, so the finding is dropped.
-    if (failure.failedAt < changedAt) return null;
+    // If the target has been replaced since, a client that looks its name up for each request has its new IP address.
+    // Any other address has just been found to be wrong still, so only a change of the client itself can repair it.
+    if (failure.failedAt < (failure.isMovable ? changedAt : this.#findChangedAt([log]))) return null;
     return toLastSeen(failure.finding, this.#judgedAt() - failure.failedAt, true);
   }
 
@@ -366,7 +398,7 @@ export class OutcomeWatch {
 
   /**
    * Samples the most frequent failing statements, one after the other, so that they need only one connection. It also
-   * tells the collector what the catalog shows: when an error was repaired, or that its cause is still in place.
+   * tells the collector what the catalog shows: when an error was repaired.
    */
   async #observeStatements(context: Context): Promise<void> {
     const recurring = this.#collector.listRecurring().toSorted((a, b) => b.count - a.count);
@@ -397,8 +429,7 @@ export class OutcomeWatch {
       const ofClients = recurring.filter((other) => other.origin.side === 'client' && isSameError(group, other));
       for (const same of [group, ...ofClients]) same.repairedAt = repairedAt;
     }
-    const isInPlace = (group: ErrorGroup) => this.#statements.get(group)?.samples.at(-1)?.causeState === 'in-place';
-    this.#collector.unrepaired = lastErrors.filter(isInPlace);
+    this.#collector.ofFailedRequests = lastErrors;
   }
 
   /**

@@ -27,6 +27,8 @@ export type ErrorOutcome = {
   readonly isInvalidInput?: true | undefined;
   /** Only the server has logged it, and the statement is one that a person may have typed. */
   readonly mayBeTyped?: true | undefined;
+  /** The error has gone on for long enough to see a success, and there is no sign of one, or that it is expected. */
+  readonly isUnproven?: true | undefined;
   /** PostgreSQL's system catalog shows that the statement would fail again. */
   readonly isCauseInPlace?: true | undefined;
   /** What the server's catalog shows to be the cause. */

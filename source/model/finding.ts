@@ -14,11 +14,12 @@ export const shownLevelOf = ({ level, needsAttention }: Finding): Finding['level
   needsAttention ? 'degraded' : level;
 
 /** Whether a note has evidence that the page of causes and fixes should show. */
-export const isExplainedNote = ({ code, needsAttention }: Finding): boolean =>
-  needsAttention === true || isFailureNote({ code });
+export const isExplainedNote = ({ code, level, needsAttention }: Finding): boolean =>
+  needsAttention === true || isFailureNote({ code, level });
 
 /** Whether a note is about a service that may be failing. */
-export const isFailureNote = ({ code }: Pick<Finding, 'code'>): boolean =>
+export const isFailureNote = ({ code, level }: Pick<Finding, 'code' | 'level'>): boolean =>
+  level === 'ok' &&
   ['containers.last-failure', 'containers.logging-errors', 'containers.outcome-unknown'].includes(code);
 
 export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
@@ -31,7 +32,11 @@ export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
 export const isSettledOk = (verdict: { readonly reasons: readonly Finding[] } | undefined): boolean =>
   verdict !== undefined && problemsOf(verdict).every(({ isLastKnown }) => isLastKnown);
 
+/** With the level unknown, these say that a client may be failing. Only its developer can tell that it is not. */
+export const clientDoubtCodes: readonly string[] = ['containers.outcome-unknown', 'containers.requests-waiting'];
+
 const clientFailureCodes: readonly string[] = [
+  ...clientDoubtCodes,
   'containers.backlog-unread',
   'containers.link-ambiguous',
   'containers.link-failed',

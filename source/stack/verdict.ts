@@ -5,7 +5,7 @@ import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import { shell } from '../base/quoting.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
-import { adviceOf, idOf, withFix } from '../model/finding.ts';
+import { adviceOf, clientDoubtCodes, idOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
@@ -79,10 +79,11 @@ function isExplainedBy(finding: Finding, { explains, system, cluster, member, me
   return subjects.includes(finding.member);
 }
 
-/** Turns the findings that the project file accepts into notes. One that is down or unknown never becomes a note. */
+/** Turns the findings that the project file accepts into notes. Of the unknown ones, only a client's can be. */
 export const acceptFindings = (findings: readonly Finding[], { accepted = [] }: Snapshot): readonly Finding[] =>
   findings.map((finding) =>
-    finding.level === 'degraded' && accepted.includes(finding.code)
+    (finding.level === 'degraded' || (finding.level === 'unknown' && clientDoubtCodes.includes(finding.code))) &&
+    accepted.includes(finding.code)
       ? { ...finding, level: 'ok', text: `accepted: ${finding.text}`, isAccepted: true }
       : finding,
   );

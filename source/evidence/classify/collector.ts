@@ -7,7 +7,7 @@
  */
 
 import { StackError } from '../../base/errors.ts';
-import { plural, sanitizeLine } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -19,13 +19,12 @@ import { classifyErrorCounter, isSetupError } from '../../systems/advice/client-
 import { listLoggingServers, listServers } from '../../systems/advice/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { takeOwnRefusal } from '../../systems/clients/own-statements.ts';
-import { LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
+import { createReadQueue, LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
 import { ClassifiedLog } from './classified-log.ts';
 import { createErrorList, type ErrorGroup, isFailure, isRecurring, type RowState, toErrorRows } from './error-list.ts';
 import type { Occurrence } from './occurrences.ts';
 import { minFailures } from './recurrence.ts';
 
-const maxSources = 24;
 /** An error explains an exit if it was logged at most this long before. */
 const exitWindowMs = 3_000;
 /** A failed request and its error are logged within this time of each other. */
@@ -40,14 +39,15 @@ const observerPattern =
   /(?:postgres|pg|pgbouncer|redis)[_-]exporter|prometheus|grafana|fluent-?(?:d|bit)|filebeat|logspout/i;
 
 export class ErrorCollector {
-  /** The errors of failed requests whose cause is still in place, as set by `OutcomeWatch`. They never expire. */
-  unrepaired: readonly ErrorGroup[] = [];
+  /** The errors of failed requests, as set by `OutcomeWatch`. They never expire, as they show if those are repaired. */
+  ofFailedRequests: readonly ErrorGroup[] = [];
   /** When a server last recovered, or another one began to lead. Earlier errors say nothing about the present. */
   recoveredAt = 0;
   readonly #now: () => number;
   /** Null if logs are read only on request. */
   readonly #onNewErrors: (() => void) | null;
   readonly #list = createErrorList();
+  readonly #inTurn = createReadQueue();
   /** The logs that are searched for errors, by container name. */
   readonly #logs = new Map<string, ClassifiedLog>();
   /** The other logs, which are read only on request, by container ID. */
@@ -58,7 +58,6 @@ export class ErrorCollector {
   #counters = new Map<string, Readonly<Record<string, number>>>();
   #platform: Platform | null = null;
   #snapshot: Snapshot | null = null;
-  #skippedCount = 0;
 
   constructor(now: () => number, onNewErrors: (() => void) | null) {
     this.#now = now;
@@ -121,6 +120,11 @@ export class ErrorCollector {
     return [...this.#logs.values()].filter(({ side }) => side === 'client');
   }
 
+  /** Lists the services that a container's Compose file requires. */
+  listDependencies(containerId: string): readonly string[] {
+    return this.#snapshot?.containers.find(({ id }) => id === containerId)?.dependencies ?? [];
+  }
+
   listRecurring(): readonly ErrorGroup[] {
     return this.#listGroups().filter((group) => this.#isRecurring(group));
   }
@@ -168,12 +172,7 @@ export class ErrorCollector {
 
   listUnchecked(): readonly string[] {
     const failed = [...this.#logs.values()].filter(({ source }) => source.failure !== null);
-    const messages = failed.map(({ name, source }) =>
-      sanitizeLine(`the errors in the log of ${name}: ${source.failure}`),
-    );
-    if (this.#skippedCount > 0)
-      messages.push(`the errors in ${plural(this.#skippedCount, 'more log')}: too many to read`);
-    return messages;
+    return failed.map(({ name, source }) => sanitizeLine(`the errors in the log of ${name}: ${source.failure}`));
   }
 
   /** Returns the error with which an init script (docker-entrypoint-initdb.d) of this member ended, if any. */
@@ -208,9 +207,7 @@ export class ErrorCollector {
     for (const id of this.#otherSources.keys())
       if (!allDetails.some(({ container }) => container.id === id)) this.#closeOtherSource(id);
 
-    const logs = listLogs(snapshot);
-    const wanted = logs.slice(0, maxSources);
-    this.#skippedCount = logs.length - wanted.length;
+    const wanted = listLogs(snapshot);
     for (const [container, log] of this.#logs) {
       if (wanted.some(({ id, name }) => id === log.details.container.id && name === log.name)) continue;
       log.source.stop();
@@ -240,7 +237,7 @@ export class ErrorCollector {
   #createSourceOptions(platform: Platform, details: ContainerDetails) {
     const stopped = (this.#snapshot?.containers ?? []).filter(({ role, state }) => role && state !== 'running');
     const peerLostAt = Math.max(0, ...stopped.map(({ finishedAt }) => finishedAt ?? 0)) || undefined;
-    return { platform, details, now: this.#now, peerLostAt };
+    return { platform, details, now: this.#now, peerLostAt, inTurn: this.#inTurn };
   }
 
   readonly #addErrors = (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean): void => {
@@ -294,7 +291,7 @@ export class ErrorCollector {
   #listGroups(): readonly ErrorGroup[] {
     const isKept = (group: ErrorGroup): boolean =>
       this.#now() - group.lastAt < logWindowMs ||
-      this.unrepaired.includes(group) ||
+      this.ofFailedRequests.includes(group) ||
       this.#hasMadeClientExit(group) ||
       this.#isUnresolved(group);
     return this.#list.retain(isKept);
@@ -418,7 +415,7 @@ export function hasExitedWith(
 }
 
 /**
- * Lists the logs that may have errors of clients. Only the first `maxSources` are read, so the servers come first, and
+ * Lists the logs that may have errors of clients. They are read in turns, so the servers come first, and
  * then the clients with published ports. The role `backend` is the included stack's sample application.
  */
 function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: ClassifiedLog['side'] }>[] {

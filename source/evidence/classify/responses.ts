@@ -60,6 +60,9 @@ const requestStart = new RegExp(`${method} +"?/`);
 const loopLength = 20;
 const maxLoopMs = 10_000;
 const keptFailures = 100;
+/** Failures between successes are a problem from this share of the answers on, in the last `comparedSeconds` with any. */
+const minFailedShare = 0.4;
+export const comparedSeconds = 12;
 
 export function parseResponseStatus(line: string): number | null {
   if (!mayBeResponse.test(line)) return null;
@@ -81,6 +84,10 @@ export class Responses {
   readonly routes = new FailedRoutes<FailedRequest>();
   /** The time of the last answer below 400. */
   servedAt = 0;
+  /** Whether the log has shown any answer below 400, even one to a health check. */
+  hasLoggedSuccess = false;
+  /** The last change that may have repaired a route, as set by `OutcomeWatch`. */
+  changedAt = 0;
   /** The last answers, while they all redirect one path. */
   #redirects: Readonly<{ at: number; path: string | null }>[] = [];
   /** Some frameworks log a request when it begins. This is the last such line, until an answer follows. */
@@ -92,6 +99,7 @@ export class Responses {
   add(line: TimedLine, skewMs: number, checkedPath?: string): void {
     const status = parseResponseStatus(line.text);
     const at = line.at - skewMs;
+    if (status !== null && status < 400) this.hasLoggedSuccess = true;
     if (status === null) this.#addOtherLine(line, at);
     else if (!unaskedFile.test(line.text)) this.#addAnswer({ at, status, line }, checkedPath);
     if (this.failures.length > keptFailures) this.failures.shift();
@@ -103,11 +111,17 @@ export class Responses {
    */
   get unresolved(): readonly FailedRequest[] {
     const ofRoute = this.failures.length < minFailures ? this.routes.findLast() : [];
-    const lastAt = ofRoute.at(-1)?.at ?? 0;
-    // A route that nobody requests any more must not hide the failures that have come since.
-    const hasNewer =
-      (this.failures.at(-1)?.at ?? 0) > lastAt || this.seconds.some(({ at, failed }) => failed > 0 && at > lastAt);
-    return ofRoute.length === 0 || hasNewer ? this.failures : ofRoute;
+    const lastAt = ofRoute.at(-1)?.at;
+    if (lastAt === undefined) return this.failures;
+
+    // A route that nobody requests any more must not hide the failures that have come since. But a stray one must not
+    // hide that route either, unless the route may have been repaired.
+    const recent = this.seconds.slice(-comparedSeconds);
+    const newer = recent.filter(({ at, failed }) => failed > 0 && at > lastAt);
+    const [first] = newer;
+    const hasNewer = first !== undefined || (this.failures.at(-1)?.at ?? 0) > lastAt;
+    const isOutweighed = newer.length >= minFailures && failsOften(recent.filter(({ at }) => at >= (first?.at ?? 0)));
+    return isOutweighed || (hasNewer && lastAt < this.changedAt) ? this.failures : ofRoute;
   }
 
   /** Returns the last redirect, if one path has been redirected as often in quick succession as a browser allows. */
@@ -213,6 +227,9 @@ function classifyResponse(status: number, line: string): readonly ResponseKind[]
 
 export const sumResponses = (seconds: readonly ResponseSecond[], field: ResponseKind): number =>
   seconds.reduce((sum, second) => sum + second[field], 0);
+
+export const failsOften = (seconds: readonly ResponseSecond[]): boolean =>
+  sumResponses(seconds, 'failed') >= minFailedShare * sumResponses(seconds, 'total');
 
 export const describeFailedResponses = (seconds: readonly ResponseSecond[]): string =>
   `answered ${sumResponses(seconds, 'failed')} of its last ${sumResponses(seconds, 'total')} requests with 5xx`;

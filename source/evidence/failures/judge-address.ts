@@ -146,6 +146,7 @@ function judgeNumericAddress(holder: ContainerDetails | undefined, facts: Addres
   return {
     text: `${name} uses an old address: ${state}, and ${nameOf(likelyServer)} was started after ${name}`,
     fix: `Restart ${name}, so that it looks up ${nameOf(likelyServer)} again: ${formatRestart(service)}`,
+    movedService: nameOf(likelyServer),
   };
 }
 

@@ -46,4 +46,6 @@ export type Diagnosis = Partial<Advice> & {
   readonly text: string;
   /** Another container whose problem causes this error, such as a server that is not running. */
   readonly culprit?: ContainerDetails;
+  /** The service that has got a new address since the failing one started. */
+  readonly movedService?: string;
 };

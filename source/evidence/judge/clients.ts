@@ -81,7 +81,10 @@ export function judgeClients(
   // note.
   const isQuoted = ({ text }: ErrorRow) => evidence.explanations?.some(({ quote }) => quote.includes(text));
   const unexplained = findings.size > 0 ? [] : errors.filter((error) => hasUnknownOutcome(error) && !isQuoted(error));
-  const notes = unexplained.slice(0, maxNotes).map((error) => toNote(error, context));
+  const doubts = unexplained
+    .toSorted((a, b) => Number(!a.outcome?.isUnproven) - Number(!b.outcome?.isUnproven))
+    .slice(0, maxNotes)
+    .map((error) => toDoubt(error, context));
   const lastErrors = errors.filter((error) => isLastFault(error, context));
   const reasons = [
     ...judged,
@@ -89,7 +92,7 @@ export function judgeClients(
       const withErrorFix = withLastCause(symptom, lastErrors, context);
       return withLinkProblem(withErrorFix, context);
     }),
-    ...notes,
+    ...doubts,
   ];
   reasons.push(...listLastFailures(lastErrors, reasons, context));
   // That a service logs errors is worth saying only if nothing else is said about it.
@@ -284,21 +287,23 @@ function toFinding(subject: string, error: ErrorRow, context: ClientContext): Fi
   };
 }
 
-/** Whether a routine error deserves a note because nothing shows that its work gets done. */
+/** Whether a routine error deserves a finding because nothing shows that its work gets done. */
 function hasUnknownOutcome(error: ErrorRow): boolean {
   const { outcome, log, kind } = error;
   if (log === null || !isRoutineError(kind) || kind === 'disconnected' || isFromMonitor(error)) return false;
   return outcome?.result === 'unknown' && error.text.trim() !== '' && (error.isOngoing || !outcome.mayBeTyped);
 }
 
-function toNote(error: ErrorRow, context: ClientContext): Finding {
+/** The level is unknown while the error goes on without any sign that it is harmless. Otherwise it is a note. */
+function toDoubt(error: ErrorRow, context: ClientContext): Finding {
   const client = error.client ?? error.outcome?.client;
   const state = error.isOngoing
     ? `keeps getting an error; ${error.outcome?.text}`
     : 'has had the same error several times, and nothing shows whether its work gets done';
   const text = `${client ?? `a client of ${error.member}`} ${state}`;
-  const note = createReason('containers.outcome-unknown', 'ok', client ?? error.member, sanitizeLine(text));
-  return { ...note, evidence: [quoteError(error, context)] };
+  const level = error.outcome?.isUnproven ? 'unknown' : 'ok';
+  const doubt = createReason('containers.outcome-unknown', level, client ?? error.member, sanitizeLine(text));
+  return { ...doubt, evidence: [quoteError(error, context)] };
 }
 
 /**

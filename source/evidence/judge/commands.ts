@@ -157,8 +157,8 @@ export function noteRefusedCommands(member: string, history: Samples, now: numbe
   };
 }
 
-/** Notes that commands keep getting NOPERM or WRONGTYPE. Their successes end nothing, as those may be on other keys. */
-export function noteKeyErrors(member: string, series: CommandSeries, now: number): Finding | null {
+/** Reports commands that keep getting NOPERM or WRONGTYPE. Their successes end nothing, as those may be on other keys. */
+export function judgeKeyErrors(member: string, series: CommandSeries, now: number): Finding | null {
   const samples = listHistoryWithoutProbes(series).filter(({ at }) => at >= (series.samples[0]?.at ?? Infinity));
   const hasNewErrors = (before: Sample | undefined, sample: Sample): boolean =>
     (sample.errors.WRONGTYPE ?? 0) > (before?.errors.WRONGTYPE ?? 0) || countRefusals(before, sample) > 0;
@@ -177,7 +177,7 @@ export function noteKeyErrors(member: string, series: CommandSeries, now: number
   const text = `${member} keeps answering commands with ${codes.join(' and ')}, and nothing shows whether that work gets done`;
   const counts = failing.map(([command, { failed }]) => `${command} ${failed}`).join(', ');
   return {
-    ...createReason('containers.outcome-unknown', 'ok', member, sanitizeLine(text)),
+    ...createReason('containers.outcome-unknown', 'unknown', member, sanitizeLine(text)),
     evidence: [sanitizeLine(`failures by command: ${counts}`)],
   };
 }

@@ -20,7 +20,7 @@ import type { ErrorOutcome } from '../../model/errors.ts';
 import { isRoutineError } from '../../systems/advice/client-errors/classify.ts';
 import { isAnswerState, isInvalidStatementState } from '../../systems/advice/client-errors/sql-states.ts';
 import type { ErrorGroup } from '../classify/error-list.ts';
-import { minFailures, minSeconds } from '../classify/recurrence.ts';
+import { measureRun, minFailures, minSeconds } from '../classify/recurrence.ts';
 import {
   describeFailedResponses,
   type ResponseKind,
@@ -49,6 +49,7 @@ type Decision = ErrorOutcome & { readonly isOpen?: true };
 
 const undecided: Decision = {
   isOpen: true,
+  isUnproven: true,
   result: 'unknown',
   text: 'it is too early to tell whether the work gets done',
 };
@@ -95,14 +96,22 @@ export function hasStalled(spanMs: number, failures: number, hasSucceeded: boole
 }
 
 export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
-  const { isOpen: _, ...outcome } = decide(input);
+  const { isOpen: _, isUnproven, ...outcome } = decide(input);
   return {
     ...outcome,
+    isUnproven: (isUnproven && input.isOngoing && hasWaitedForCounts(input)) || undefined,
     text: toLine(input.group, outcome.text),
     client: outcome.client ?? input.client ?? undefined,
     cause: describeCause(input),
     isCauseInPlace: input.samples.at(-1)?.causeState === 'in-place' || undefined,
   };
+}
+
+/** Whether a success would have been counted by now. If nothing is counted, the error must have gone on for as long. */
+function hasWaitedForCounts({ group, samples }: OutcomeInput): boolean {
+  const isCounted = samples.at(-1)?.counters != null;
+  const { firstAt, lastAt } = measureRun((isCounted ? samples : group.seconds).map(({ at }) => at));
+  return lastAt - firstAt >= lateCountMs;
 }
 
 const toLine = ({ origin }: ErrorGroup, text: string): string => origin.redact(sanitizeLine(text));
@@ -197,7 +206,8 @@ function judgeRejections(input: OutcomeInput): Decision | null {
   const counted = judgeCounters(input);
   if (counted.result === 'failing')
     return { result: 'unknown', client: rejected.name, text: `it rejects requests with 4xx, but ${counted.text}` };
-  if (counted.isOpen && !rejected.isOnePerError) return undecided;
+  // Whatever the counters come to show, the 4xx answers are a sign that the error is expected.
+  if (counted.isOpen && !rejected.isOnePerError) return { ...undecided, isUnproven: undefined };
   return { result: 'handled', client: rejected.name, text: 'it rejects these requests with 4xx' };
 }
 
@@ -273,7 +283,7 @@ function judgeProvokedError(input: OutcomeInput): Decision | null {
   if (spanMs < stallLimits.rare.ms || failures < stallLimits.frequent.failures) return undecided;
   return {
     // Other requests may be all that is served.
-    result: served === undefined ? 'failing' : 'unknown',
+    ...(served === undefined ? { result: 'failing' } : { result: 'unknown', isUnproven: true }),
     text: `nothing has been written to database ${last.database} in ${formatDuration(spanMs)}`,
   };
 }
@@ -328,8 +338,9 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
 /** Decides by whether the table's counters show a success of the same operation between the samples. */
 function judgeCounters({ group, samples: recent, history, isOngoing }: OutcomeInput): Decision {
   const last = recent.at(-1);
-  if (last?.counters == null || !losesWork(group))
-    return { result: 'unknown', text: 'nothing shows whether the work gets done' };
+  const unseen = { result: 'unknown', text: 'nothing shows whether the work gets done' } as const;
+  if (last?.counters == null) return { ...unseen, isUnproven: true };
+  if (!losesWork(group)) return unseen;
 
   const samples = history.filter(({ database, table }) => database === last.database && table === last.table);
   const lastBeforeSuccess = samples.findLastIndex((from) =>

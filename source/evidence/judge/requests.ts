@@ -8,20 +8,21 @@ import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { summarizeError } from '../classify/error-list.ts';
 import { isLongRun, isOverdue, measureRun, minFailures } from '../classify/recurrence.ts';
 import {
+  comparedSeconds,
   describeFailedResponses,
   type FailedRequest,
+  failsOften,
   findRequestedPath,
   formatGetRequest,
   gaveUpStatus,
   type ResponseSecond,
-  sumResponses,
 } from '../classify/responses.ts';
 import { toLastSeen, unknowableMs } from './last-seen.ts';
 import { type Period, quoteLog, startUpMs } from './symptoms.ts';
 
 /** What is known about the end of the last failure, apart from the service's answers. */
 export type Ending = {
-  /** When any service was last restarted or reloaded, which may have been the repair. */
+  /** When the service, or one that it needs, was last restarted or reloaded, which may have been the repair. */
   readonly changedAt: number;
   /**
    * Whether PostgreSQL's system catalog still shows the failure's cause, such as a missing table (`in-place`). `gone`
@@ -34,15 +35,13 @@ export type Ending = {
   readonly isAnyStalled: boolean;
 };
 
-const minFailedShare = 0.4;
-const comparedSeconds = 12;
-
 /**
  * Whether the log would show a success: it has shown one, or its last failure is an ordinary line of an access log. If
- * that line has the word "error", the program may log only its failed requests.
+ * that line has the word "error", the program may log only its failed requests. The word does not count in a path, or
+ * in the name of the status, which Rails and Uvicorn add.
  */
 const logsSuccesses = ({ lastFailure, requests }: ClassifiedLog): boolean =>
-  requests.servedAt > 0 || (requests.failures.at(-1)?.status != null && !/\berror\b/i.test(lastFailure?.text ?? ''));
+  requests.hasLoggedSuccess || !/(?<!\/|\b500 Internal Server )\berror\b/i.test(lastFailure?.text ?? '');
 
 /**
  * Lists the failed requests after `from`. `hasSeveral` means that they are enough for a problem, not counting a 503
@@ -61,15 +60,15 @@ function listFailures(log: ClassifiedLog, from: number, ending: Ending) {
 }
 
 /**
- * Reports a service whose last requests have all failed (a streak), or whose failures keep coming between successes
- * (mixed). That is only a note if they are few, or if a restart or a reload since may have repaired the cause.
+ * Reports a service whose last requests, or those for one route, have all failed (a streak), or whose failures keep
+ * coming between successes (mixed). That is only a note if they are few, or if a restart or a reload since may have
+ * repaired the cause.
  */
 export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending: Ending): Finding | null {
   const from = Math.max(since, log.startedAt);
   const { failures, hasSeveral, servesOthers } = listFailures(log, from, ending);
   const seconds = log.responses.filter(({ at }) => at > from);
-  const isStreak = hasSeveral && !servesOthers;
-  const mixed = isStreak ? null : findMixedFailures(seconds, log);
+  const mixed = hasSeveral && !servesOthers ? null : findMixedFailures(seconds, log);
   const lastAt = failures.at(-1)?.at ?? mixed?.findLast(({ failed }) => failed > 0)?.at;
   if (lastAt === undefined) return null;
 
@@ -77,12 +76,10 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, ending
   if (ending.cause === 'gone' && (!isOngoing || ending.repairedAt > lastAt)) return null;
 
   const hasChangedSince = lastAt + 1_000 < ending.changedAt;
-  const isFailing = isStreak || mixed !== null;
-  // If the catalog still shows the cause, a restart has repaired nothing, and the failures of one route are enough.
-  const isProblem = ending.cause === 'in-place' ? isFailing || hasSeveral : isFailing && !hasChangedSince;
+  // If the catalog still shows the cause, a restart has repaired nothing.
+  const isProblem = (hasSeveral || mixed !== null) && (ending.cause === 'in-place' || !hasChangedSince);
   // A note about a few failures, or about failures that may have been repaired, is dropped after `unknowableMs`.
-  const mayExpire = !hasSeveral || hasChangedSince;
-  if (!isProblem && mayExpire && now - lastAt > unknowableMs) return null;
+  if (!isProblem && now - lastAt > unknowableMs) return null;
 
   const details = describeFailure(log, failures[0]?.at ?? lastAt, lastAt);
   const streak = describeStreak(failures, details.failedRequest, servesOthers);
@@ -152,9 +149,8 @@ function findMixedFailures(
   const gaps = indexes.slice(1).map((index, position) => index - (indexes[position] ?? 0) - 1);
   const [, usualGap = 0] = gaps.sort((a, b) => b - a);
   const compared = seconds.slice(first);
-  const isFrequent = sumResponses(compared, 'failed') >= minFailedShare * sumResponses(compared, 'total');
   const currentGap = seconds.length - 1 - last;
-  return isFrequent && currentGap <= usualGap ? compared : null;
+  return failsOften(compared) && currentGap <= usualGap ? compared : null;
 }
 
 /** Returns the evidence for failed requests: the errors logged with the last, and a reload just before the first. */

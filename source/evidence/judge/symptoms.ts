@@ -28,8 +28,8 @@ export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): string 
 
 /**
  * Reports a web server whose set-up makes it refuse requests with 4xx (see classify/refusals.ts). One wrong request
- * causes the same error, so it counts only if no request has been served. A refusal from before `changedAt`, when any
- * service was last restarted or reloaded, is ignored, because that may have been the repair.
+ * causes the same error, so it counts only if no request has been served. A refusal from before `changedAt`, when it
+ * or a service in front of it was last restarted or reloaded, is ignored, because that may have been the repair.
  */
 export function judgeRefusals(log: ClassifiedLog, changedAt: number): Finding | null {
   const { lastRefusal: refusal, name, source, startedAt } = log;

@@ -2,6 +2,7 @@
  * Checks the connections between the user's own services, such as from nginx to an API, which are called hops. It finds
  * them in the errors that a service logs, and in Traefik's labels.
  */
+import { isIP } from 'node:net';
 import { sanitizeLine } from '../../base/format.ts';
 import { isLoopback } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -14,9 +15,11 @@ import { createReadFailureCollector } from '../../systems/clients/read-failures.
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { summarizeError } from '../classify/error-list.ts';
 import { findClientErrors } from '../classify/occurrences.ts';
+import { minFailures } from '../classify/recurrence.ts';
 import type { Diagnostician, NetworkInput } from '../failures/diagnose.ts';
 import type { FailingService, NetworkSubject } from '../failures/types.ts';
 import { quoteLog } from '../judge/symptoms.ts';
+import { sameRequestMs } from '../upstreams.ts';
 
 type Hop = {
   /** The address or host name to which the service connects. */
@@ -29,9 +32,15 @@ type Hop = {
   /** The name of the Traefik label that declares the route. */
   readonly label?: string;
 };
+type HopFailure = Pick<Hop, 'failedAt'> & {
+  readonly finding: Finding;
+  /** The address is an IP address that a container may lose when it is replaced. */
+  readonly isMovable: boolean;
+  readonly movedService: string | undefined;
+};
 export type HopReading = {
   /** The first hop that a wrong address, network or listener explains. */
-  readonly failure: (Pick<Hop, 'failedAt'> & { readonly finding: Finding }) | null;
+  readonly failure: HopFailure | null;
   /** The time of the last failed connection, if its target accepts connections now; otherwise 0. */
   readonly repairedFailureAt: number;
   readonly unchecked: readonly string[];
@@ -51,8 +60,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
   for (const { subject, text, times } of errorLines.connections.values()) {
     const failures = times.map((at) => at - source.skewMs).filter((at) => at > log.changedAt);
     // Skip an error that is rare or has passed, and one that `findClientErrors` recognises as being about a database.
-    if (!requests.areErrorsUnresolved(failures) || findClientErrors([{ at: 0, text }], details.env).length > 0)
-      continue;
+    if (!isUnresolved(failures, log) || findClientErrors([{ at: 0, text }], details.env).length > 0) continue;
 
     const failedAt = failures.at(-1) ?? 0;
     const evidence = quoteLog(log, summarizeError(log.redact(sanitizeLine(text))));
@@ -72,6 +80,13 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     ? containers.flatMap(listLabelledRoutes)
     : [];
   return [...hops, ...routes];
+}
+
+/** The success of other routes does not end an error that came with the last of one route's failures. */
+function isUnresolved(times: readonly number[], { requests }: ClassifiedLog): boolean {
+  const { unresolved } = requests;
+  const isOfRoute = Math.abs((times.at(-1) ?? 0) - (unresolved.at(-1)?.at ?? 0)) <= sameRequestMs;
+  return requests.areErrorsUnresolved(times) || (isOfRoute && Math.min(times.length, unresolved.length) >= minFailures);
 }
 
 function listVariableAddresses({ env }: ContainerDetails): readonly NetworkSubject[] {
@@ -123,7 +138,9 @@ export async function checkHops(
     const text = log.redact(sanitizeLine(`${name} cannot reach ${address}: ${diagnosis.text}`));
     const reason = createReason('containers.link-failed', 'degraded', name, text, sanitizeLine(diagnosis.fix));
     const finding = { ...reason, evidence: [evidence] };
-    return { failure: { finding, failedAt }, repairedFailureAt: 0, unchecked: [] };
+    const isMovable = isIP(subject.host) !== 0 && !isLoopback(subject.host);
+    const failure = { finding, failedAt, isMovable, movedService: diagnosis.movedService };
+    return { failure, repairedFailureAt: 0, unchecked: [] };
   }
   return { failure: null, repairedFailureAt, unchecked: input.unchecked.messages() };
 }

@@ -1,6 +1,6 @@
 /** Lists every client's link to the stack: applications in containers, local processes, proxies and cluster peers. */
 
-import { plural, sanitizeLine } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
@@ -24,8 +24,8 @@ import { type Attempt, checkSteps } from './steps.ts';
 /** Each system's pending test connections to its entry points. */
 type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPointRow[] }>>;
 
-/** Reading a container's sockets takes the kernel about 10 ms. Those with database variables come first. */
-const maxClients = 30;
+/** The links of local programs only show their connections, so leaving some out hides no failure. */
+const maxProcessLinks = 30;
 /** A client that has not reconnected by then may just be idle. */
 const lostForMs = 60_000;
 /** A server's checks must all begin within this time, so that a hung server does not cost a timeout per client. */
@@ -74,7 +74,7 @@ export class LinkInspection {
     errors: Promise<readonly ErrorRow[]>,
     probes: Probes,
   ): Promise<readonly JudgedLink[]> {
-    // The clients that have database variables come first, in case there are too many.
+    // The clients that have database variables are listed first.
     const all = stack.clients
       .map((client) => ({ client, targets: listTargets(client, stack) }))
       .sort(
@@ -82,12 +82,10 @@ export class LinkInspection {
           Math.sign(b.targets.length) - Math.sign(a.targets.length) ||
           a.client.container.name.localeCompare(b.client.container.name),
       );
-    if (all.length > maxClients)
-      stack.unchecked.add(`the links of ${plural(all.length - maxClients, 'more container')}: too many to check`);
 
     const count = createConnectionCounter(stack);
     const check = this.#createCheck(stack, probes);
-    const pendingLinks = all.slice(0, maxClients).map(async ({ client, targets }) => {
+    const pendingLinks = all.map(async ({ client, targets }) => {
       const likelyServers = targets.flatMap(({ routes }) => routes.flatMap(({ server }) => server ?? []));
       const connections = await count(client, likelyServers);
       const checkUnlessProven = async (attempt: Attempt): Promise<LinkCheck> =>
@@ -154,7 +152,7 @@ export class LinkInspection {
       for (const [server, { length }] of Map.groupBy(programSockets, ({ peer }) => findServer(peer)))
         if (server !== undefined) links.push(createObservedLink(name, 'process', server, length));
     }
-    return links.slice(0, maxClients);
+    return links.slice(0, maxProcessLinks);
   }
 
   /** paws-top does not repeat a rejected login for minutes. This ends that pause once the client's login works again. */

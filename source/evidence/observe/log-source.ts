@@ -18,7 +18,9 @@ type Options = {
   /** The first read takes a running container's last lines however old they are: an old failure may still stand. */
   readonly readsWholeRun?: boolean;
   readonly onLines?: OnLines;
+  readonly inTurn?: ReadQueue;
 };
+type ReadQueue = (read: () => Promise<void>) => Promise<void>;
 
 /** The times are by the engine's clock, which is `skewMs` ahead of ours. */
 export type RecentLog = Readonly<{ lines: readonly TimedLine[]; now: number; skewMs: number }>;
@@ -28,6 +30,22 @@ export type ReadLog = (details: ContainerDetails) => Promise<RecentLog>;
 export const logWindowMs = 600_000;
 const maxKeptCharacters = 500_000;
 const retryMs = 10_000;
+const maxConcurrentReads = 24;
+
+/** Lets reads take turns, so that those of a large project do not slow the engine until they time out. */
+export function createReadQueue(): ReadQueue {
+  const waiting: (() => void)[] = [];
+  let freeCount = maxConcurrentReads;
+  return async (read) => {
+    if (freeCount > 0) freeCount--;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    await read().finally(() => {
+      const next = waiting.shift();
+      if (next === undefined) freeCount++;
+      else next();
+    });
+  };
+}
 
 export class LogSource {
   details: ContainerDetails;
@@ -61,7 +79,8 @@ export class LogSource {
   /** Catches up with the log. Never rejects. */
   read(): Promise<void> {
     if (this.#isFollowing) return this.#reading ?? Promise.resolve();
-    this.#reading ??= this.#attempt((tail, signal) => tail.read(signal)).finally(() => {
+    const { inTurn = (read) => read() } = this.#options;
+    this.#reading ??= inTurn(() => this.#attempt((tail, signal) => tail.read(signal))).finally(() => {
       this.#reading = null;
     });
     return this.#reading;

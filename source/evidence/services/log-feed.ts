@@ -60,15 +60,19 @@ export class StackLogFeed implements LogFeed {
     return [...this.#logs.values()].flatMap((log) => log.listErrors(now));
   }
 
-  findFailedRequest(container: string): FailedGet | null {
+  findFailedRequest(container: string, label: string | undefined): FailedGet | null {
     const source = [...this.#logs.values()].find((log) => log.container.name === container)?.source;
     const responses = new Responses();
     for (const line of source?.lines ?? []) responses.add(line, 0, source?.details.healthCheckPath);
-    const path = findRequestedPath(responses.unresolved.at(-1)?.line.text ?? '');
-    if (source === undefined || path === null) return null;
+    if (source === undefined || label === undefined) return null;
 
-    const label = formatGetRequest(path, createLogRedactor(source.details.env));
-    return { path, label, noteSuccess: () => saveRecovery(source.details.container, Date.now()) };
+    // A finding names the last failure of a broken route or, if that may have been repaired, the last of all.
+    const redact = createLogRedactor(source.details.env);
+    const path = [responses.unresolved, responses.failures]
+      .flatMap((failures) => findRequestedPath(failures.at(-1)?.line.text ?? '') ?? [])
+      .find((candidate) => formatGetRequest(candidate, redact) === label);
+    if (path === undefined) return null;
+    return { path, noteSuccess: () => saveRecovery(source.details.container, Date.now()) };
   }
 
   stop(): void {

@@ -39,8 +39,6 @@ export type LoggedError = {
 export type FailedGet = {
   /** With its query, and not redacted. */
   readonly path: string;
-  /** The request as a finding's `failedRequest` names it. */
-  readonly label: string;
   /** Saves that the request has succeeded, because the log may not show that. */
   noteSuccess(): Promise<void>;
 };
@@ -52,8 +50,8 @@ export type LogFeed = {
   read(container: string | null, count: number, until: number): LogExcerpt;
   /** Lists the errors of the last ten minutes. */
   listErrors(): readonly LoggedError[];
-  /** Returns the last failed request in a container's log, if it is a GET and the failure still stands. */
-  findFailedRequest(container: string): FailedGet | null;
+  /** Returns the failed GET that a finding's `failedRequest` names, if the log shows that the failure still stands. */
+  findFailedRequest(container: string, label: string | undefined): FailedGet | null;
   stop(): void;
 };
 

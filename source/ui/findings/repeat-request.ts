@@ -22,9 +22,8 @@ export async function repeatFailedRequest(
   const [url, otherUrl] = ports.map(({ link }) => link).filter((link) => link !== undefined);
   if (row === undefined || url === undefined)
     return `${finding.member} publishes no port that this machine can reach; send the request yourself`;
-  const failed = loaded.current.logFeed?.findFailedRequest(row.name);
-  if (failed == null || failed.label !== finding.failedRequest)
-    return `the log of ${finding.member} no longer ends with that failure; send the request yourself`;
+  const failed = loaded.current.logFeed?.findFailedRequest(row.name, finding.failedRequest);
+  if (failed == null) return `the log of ${finding.member} no longer ends with that failure; send the request yourself`;
 
   const { sendAppRequest } = await import('../../application/app.ts');
   const { origin } = new URL(url);

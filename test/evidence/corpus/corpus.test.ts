@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { levelRanks } from '../../../source/base/levels.ts';
-import { problemsOf } from '../../../source/model/finding.ts';
+import { findAcceptProblem } from '../../../source/config/accepted-codes.ts';
+import { problemsOf, serverProblemsOf } from '../../../source/model/finding.ts';
 import { createReason } from '../../../source/model/member-reasons.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { narrowSnapshotToCluster } from '../../../source/stack/clusters.ts';
@@ -86,12 +87,36 @@ test('rare 5xx answers are not taken for invalid input if no other work can be s
   expect(verdict.level).toBe('degraded');
 });
 
-test('an error whose outcome cannot be read is quoted in a note, and listed as not checked', async () => {
-  const { verdict, evidence } = await replay({ ...loadRecording('rejecting-trigger'), readings: {} });
-  expect(verdict.reasons).toMatchObject([
-    { code: 'containers.outcome-unknown', evidence: [expect.stringContaining('the books are closed')] },
-  ]);
+/** The same recording, looked at this much later. */
+const delay = (recording: Recording, ms: number): Recording => ({
+  ...recording,
+  snapshot: { ...recording.snapshot, at: recording.snapshot.at + ms },
+});
+
+test('an error whose outcome cannot be read is unknown while it goes on, unless that is accepted', async () => {
+  const recording = delay({ ...loadRecording('rejecting-trigger'), readings: {} }, 6_000);
+  const { verdict, evidence, containers } = await replay(recording);
+  const doubt = { code: 'containers.outcome-unknown', evidence: [expect.stringContaining('the books are closed')] };
+  expect(verdict).toMatchObject({ level: 'unknown', reasons: [doubt] });
   expect(evidence?.unchecked).toContainEqual(expect.stringContaining('was not recorded'));
+  // It holds up no drill, and calls no service failing.
+  expect(serverProblemsOf(verdict)).toEqual([]);
+  expect(containers.filter(({ serviceState }) => serviceState === 'failing')).toEqual([]);
+
+  expect((await replay(delay(recording, 120_000))).verdict).toMatchObject({ level: 'ok', reasons: [doubt] });
+  expect(findAcceptProblem(doubt.code)).toBeNull();
+  const accepting = { ...recording, snapshot: { ...recording.snapshot, accepted: [doubt.code] } };
+  expect((await replay(accepting)).verdict).toMatchObject({ level: 'ok', reasons: [{ isAccepted: true }] });
+});
+
+test('a healthy service that logs only its failures is left with a note', async () => {
+  const { verdict } = await replay(delay(loadRecording('rare-invalid-input'), 660_000));
+  expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'containers.last-failure' }] });
+});
+
+test.for(applications.filter(({ expected }) => expected === null))('$name raises no alarm later', async ({ name }) => {
+  for (const ms of [3_000, 6_000, 12_000, 660_000])
+    expect(problemsOf((await replay(delay(loadRecording(name), ms))).verdict), `after ${ms} ms`).toEqual([]);
 });
 
 test.for([

@@ -47,10 +47,10 @@ describe.each([
     expect(await judge(80, listSeconds(3, 30), failedRequest)).toMatchObject({ level: 'ok', reasons: [] });
   });
 
-  test('errors that no client logs get a note while they go on', async () => {
+  test('errors that no client logs are unknown while they go on', async () => {
     const failures = listSeconds(60);
     expect(await judge(30, failures)).toMatchObject({
-      level: 'ok',
+      level: 'unknown',
       reasons: [{ code: 'containers.outcome-unknown', member: 'cache', text: expect.stringContaining(code) }],
     });
     expect((await judge(90, failures)).reasons).toEqual([]);

@@ -107,13 +107,14 @@ test.for<[string, Counts, Reading['errors']]>([
   expect((await judge(0, [{ ms: 0, counts, errors }])).reasons).toEqual([]);
 });
 
-/** A login fails in each of the first 15 seconds. Then another page succeeds. */
+/** A login fails in each of the first 15 seconds. Then another page succeeds, and the application reloads. */
 const failLogins = (command: string): readonly Line[] => [
   ...Array.from({ length: 15 }, (_, second) => second * 1_000).flatMap((ms): Line[] => [
     [ms, `[E] RegenerateSession: NOPERM User default has no permissions to run the '${command}' command`],
     [ms, 'POST /user/login 500'],
   ]),
   [16_000, 'GET / 200'],
+  [17_000, 'Reloading'],
 ];
 
 /** SET goes on failing after the logins, once a second. */

@@ -55,12 +55,45 @@ test('a finding names the failed request without its query, and holds up no wait
 
 const request = (path: string, status: number): string => `"GET ${path} HTTP/1.1" ${status} -`;
 
-test("another page's success turns a failure into a note, and only its own ends it", async () => {
+test("another page's success does not end a page's failures, but its own does", async () => {
   const entries = [request('/repos/1', 500), request('/repos/2?a', 500), request('/repos/3', 500), request('/', 200)];
-  const note = { code: 'containers.last-failure', member: 'web', failedRequest: 'GET /repos/3' };
+  const failing = { code: 'containers.requests-failing', failedRequest: 'GET /repos/3', isLastKnown: true };
   for (const ageMs of [0, 86_400_000])
-    expect(await judge(entries, { ageMs })).toMatchObject({ level: 'ok', reasons: [note] });
+    expect(await judge(entries, { ageMs })).toMatchObject({ level: 'degraded', reasons: [failing] });
   expect((await judge([...entries, request('/repos/4', 200)])).reasons).toEqual([]);
+});
+
+const brokenPage = Array.from({ length: 3 }, () => [
+  request('/report', 500),
+  ...Array(9).fill(request('/', 200)),
+]).flat();
+
+test('a page that always fails among many that work is a problem, also after a stray failure of another', async () => {
+  const failing = { level: 'degraded', reasons: [{ failedRequest: 'GET /report' }] };
+  expect(await judge(brokenPage)).toMatchObject(failing);
+  expect(await judge([...brokenPage, request('/other', 500)])).toMatchObject(failing);
+  expect((await judge(brokenPage.slice(10))).level, 'two failures').toBe('ok');
+});
+
+test('a reload turns the failures of one page into a note, which hides no later failure and expires', async () => {
+  const reloaded = [...brokenPage, 'Reloading'];
+  expect(await judge(reloaded)).toMatchObject({ level: 'ok', reasons: [{ failedRequest: 'GET /report' }] });
+  const later = await judge([...reloaded, request('/other', 500)]);
+  expect(later).toMatchObject({ level: 'ok', reasons: [{ failedRequest: 'GET /other' }] });
+  expect((await judge(reloaded, { ageMs: 660_000 })).reasons).toEqual([]);
+});
+
+const logged = 'level=ERROR msg="no template" method=GET uri=/a status=500';
+
+test.for([
+  ['Uvicorn', [], 'INFO: 10.0.0.1:4000 - "GET /a HTTP/1.1" 500 Internal Server Error', 'degraded'],
+  ['Rails', [], 'Completed 500 Internal Server Error in 3ms', 'degraded'],
+  ['Rails, without an answer', [], 'Started GET "/" for 10.0.0.1\nShop::PendingError (', 'degraded'],
+  ['a page named error', [], request('/error', 500), 'degraded'],
+  ['a service that logs its health checks', [request('/healthz', 200)], logged, 'degraded'],
+  ['a service that logs nothing else', [], logged, 'ok'],
+] as const)('the failures of %s, after %j, as in %j, are %s a day later', async ([, before, failure, level]) => {
+  expect((await judge([...before, failure, failure, failure], { ageMs: 86_400_000 })).level).toBe(level);
 });
 
 test('an old failed route does not hide later failures', async () => {
@@ -90,7 +123,7 @@ test('a passing health check is no success, and a reload turns the failure into 
 });
 
 test("the request of the container's own health check is no success, whatever its path", async () => {
-  const entries = [...answer('500 500 500'), '"GET /up HTTP/1.1" 200 2'];
+  const entries = [...['/a', '/b', '/c'].map((path) => request(path, 500)), '"GET /up HTTP/1.1" 200 2'];
   expect((await judge(entries, { healthCheckPath: '/up' })).level).toBe('degraded');
   expect((await judge(entries, { healthCheckPath: '/other' })).level).toBe('ok');
   const checks = ['500', '500', '500', '200'].map((status) => `"GET /up HTTP/1.1" ${status} 2`);

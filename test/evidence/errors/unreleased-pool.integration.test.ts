@@ -4,23 +4,31 @@ import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { applicationService, postgresService } from './application.ts';
 
 /** It sends itself 30 requests, of which the pool can serve ten at a time. */
-const createService = (cleanUp: string) =>
+const createService = (statement: string, cleanUp: string) =>
   applicationService(`const http = require('http');
     http.createServer(async (request, response) => {
       const client = await pool.connect();
-      await client.query('select 1');
+      await client.query('${statement}');
       ${cleanUp};
       response.end();
     }).listen(3000, () => {
       for (let sent = 0; sent < 30; sent++) http.get('http://127.0.0.1:3000', (answer) => answer.resume());
     });`);
 
-const services = { db: postgresService(), leaking: createService(''), correct: createService('client.release()') };
+const services = {
+  db: postgresService(),
+  leaking: createService('select 1', ''),
+  uncommitted: createService('begin', ''),
+  correct: createService('select 1', 'client.release()'),
+};
 const stack = foreignStackForFile('paws-test-unreleased-pool', { 'compose.yaml': JSON.stringify({ services }) });
 
-test('an application that never releases its connections gets a note, and an idle one does not', async () => {
+test('unreleased connections are unknown in a transaction and otherwise a note, and idle ones are neither', async () => {
   const listNotes = ({ verdict }: Report) =>
     verdict.reasons.filter(({ code }) => code === 'containers.requests-waiting');
-  const report = await stack.waitForReport((latest) => listNotes(latest).length > 0);
-  expect(listNotes(report)).toMatchObject([{ member: 'leaking', level: 'ok' }]);
+  const report = await stack.waitForReport((latest) => listNotes(latest).length > 1);
+  expect(listNotes(report)).toMatchObject([
+    { member: 'uncommitted', level: 'unknown' },
+    { member: 'leaking', level: 'ok' },
+  ]);
 });

@@ -44,6 +44,9 @@ test('a proxy that looks for another service on localhost fails its link, and a 
   const listCodes = async () => (await project.status()).verdict.reasons.map(({ code }: { code: string }) => code);
   await expect.poll(listCodes, patience).toEqual(['containers.link-failed', 'containers.logging-errors']);
 
+  await project.compose('restart -t 0 api');
+  await expect.poll(listCodes, patience).toEqual(['containers.link-failed', 'containers.logging-errors']);
+
   const address = /Use (\S+) in/.exec((await project.status()).verdict.reasons[0].mend)?.[1] ?? '';
   project.edit('compose.yaml', '127.0.0.1:8000', address);
   await project.compose('up -d');
@@ -94,6 +97,25 @@ test("a proxy's failures end without a request once their target listens", async
   await project.compose('kill -s USR2 api');
   await expect.poll(async () => (await project.status()).verdict.reasons, patience).toEqual([]);
   expect((await project.compose('logs api')).stdout).not.toContain('knock');
+});
+
+test('the failures of one route end without a request once its target listens', async () => {
+  const routes = `require('http').createServer(({ url }, response) => {
+    const answer = (status) => { console.log('GET', url, status); response.writeHead(status).end(); };
+    if (url === '/') answer(200);
+    else require('http').get('http://api:8000', () => answer(200)).on('error', (error) => { console.error(error); answer(502); });
+  }).listen(3000)`;
+  const project = await start((published) => ({
+    api: node(`process.on('SIGUSR2', () => { ${listen('::', 8000)} }); setInterval(() => {}, 9999)`),
+    web: node(routes, published),
+  }));
+  await project.expectAnswers(502);
+  await project.exec('web', 'node', '-e', "fetch('http://127.0.0.1:3000/')");
+  expect((await project.status()).verdict.reasons).toMatchObject([
+    { code: 'containers.requests-failing', text: expect.stringContaining('but serves others') },
+  ]);
+  await project.compose('kill -s USR2 api');
+  await expect.poll(async () => (await project.status()).verdict.reasons, patience).toEqual([]);
 });
 
 test('a label that gives a proxy the wrong port fails its link, although nothing is logged', async () => {

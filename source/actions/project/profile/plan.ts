@@ -2,8 +2,10 @@
 
 import type { ErrorCode } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
+import { findWorstLevel } from '../../../base/levels.ts';
 import { shell } from '../../../base/quoting.ts';
 import type { SystemName } from '../../../base/topology.ts';
+import { serverProblemsOf } from '../../../model/finding.ts';
 import type { MemberRowBase } from '../../../model/report.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { AddressChoice } from '../../../platform/compose/choose-addresses.ts';
@@ -40,7 +42,8 @@ export async function prepareProfileChange(
   request: ProfileRequest,
 ): Promise<PreparedProfileChange> {
   const { input, start } = await readProfilePlanInput(dependencies, request);
-  const isSettled = input.stackState?.report.verdict.level !== 'unknown' && !isChangeStillSettling(input);
+  const serverProblems = serverProblemsOf(input.stackState?.report.verdict ?? { reasons: [] });
+  const isSettled = findWorstLevel(serverProblems) !== 'unknown' && !isChangeStillSettling(input);
   const plan = planProfileChange(input, request);
   const removed = plan.steps.filter(({ kind }) => kind === 'remove').flatMap(({ names }) => names);
   const departures = input.departures.toSorted((a, b) => removed.indexOf(a.service) - removed.indexOf(b.service));

@@ -1,6 +1,8 @@
 /**
  * Detects an application that may be leaking pooled connections: its incoming requests get no reply, while its database
- * connections are idle. An application that uses long polling looks the same, so the finding is only a note.
+ * connections are idle. A healthy application looks the same if it uses long polling, or if a proxy keeps its
+ * connections open after slow replies (see `countUnansweredConnections`). The finding is therefore only a note, unless
+ * all the connections are in a transaction, which a connection that was returned to its pool is not.
  */
 
 import { numberOrZero, type UnknownRecord } from '../../../base/fields.ts';
@@ -18,18 +20,16 @@ import { readPostgresRows } from '../reader.ts';
 
 const minUnanswered = 10;
 const minIdleMs = 5_000;
-const maxApplications = 20;
 
-const idlePoolSql = `select count(*)::int as connections, extract(epoch from now() - max(state_change))::float8 * 1000 as idle_ms
+const idlePoolSql = `select count(*)::int as connections, extract(epoch from now() - max(state_change))::float8 * 1000 as idle_ms,
+  bool_and(state <> 'idle') as in_transaction
   from pg_stat_activity where host(client_addr) = $1 having bool_and(state like 'idle%')`;
 
 export async function findUnusedPools(server: ExaminedMember, context: InspectionContext): Promise<readonly Finding[]> {
   // The applications' sockets are read from this machine's /proc.
   if (!context.platform.local) return [];
   const members = new Set(context.access.map(({ member }) => member.container));
-  const applications = context.containers
-    .filter(({ container }) => !members.has(container.name))
-    .slice(0, maxApplications);
+  const applications = context.containers.filter(({ container }) => !members.has(container.name));
   const notes = await Promise.all(applications.map((application) => findUnusedPool(application, server, context)));
   return notes.filter((note) => note !== null);
 }
@@ -58,7 +58,7 @@ async function findUnusedPool(
   const facts = `${unanswered} requests show no reply, and it has not used its ${connections} for ${formatElapsed(idleMs)}`;
   return createReason(
     'containers.requests-waiting',
-    'ok',
+    rows?.[0]?.in_transaction === true ? 'unknown' : 'ok',
     name,
     `${name} may not release connections to its pool: ${facts}`,
   );
