@@ -47,7 +47,7 @@ export async function planSave(dependencies: ActionDependencies, survey: Survey)
   return { ...survey, containers, branch, stop: null };
 }
 
-export function describeOmitted({ omitted, containers }: Pick<SavePlan, 'omitted' | 'containers'>): readonly string[] {
+function describeOmitted({ omitted, containers }: Pick<SavePlan, 'omitted' | 'containers'>): readonly string[] {
   const byReason = [...Map.groupBy(omitted, ({ why }) => why)];
   const paused = containers.filter((container) => container.writes && !isRunning(container)).map(({ name }) => name);
   return [

@@ -85,7 +85,7 @@ export async function recover(project: Project, killAfter: number | null, log: L
 }
 
 /** Returns the names of the automatic snapshots, the newest first. */
-export async function listAutomaticSnapshots(project: Project): Promise<string[]> {
+async function listAutomaticSnapshots(project: Project): Promise<string[]> {
   type Listed = { readonly name: string; readonly isAutomatic: boolean; readonly createdAt: number };
   const { snapshots }: { snapshots: Listed[] } = JSON.parse(await runCommand(project, 'snapshot', 'list', '--json'));
   const automatic = snapshots.filter(({ isAutomatic }) => isAutomatic);
