@@ -16,6 +16,7 @@ import { hostileNames, paste } from '../helpers/pasted.ts';
 /** These values need no quotes. */
 const safeValues: Readonly<Record<string, readonly string[]>> = {
   // Our own text, numbers, and values that are already quoted or checked.
+  'actions/snapshots/before-start.ts': ["paths.map(quoteBytes).join(' ')"],
   'actions/snapshots/mirror.ts': ['user', 'group', 'folder', "(mode & 0o7777).toString(8).padStart(5, '0')"],
   'actions/snapshots/store.ts': ['newFolder', 'oldFolder', 'path'],
   'platform/commands/ssh-preset.ts': ['program'],

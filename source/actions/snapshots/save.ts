@@ -1,6 +1,7 @@
 /** Plans and saves a snapshot: the files of a project's volumes at one instant. */
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatBytes, formatFullList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
@@ -154,7 +155,7 @@ export async function saveSnapshot(context: SnapshotContext, plan: SavePlan, nam
 export const createUnfinishedError = ({ name }: SavedSnapshot): StackError =>
   new StackError(
     'precondition.restore-unfinished',
-    `a restore was interrupted, so the data is mixed; repeat it, or go back with \`paws-top snapshot restore ${name}\``,
+    `a restore was interrupted, so the data is mixed; repeat it, or go back with \`${shell`paws-top snapshot restore ${name}`}\``,
   );
 
 export const describeSaved = ({ name, size }: SavedSnapshot): string =>
