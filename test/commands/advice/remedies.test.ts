@@ -6,7 +6,7 @@ import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 async function adviceFor(...clients: readonly string[]): Promise<string> {
   const stranded = clients.map((client) => ({ client, system: 'patroni', connections: 1, member: 'a', leader: 'b' }));
-  const { cures: remedies = [] } = await addRemediesToReport({ ...patroniLeaderKill, stranded });
+  const { cures: remedies = [] } = await addRemediesToReport({ ...patroniLeaderKill, verdict: 'failed', stranded });
   for (const remedy of remedies) expect(Object.keys(remedy)).toEqual(['of', 'text', 'source']);
   return remedies.map(({ text }) => text).join('\n');
 }
@@ -47,6 +47,6 @@ test('an application that has exited is told to listen for the errors of its cli
     ownMs: null,
     ...failure,
   };
-  const { cures } = await addRemediesToReport({ ...patroniLeaderKill, apps: [app] });
+  const { cures } = await addRemediesToReport({ ...patroniLeaderKill, verdict: 'failed', apps: [app] });
   expect(cures?.[0]?.text).toContain("pool.on('error'");
 });
