@@ -67,7 +67,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: npm pack
       - run: .github/scripts/check-package paws-top-*.tgz
       # package.json lists the bundled libraries as devDependencies, among tools that no user gets.

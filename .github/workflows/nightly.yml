@@ -41,7 +41,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       # The tests pull the other images themselves, but only if Debian's is present (test/platform/images/stand-ins.ts).
       - name: Pull Debian, and the images that are not on Docker's default registry
         env:
@@ -65,7 +65,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: npm test
 
   # macOS runners have no container engine, so paws-top watches a server by its address.
@@ -78,7 +78,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: npm pack
       - run: .github/scripts/check-package paws-top-*.tgz
       - run: brew install redis

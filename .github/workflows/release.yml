@@ -20,10 +20,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # npm 10 would build again in `npm pack --ignore-scripts`.
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - name: Compare the tag with package.json
         run: |
           version=$(node --print "require('./package.json').version")
@@ -78,7 +77,7 @@ jobs:
           name: package
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ vars.NPM_REGISTRY }}
       - run: npm publish ./paws-top-*.tgz --provenance --access public
         env:

@@ -1,8 +1,8 @@
 /**
  * V8 settings for a process that runs for hours and does a little work each second. V8 reads each of these flags when
- * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Changing its GC threads crashes V8.
+ * it needs it, so they can change at run time (checked on Node.js 26). Changing its GC threads crashes V8.
  */
-import module from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 let keepsHeapSmall = false;
@@ -28,9 +28,9 @@ export function stopYoungGenerationGrowth(): void {
 /** The screen loads its modules in waves: for the first frame, for the polls, and for the inspections. */
 const cacheReleaseDelaysMs = [1_000, 4_000, 20_000];
 
-/** Node.js keeps a copy of each module's cached code until it is flushed (compile_cache.cc), 4 MB in all. Needs 22.10. */
+/** Node.js keeps a copy of each module's cached code until it is flushed (compile_cache.cc), 4 MB in all. */
 export function releaseCompileCacheSoon(): void {
-  for (const ms of cacheReleaseDelaysMs) setTimeout(() => module.flushCompileCache?.(), ms).unref();
+  for (const ms of cacheReleaseDelaysMs) setTimeout(flushCompileCache, ms).unref();
 }
 
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
@@ -70,7 +70,7 @@ const budgetCheckIntervalMs = 5_000;
 export function enforceHeapBudget(isStackHealthy: () => boolean, budgetBytes = heapBudgetBytes): void {
   setInterval(() => {
     // Actions and views load their modules at any time.
-    module.flushCompileCache?.();
+    flushCompileCache();
     if (hasExceededBudget || isStackHealthy() || getHeapStatistics().total_physical_size <= budgetBytes) return;
     hasExceededBudget = true;
     discardIdleCode();

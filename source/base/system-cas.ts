@@ -26,10 +26,8 @@ export function readSystemCas(env: Env): string[] {
   const paths = [...(file ? [file] : systemBundles), ...folders.split(delimiter).filter(Boolean).flatMap(listFiles)];
   if (extraFile) paths.push(extraFile);
   const texts = paths.map((path) => readOr('', () => readFileSync(path, 'utf8')));
-  // Node.js 22.15 added the function that reads the keychain of macOS.
-  const nodeCas = tls.getCACertificates
-    ? [...tls.getCACertificates(), ...tls.getCACertificates('system')]
-    : tls.rootCertificates;
+  // `system` includes the keychain of macOS.
+  const nodeCas = [...tls.getCACertificates(), ...tls.getCACertificates('system')];
 
   // The sources overlap, and parsing a certificate is slow.
   const pems = [...texts, ...nodeCas].flatMap(

@@ -12,14 +12,7 @@ export const systemLabel = 'paws-top.system';
 
 /** Docker's container states (API `State.Status`), plus `missing` for an expected container that does not exist. */
 export type ContainerState =
-  | 'created'
-  | 'running'
-  | 'paused'
-  | 'restarting'
-  | 'removing'
-  | 'exited'
-  | 'dead'
-  | 'missing';
+  'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead' | 'missing';
 
 export type ContainerHealth = 'none' | 'starting' | 'healthy' | 'unhealthy';
 

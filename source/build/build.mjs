@@ -108,7 +108,7 @@ async function buildTestModule() {
     entryPoints: ['source/testing/index.ts'],
     bundle: true,
     platform: 'node',
-    target: 'node22',
+    target: 'node26',
     logLevel: 'warning',
   };
   await build({ ...options, format: 'esm', outfile: 'dist/testing/index.mjs' });
@@ -120,7 +120,7 @@ async function buildTestModule() {
 const commandOptions = {
   ...commonOptions,
   define: { ...commonOptions.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
-  target: 'node22',
+  target: 'node26',
 };
 const bundles = [
   build({

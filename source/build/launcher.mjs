@@ -12,9 +12,7 @@ const firstLines = (platform) =>
 /** Returns the text of dist/cli.js. */
 export const formatLauncher = (platform) => `${firstLines(platform)}
 // Without the dashes, Node.js would itself read an --env-file before we can refuse it, and obey the NODE_OPTIONS in it.
-if (Number(process.versions.node.split('.')[0]) >= 22) {
-  // Added in Node.js 22.1.
-  if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);
+if (Number(process.versions.node.split('.')[0]) >= 26) {
   if (['status', 'exec', 'psql', 'redis-cli'].includes(process.argv[2])) import('./bundle/status-launch.cjs');
   else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
     // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
@@ -24,11 +22,11 @@ if (Number(process.versions.node.split('.')[0]) >= 22) {
     // WebAssembly has its own flags. Without them, V8 optimizes Ink's layout engine after a few minutes, which costs 8 MB.
     v8.setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up --wasm-wrapper-tiering-budget=1000000000');
     // Caching V8's compiled code in the temporary directory saves 20 ms per start.
-    if (enableCompileCache) enableCompileCache();
+    enableCompileCache();
     return import('./bundle/cli.js');
   });
 } else {
-  process.stderr.write('paws-top needs Node.js 22 or newer; this is ' + process.version + '\\n');
+  process.stderr.write('paws-top needs Node.js 26 or newer; this is ' + process.version + '\\n');
   process.exitCode = 1;
 }
 `;

@@ -1,7 +1,7 @@
 /**
  * npm's `prepare` script. It builds the package when npm packs it or installs it from git, and does nothing for `npm ci`.
  * `npm start` runs it with `start` to install only what the build needs, without waiting for the test tools. It writes
- * only to this package's own folders, and must run on Node.js 20.
+ * only to this package's own folders, and must run on Node.js 20, because the GitHub action starts it on the job's Node.js.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -42,7 +42,7 @@ function isNewerThanLockFile(marker) {
 /** Also installs the `node` package, unless the system's Node.js is new enough. */
 function installForStart() {
   // After a pull, this may be running on that package's binary, which is deleted with the old node_modules.
-  const needsNode = process.execPath.startsWith(modules) || Number.parseInt(process.versions.node, 10) < 22;
+  const needsNode = process.execPath.startsWith(modules) || Number.parseInt(process.versions.node, 10) < 26;
   process.stderr.write(`installing the build dependencies${needsNode ? ' and Node.js' : ''} into node_modules\n`);
   installForBuild(needsNode ? ['node'] : []);
   writeFileSync(join(modules, '.for-start'), '');

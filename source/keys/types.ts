@@ -105,8 +105,7 @@ export type ActionIntent =
 
 /** Intents of the drill keys: open the menu or running drill, choose or read the selected drill, or heal all faults. */
 export type DrillIntent =
-  | { readonly ui: 'break'; readonly drill?: string }
-  | { readonly ui: 'choose' | 'drill-details' | 'heal' };
+  { readonly ui: 'break'; readonly drill?: string } | { readonly ui: 'choose' | 'drill-details' | 'heal' };
 
 export type HistoryIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }

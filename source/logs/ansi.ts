@@ -40,7 +40,7 @@ export function parseAnsiSpans(
   let spanText = '';
   let remaining = maxLength;
 
-  for (let at = 0; at < text.length && remaining > 0; ) {
+  for (let at = 0; at < text.length && remaining > 0;) {
     nextSequenceStart.lastIndex = at;
     const start = nextSequenceStart.exec(text)?.index ?? text.length;
     spanText += text.slice(at, Math.min(start, at + remaining));

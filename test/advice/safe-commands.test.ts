@@ -1,7 +1,7 @@
 /** Checks that a suggested command is safe to paste: in every template of the source, and in real advice. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
 import { adviseOnFailure } from '../../source/model/member-reasons.ts';
@@ -107,8 +107,8 @@ test.each([
 
 const operand = (name: string): readonly string[] => (name.startsWith('-') ? ['--', name] : [name]);
 
-test('at any width, the commands of real advice pass on any name as it is', () => {
-  const samples = fc.sample(fc.tuple(hostileNames, fc.integer({ min: 10, max: 120 })), 40);
+test('at any width, the commands of real advice pass on any name as it is', async () => {
+  const samples = await fc.sample(fc.tuple(hostileNames, fc.integer({ min: 10, max: 120 })), { numRuns: 40 });
   const printed = samples.flatMap(([name, columns]) => {
     const data = { container: 'etcd1', service: name, directory: `/${name}` };
     const fixes = [

@@ -1,5 +1,5 @@
 /** Exactly what is masked in a whole log, and what stays as it was written. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLineMasker } from '../../source/base/redact/log-redactor.ts';
 import { listSecretTexts } from '../../source/base/redact/printed-secrets.ts';
@@ -51,13 +51,13 @@ test.each([
   [`{"as":${account},"b":"c"}`, '{"as":{"client":"***","nonce":"***"},"b":"c"}'],
 ])('the JSON %s becomes %s', (line, masked) => expect(mask(line)).toBe(masked));
 
-test('JSON stays valid and loses the password, wherever that is', () => {
+test('JSON stays valid and loses the password, wherever that is', async () => {
   const text = fc
     .array(fc.constantFrom('Tulip<9>"x', 'token', '=', ': ', '"', '\\', "'", ' ', '://a:', '@', '-u', '{', '471147'))
     .map((pieces) => pieces.join(''));
   const key = fc.oneof(text, fc.string());
   const object = fc.object({ key, values: [text, fc.integer(), fc.constantFrom(471147, true, null)], maxDepth: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(object, (value) => {
       const masked = mask(JSON.stringify({ value }));
       expect(() => JSON.parse(masked)).not.toThrow();

@@ -1,14 +1,17 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { joinShellWords, quoteForScript, quoteForShell, shell } from '../../source/base/quoting.ts';
 import { hostileNames, paste } from '../helpers/pasted.ts';
 
-test.each(['/bin/sh', '/bin/bash'])('%s reads any text back as one word, which has no control character', (program) => {
-  const names = ['', ...fc.sample(hostileNames, 300)];
-  const line = joinShellWords(['docker', ...names]);
-  expect(line).not.toMatch(/\p{C}/u);
-  expect(paste(line, program)).toEqual([['docker', ...names]]);
-});
+test.each(['/bin/sh', '/bin/bash'])(
+  '%s reads any text back as one word, which has no control character',
+  async (program) => {
+    const names = ['', ...(await fc.sample(hostileNames, { numRuns: 300 }))];
+    const line = joinShellWords(['docker', ...names]);
+    expect(line).not.toMatch(/\p{C}/u);
+    expect(paste(line, program)).toEqual([['docker', ...names]]);
+  },
+);
 
 test('a line break stays on one line in a suggestion, and is exact for every shell in a script', () => {
   const name = 'a\ntouch X\n';

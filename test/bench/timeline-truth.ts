@@ -190,7 +190,7 @@ export async function sentinelLines(
 /** Decodes Docker's multiplexed log frames, dropping their headers. */
 function textOf(raw: Buffer): string {
   const parts: string[] = [];
-  for (let at = 0; at + 8 <= raw.length; ) {
+  for (let at = 0; at + 8 <= raw.length;) {
     const size = raw.readUInt32BE(at + 4);
     parts.push(raw.subarray(at + 8, at + 8 + size).toString());
     at += 8 + size;

@@ -1,6 +1,6 @@
 // Needs an engine, and about 15 minutes. PAWS_TEST_SEED selects other changes.
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, test } from 'vitest';
 import { execInService } from '../helpers/drill.ts';
 import { expireLeaseOf } from '../helpers/patroni-cluster.ts';
@@ -99,10 +99,9 @@ async function undo(applied: readonly Change[], roles: Roles): Promise<void> {
   await waitUntilHealthy();
 }
 
-const samples = fc.sample(fc.shuffledSubarray(Object.keys(changes), { minLength: 1, maxLength: 4 }), {
+const samples = await fc.sample(fc.noBias(fc.shuffledSubarray(Object.keys(changes), { minLength: 1, maxLength: 4 })), {
   seed: Number(process.env.PAWS_TEST_SEED ?? 1),
   numRuns: 30,
-  unbiased: true,
 });
 
 test.for(samples.map((names) => ({ names })))(

@@ -100,7 +100,7 @@ export async function waitForReport(
     return stdout === '' ? null : (JSON.parse(stdout) as Report);
   }
 
-  for (let shouldWait = isStarting; ; ) {
+  for (let shouldWait = isStarting; ;) {
     let report = await (shouldWait ? status('--wait', '--timeout', isStarting ? '6' : '3') : status());
     // A report from `--wait` may be incomplete: it can lack rates, and on a timeout whole members.
     if (shouldWait && ['ok', 'unknown'].includes(report?.verdict.level ?? '')) report = await status();

@@ -65,7 +65,7 @@ export function ensureNpmPackages(...packages: readonly string[]): Promise<strin
   return installOnce(['npm', ...packages].join('-'), script, ...packages);
 }
 
-/** Installs the newest Node.js release that matches `version`, such as `22.0` or `26`, from npm. Returns the program. */
+/** Installs the newest Node.js release that matches `version`, such as `26.0`, from npm. Returns the program. */
 export async function ensureNode(version: string): Promise<string> {
   const name = `node-${process.platform}-${process.arch}`;
   const script = 'mkdir "$1"; npm install --prefix "$1" --ignore-scripts --no-audit --no-fund "$2"';

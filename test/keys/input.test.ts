@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createTerminalInputParser, type InputChunk } from '../../source/keys/input.ts';
 
@@ -60,7 +60,7 @@ for (const [name, report] of Object.entries(reports)) {
   });
 }
 
-test('any mix of keys and terminal reports, split anywhere, yields exactly the keys', () => {
+test('any mix of keys and terminal reports, split anywhere, yields exactly the keys', async () => {
   const key = fc.constantFrom(
     'j',
     'S',
@@ -85,7 +85,7 @@ test('any mix of keys and terminal reports, split anywhere, yields exactly the k
     // An Esc followed directly by a key would be read as Alt plus that key.
     report.map((sent) => ({ sent: `\x1b${sent}`, keys: esc, reports: [sent] as string[] })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(item, { maxLength: 12 }), fc.array(fc.nat({ max: 200 }), { maxLength: 12 }), (items, cuts) => {
       const sent = items.map((item) => item.sent).join('');
       const ends = [...cuts.filter((cut) => cut < sent.length).sort((a, b) => a - b), sent.length];
@@ -130,9 +130,9 @@ test('typed keys are delivered immediately, and a lone Esc after 30 ms', () => {
   }
 });
 
-test('a bracketed paste is passed through unchanged, whatever it contains and however it is split', () => {
+test('a bracketed paste is passed through unchanged, whatever it contains and however it is split', async () => {
   const paste = `\x1b[200~[<0;12;7M${reports['background colour']}\x1b\x1b[20${reports.status}\x1b[201~`;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat({ max: paste.length }), { maxLength: 6 }), (cuts) => {
       const ends = [...cuts.sort((a, b) => a - b), paste.length];
       const input = inUse();

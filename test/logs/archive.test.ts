@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { listLogArchive, readArchivedLines } from '../../source/logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../source/logs/archive/archive-write.ts';
@@ -70,7 +70,7 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
     { maxLength: 80 },
   );
   await fc.assert(
-    fc.asyncProperty(lines, fc.integer({ min: 200, max: 20_000 }), fc.nat(20), async (given, rotateBytes, every) => {
+    fc.property(lines, fc.integer({ min: 200, max: 20_000 }), fc.nat(20), async (given, rotateBytes, every) => {
       const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
       const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage, rotateBytes });
       let ms = startedAt;
@@ -181,7 +181,7 @@ test('over the size limit, the oldest files are removed with a notice, but never
     const text = Buffer.concat([
       Buffer.from(`${number} ${Math.sin(number)} `),
       Buffer.from(
-        fc.sample(fc.uint8Array({ minLength: 400, maxLength: 400 }), { seed: number, numRuns: 1 })[0] ?? noise,
+        (await fc.sample(fc.uint8Array({ minLength: 400, maxLength: 400 }), { seed: number, numRuns: 1 }))[0] ?? noise,
       ).map((byte) => (byte === 10 ? 11 : byte)),
     ]);
     writer.add(line(number % 2, { ...numbered(number), text }));

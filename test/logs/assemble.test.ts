@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLineAssembler, maxLogLineBytes } from '../../source/logs/assemble.ts';
 import { buildLogFrame, splitIntoChunks } from './frame.ts';
@@ -69,8 +69,8 @@ const writtenLines = (kinds: readonly string[]) =>
 const cuts = fc.array(fc.nat({ max: 200_000 }), { maxLength: 50 });
 
 // Node.js compares large buffers much faster than `toEqual` does.
-test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', () => {
-  fc.assert(
+test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', async () => {
+  await fc.assert(
     fc.property(writtenLines(['out', 'err']), cuts, (lines, at) => {
       const bytes = Buffer.concat(
         lines.flatMap((line) => messages(line).map((each) => buildLogFrame(line.kind, each))),
@@ -81,8 +81,8 @@ test('lines are reassembled unchanged from any parts and chunks, even with inval
   );
 });
 
-test('in an unframed TTY stream, timestamps in the middle of long lines are removed', () => {
-  fc.assert(
+test('in an unframed TTY stream, timestamps in the middle of long lines are removed', async () => {
+  await fc.assert(
     fc.property(writtenLines(['out']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap(messages));
       // A chunk that starts with a timestamp starts a message, so never split at a timestamp within the text.
@@ -155,8 +155,8 @@ test('a stream that is unexpectedly not framed is read as plain text', () => {
   }
 });
 
-test('random bytes cause no hang or exception, and no line exceeds the limit', () => {
-  fc.assert(
+test('random bytes cause no hang or exception, and no line exceeds the limit', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), cuts, fc.boolean(), (bytes, at, framed) => {
       for (const { text } of read(splitIntoChunks(Buffer.from(bytes), at), { framed })) {
         expect(text.length).toBeLessThanOrEqual(maxLogLineBytes);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
 import {
@@ -175,8 +175,8 @@ test('an eviction that empties the buffer passes no level on to later lines', ()
   check({ lines: 1, bytes: 4 }, [tooLong, 'settle', [continuation('info', 1000)]]);
 });
 
-test('lines stay sorted for any sequence of arrivals and evictions', () => {
-  fc.assert(
+test('lines stay sorted for any sequence of arrivals and evictions', async () => {
+  await fc.assert(
     fc.property(
       fc.record({ lines: fc.integer({ min: 0, max: 40 }), bytes: fc.integer({ min: 0, max: 600 }) }),
       fc.array(stepOf(50), { maxLength: 40 }),
@@ -186,8 +186,8 @@ test('lines stay sorted for any sequence of arrivals and evictions', () => {
   );
 });
 
-test('long lines spread over many chunks stay intact while others are evicted', () => {
-  fc.assert(
+test('long lines spread over many chunks stay intact while others are evicted', async () => {
+  await fc.assert(
     fc.property(
       fc.record({ lines: fc.integer({ min: 5, max: 60 }), bytes: fc.integer({ min: 100_000, max: 3_000_000 }) }),
       fc.array(stepOf(200_000), { minLength: 20, maxLength: 60 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createTimestampReader } from '../../source/logs/timestamp.ts';
 import { createFrameReader } from '../../source/platform/frames.ts';
@@ -21,8 +21,8 @@ function read(chunks: readonly Uint8Array[]): { messages: [string, Buffer, numbe
   return { messages, from: -1 };
 }
 
-test('frames are decoded unchanged, wherever the chunks are split', () => {
-  fc.assert(
+test('frames are decoded unchanged, wherever the chunks are split', async () => {
+  await fc.assert(
     fc.property(payloads, cuts, (sent, at) => {
       const bytes = Buffer.concat(sent.map(([kind, payload]) => buildLogFrame(kind, payload)));
       const { messages, from } = read(splitIntoChunks(bytes, at));
@@ -74,8 +74,8 @@ test('an oversized frame is truncated without being buffered, and the skipped by
   expect(messages[1]).toEqual(['out', Buffer.from('next'), 0]);
 });
 
-test('random bytes cause no hang or exception', () => {
-  fc.assert(
+test('random bytes cause no hang or exception', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), cuts, (bytes, at) => {
       const { messages } = read(splitIntoChunks(Buffer.from(bytes), at));
       expect(messages.reduce((sum, [, text]) => sum + text.length, 0)).toBeLessThanOrEqual(bytes.length);
@@ -113,9 +113,9 @@ test.each([
   expect(stampOf(text)).toBe(null);
 });
 
-test('the cached second is never reused for a different timestamp', () => {
+test('the cached second is never reused for a different timestamp', async () => {
   const reader = createTimestampReader();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.date({ min: new Date(0), max: new Date('9999-12-31'), noInvalidDate: true }), (date) => {
       const text = Buffer.from(`${date.toISOString()} x`);
       expect(reader.read(text, 0, text.length)).toBe(text.length - 1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitizeLine } from '../../source/base/format.ts';
 import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts';
@@ -71,8 +71,8 @@ const shownOf = (line: string): string =>
     .join('');
 const dangerous = /[\x00-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\p{Surrogate}]/u;
 
-test('sanitized text contains no control characters, for any input', () => {
-  fc.assert(
+test('sanitized text contains no control characters, for any input', async () => {
+  await fc.assert(
     fc.property(lines, (line) => {
       const text = sanitizeForTerminal(line);
       expect(sanitizeForTerminal(text)).toBe(text);
@@ -85,8 +85,8 @@ test('sanitized text contains no control characters, for any input', () => {
   );
 });
 
-test('sanitized text has the same width whether measured whole, by piece or by character', () => {
-  fc.assert(
+test('sanitized text has the same width whether measured whole, by piece or by character', async () => {
+  await fc.assert(
     fc.property(lines, (line) => {
       const pieces = toSanitizedSpans(line, true);
       const text = shownOf(line);
@@ -97,8 +97,8 @@ test('sanitized text has the same width whether measured whole, by piece or by c
   );
 });
 
-test('keeping colours does not change the text, and only colour and style codes are kept', () => {
-  fc.assert(
+test('keeping colours does not change the text, and only colour and style codes are kept', async () => {
+  await fc.assert(
     fc.property(lines, (line) => {
       const pieces = parseAnsiSpans(line, true);
       expect(pieces.map((piece) => piece.text).join('')).toBe(stripEscapeSequences(line));
@@ -120,7 +120,7 @@ test('a sanitized line takes one row of the measured width and leaves the termin
     { maxLength: 12 },
   );
   await fc.assert(
-    fc.asyncProperty(narrowOrHan, async (parts) => {
+    fc.property(narrowOrHan, async (parts) => {
       const screen = createTerminalEmulator(200, 3);
       const pieces = toSanitizedSpans(parts.join(''), true);
       const painted = pieces.map(({ text, sgr }) => `\x1b[${sgr}m${text}\x1b[0m`).join('');
@@ -136,7 +136,7 @@ test('a sanitized line takes one row of the measured width and leaves the termin
   );
 });
 
-test('any line yields a known level or none, and parsing loses no message text', () => {
+test('any line yields a known level or none, and parsing loses no message text', async () => {
   const head = fc.constantFrom(
     '',
     '{',
@@ -148,7 +148,7 @@ test('any line yields a known level or none, and parsing loses no message text',
     '[',
     'ERROR',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(head, lines, (beginning, rest) => {
       const line = beginning + rest;
       expect([...logLevels, null]).toContain(parseLogLevel(line));
@@ -160,14 +160,14 @@ test('any line yields a known level or none, and parsing loses no message text',
   );
 });
 
-test('JSON lines are parsed to the same values as by JSON.parse', () => {
+test('JSON lines are parsed to the same values as by JSON.parse', async () => {
   const key = fc
     .string({ minLength: 1 })
     .filter((name) => !/^(level|severity|time|ts|caller|msg|__proto__)$/.test(name));
   const objects = fc.dictionary(fc.string({ unit: 'grapheme', minLength: 12, maxLength: 20 }), fc.jsonValue(), {
     maxKeys: 6,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(objects, key, (object, message) => {
       const { fields, format, message: parsed } = parseLogLine(JSON.stringify({ ...object, msg: message }));
       expect({ format, parsed }).toEqual({ format: 'json', parsed: message });
@@ -179,8 +179,8 @@ test('JSON lines are parsed to the same values as by JSON.parse', () => {
   );
 });
 
-test("an entry's timestamp is always that of a received line, for any input", () => {
-  fc.assert(
+test("an entry's timestamp is always that of a received line, for any input", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: -2000, max: 2000 }))),
       (stream) => {

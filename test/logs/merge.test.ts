@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogMerger, type QueuedLogLine } from '../../source/logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../source/logs/types.ts';
@@ -30,11 +30,11 @@ const streams = fc
     ),
   );
 
-test('every line is emitted once and sorted, for any interleaving of streams and any memory limit', () => {
-  fc.assert(
+test('every line is emitted once and sorted, for any interleaving of streams and any memory limit', async () => {
+  await fc.assert(
     fc.property(
       streams,
-      fc.infiniteStream(fc.nat(1_000)),
+      fc.iterator(fc.nat(1_000), { minLength: Number.POSITIVE_INFINITY }),
       fc.integer({ min: 1, max: 80_000 }),
       (given, dice, limit) => {
         const emitted: Given[] = [];

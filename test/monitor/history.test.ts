@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
@@ -198,10 +198,10 @@ test('a day of polls fills the history, and the second day uses no more memory',
   expect(days[1]?.heap).toBeLessThan((days[0]?.heap ?? 0) + 2 ** 20);
 });
 
-test('for any poll timing, each tier holds the mean of the values read in each slot', () => {
+test('for any poll timing, each tier holds the mean of the values read in each slot', async () => {
   const pace = fc.oneof(fc.integer({ min: 100, max: 1_300 }), fc.integer({ min: 1_000, max: 90_000 }));
   const poll = fc.tuple(pace, fc.option(fc.integer({ min: 0, max: 1_000 })));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(poll, { minLength: 1, maxLength: 400 }), (polls) => {
       const history = createMetricHistory();
       const seconds = new Map<number, number[]>();

@@ -5,7 +5,7 @@
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createViteServer } from 'vitest/node';
 import { findExclusionReason } from './exclusions.ts';
 import { parts, speedTests } from './parts.ts';

@@ -29,10 +29,10 @@ function writeExample(language: string, name: string): void {
 }
 
 // Another file may hold the installer's lock for minutes.
-let node22 = '';
+let oldestNode = '';
 beforeAll(async () => {
   await ensureDebianPackages('python3-pytest', 'python3-psycopg2');
-  node22 = await ensureNode('22.0');
+  oldestNode = await ensureNode('26.0');
 }, 900_000);
 
 beforeAll(async () => {
@@ -65,7 +65,7 @@ test('the declarations type the example, and a CommonJS user', async () => {
   expect(await runOrFail(join(root, 'node_modules/.bin/tsc'), [...options, 'outage.test.ts', 'user.cts'])).toBe('');
 });
 
-test('on Node.js 22, require loads one file, which holds faults, runs drills and reports errors', async () => {
+test('require loads one file, which holds faults, runs drills and reports errors', async () => {
   const script = `
     const { holdFault, runDrill, PawsTopError } = require('paws-top/test');
     const loaded = Object.keys(require.cache);
@@ -79,7 +79,7 @@ test('on Node.js 22, require loads one file, which holds faults, runs drills and
       const manifest = require.resolve('paws-top/package.json');
       console.log(JSON.stringify({ loaded, error, targets: fault.targets, verdict, manifest }));
     })();`;
-  expect(JSON.parse(await runOrFail(node22, ['--eval', script]))).toEqual({
+  expect(JSON.parse(await runOrFail(oldestNode, ['--eval', script]))).toEqual({
     loaded: [join(modules, 'paws-top/dist/testing/index.cjs')],
     error: 'usage.invalid-value',
     targets: ['db'],
@@ -89,8 +89,8 @@ test('on Node.js 22, require loads one file, which holds faults, runs drills and
   expect(await readState()).toBe('running');
 });
 
-test('on Node.js 22.0, the installed package replays the demo', async () => {
-  const report = await runOrFail(node22, [join(modules, 'paws-top/dist/cli.js'), 'replay', 'demo', '--json']);
+test('on Node.js 26.0, the installed package replays the demo', async () => {
+  const report = await runOrFail(oldestNode, [join(modules, 'paws-top/dist/cli.js'), 'replay', 'demo', '--json']);
   expect(JSON.parse(report)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
 });
 

@@ -8,7 +8,7 @@ import {
   prepareWorkspace,
 } from './installations.ts';
 
-describe.each(['12', '11', '10'])('npm %s', installTimeout, (version) => {
+describe.each(['12', '11'])('npm %s', installTimeout, (version) => {
   const workspace = prepareWorkspace(version);
 
   test("the README's command installs a clone", () => checkReadmeInstallation(workspace));

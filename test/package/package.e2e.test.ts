@@ -77,5 +77,5 @@ test('an unsupported Node.js version gets a one-line error', async () => {
     command: process.execPath,
   });
   expect(code).toBe(1);
-  expect(stderr).toMatch(/^paws-top needs Node\.js 22 or newer; this is v.*\n$/);
+  expect(stderr).toMatch(/^paws-top needs Node\.js 26 or newer; this is v.*\n$/);
 });

@@ -4,13 +4,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Duplex } from 'node:stream';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { openInnerEndpoint } from '../../source/platform/inner-endpoints.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { closeTunnels } from '../../source/platform/tunnel.ts';
+import { joinStreams } from '../helpers/duplex.ts';
 
 /** Runs a container's programs on this machine. */
 const platform = {
@@ -19,7 +19,7 @@ const platform = {
   },
   async exec(_: string, [program = '', ...args]: string[]) {
     const { stdin, stdout } = spawn(program, args);
-    return Duplex.from({ readable: stdout, writable: stdin });
+    return joinStreams(stdout, stdin);
   },
 } as unknown as Platform;
 const details = { container: { id: 'a', state: 'running' } } as ContainerDetails;

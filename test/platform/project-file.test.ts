@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findMemberByAddress } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
@@ -99,10 +99,10 @@ test.each(['', '# nothing yet\n', '---\n'])('%j is an empty file', (text) => {
   expect(parse(text)).toMatchObject({ systems: {}, services: {}, apps: [] });
 });
 
-test('any text is either accepted or rejected with a line number', () => {
+test('any text is either accepted or rejected with a line number', async () => {
   const keys = 'redis services app notify hosts members postgres port url stack << __proto__ constructor'.split(' ');
   const pieces = [...keys.map((key) => `${key}: `), ...'{|}|[|]|, |\n|\n  |- |&a |*a |"|$X|a|1|? |!!set |~'.split('|')];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 12, size: 'max' }), (chosen) => {
       try {
         parse(chosen.join(''));

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Duplex, PassThrough } from 'node:stream';
+import { type Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ContainerEventType } from '../../source/platform/container.ts';
@@ -14,6 +14,7 @@ import {
   readStreamLines,
 } from '../../source/platform/docker/events.ts';
 import { firstTarEntry } from '../../source/platform/docker/tar.ts';
+import { joinStreams } from '../helpers/duplex.ts';
 
 const frame = (stream: number, payload: string) => {
   const head = Buffer.alloc(8);
@@ -35,7 +36,7 @@ test('stdout is extracted from its frames however they are chunked, and stderr i
 
 test('written data is sent unchanged, and the end of the stream is forwarded', async () => {
   const [outgoing, incoming] = [new PassThrough(), new PassThrough()];
-  const stream = demuxExecStream(Duplex.from({ writable: outgoing, readable: incoming }));
+  const stream = demuxExecStream(joinStreams(incoming, outgoing));
   stream.end('hello');
   expect(await text(outgoing)).toBe('hello');
   stream.destroy();

@@ -17,6 +17,7 @@ import {
   ensureExecTunnel,
   portForwardCommand,
 } from '../../source/platform/tunnel.ts';
+import { joinStreams } from '../helpers/duplex.ts';
 import { containerWith } from './containers.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
@@ -25,7 +26,7 @@ function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
   const exec = async (_: string, [program = '', ...args]: readonly string[]) => {
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'] });
     exits.push(once(child, 'exit'));
-    return Duplex.from({ writable: child.stdin, readable: child.stdout });
+    return joinStreams(child.stdout, child.stdin);
   };
   return { exits, exec } as unknown as ContainerPlatform & { exits: Promise<unknown>[] };
 }

@@ -1,5 +1,5 @@
 /** Whole rehearsals with their default waits, on a simulated clock. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { listRemarks, listTrialProblems } from '../../source/drills/report/rehearsal-view.ts';
 import { rehearseSimulatedShop, type Shop } from './simulated-shop.ts';
@@ -409,7 +409,7 @@ test.for(listRuns(20))('a rehearsal fails if the tables are damaged, and passes 
     connectsPerRequest: fc.boolean(),
   });
   const selections = fc.constantFrom([], ['answer-lost'], ['cut-before'], ['outage']);
-  const property = fc.asyncProperty(shops, fc.boolean(), selections, fc.gen(), async (shop, hasRead, only, draw) => {
+  const property = fc.property(shops, fc.boolean(), selections, fc.gen(), async (shop, hasRead, only, draw) => {
     const reorder = <Cut>(cuts: Cut[]) => draw(() => fc.shuffledSubarray(cuts, { minLength: cuts.length }));
     const { verdict, why, isDamaged } = await rehearseSimulatedShop(shop, { hasRead, only, reorder });
     expect(verdict, why).toBe(isDamaged ? 'failed' : 'passed');
@@ -530,7 +530,7 @@ test.for(comparisons)('each trial has the same verdict alone as in the whole run
     noticesClose: fc.boolean(),
     exitsAtTimeout: fc.boolean(),
   });
-  const property = fc.asyncProperty(shops, fc.boolean(), fc.gen(), async (shop, hasRead, draw) => {
+  const property = fc.property(shops, fc.boolean(), fc.gen(), async (shop, hasRead, draw) => {
     const reorder = <Cut>(cuts: Cut[]) => draw(() => fc.shuffledSubarray(cuts, { minLength: cuts.length }));
     const whole = await rehearseSimulatedShop(shop, { ...shortWaits, hasRead, reorder });
     expect(whole.trials.length).toBeGreaterThan(4);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { redactRedisCommand, redactShellCommand } from '../../source/base/redact/arguments.ts';
 import { redactLoggedSql } from '../../source/base/redact/log-redactor.ts';
@@ -92,8 +92,8 @@ const template = fc.constantFrom(
   'call register(?, ?)',
 );
 
-test('no character of a secret leaks under any quoting, context or truncation', () => {
-  fc.assert(
+test('no character of a secret leaks under any quoting, context or truncation', async () => {
+  await fc.assert(
     fc.property(noise, template, quote, secret, fc.nat(), (before, shape, quoted, value, cut) => {
       const sql = `${before} ${shape.replaceAll('?', () => quoted(value))}`;
       expect(redactSql(sql)).not.toContain('§');
@@ -103,8 +103,8 @@ test('no character of a secret leaks under any quoting, context or truncation', 
   );
 });
 
-test('concatenating the tokens of any text reproduces that text', () => {
-  fc.assert(
+test('concatenating the tokens of any text reproduces that text', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...awkward, 'u&', '😀', '.') }), (sql) => {
       expect(tokenizeSql(sql).reduce((all, { text }) => all + text, '')).toBe(sql);
     }),

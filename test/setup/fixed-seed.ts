@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Property tests try the same inputs on every run. Another seed explores other inputs.
 fc.configureGlobal({ seed: Number(process.env.PAWS_TEST_SEED ?? 1) });

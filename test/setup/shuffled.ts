@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const [seedText = String(randomInt(1, 1_000_000)), ...filters] = process.argv.slice(2);
 if (!/^\d+$/.test(seedText)) {
@@ -22,7 +22,7 @@ const burst = fc.record({
   lengthMs: fc.integer({ min: 100, max: 1_500 }),
   processesPerCore: fc.integer({ min: 2, max: 8 }),
 });
-const bursts = fc.sample(burst, { seed, numRuns: 200, unbiased: true });
+const bursts = await fc.sample(fc.noBias(burst), { seed, numRuns: 200 });
 
 let isRunning = true;
 

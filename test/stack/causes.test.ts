@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { updateAlerts } from '../../source/alerts/alert.ts';
 import { verdictLines } from '../../source/commands/status/status-verdict.ts';
@@ -182,11 +182,11 @@ test('an alert begins with the root cause and its quote', () => {
   expect(alert?.reasons[0]).toContain(denied.quote);
 });
 
-test('whatever fails, every finding is shown once, and after its cause', () => {
+test('whatever fails, every finding is shown once, and after its cause', async () => {
   const members = ['etcd', 'patroni', 'redis', 'sentinel'].flatMap((system) => [1, 2, 3].map((n) => `${system}${n}`));
   const faults = members.flatMap((name) => [h.stopped, h.silent, h.refusing, h.starting].map((fail) => fail(name)));
   const all = [...faults, h.noLeader, withoutRoute, h.leaderless('etcd1', 'etcd3')];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...all), { maxLength: 8 }), (modifiers) => {
       const { reasons } = assess(...modifiers).verdict;
       const ordered = orderByCause(reasons);

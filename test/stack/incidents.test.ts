@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { StackComponent, StackEvent } from '../../source/base/events.ts';
 import type { Incident } from '../../source/model/incident.ts';
@@ -393,8 +393,8 @@ describe('for any event log', () => {
     });
   });
 
-  test('no component has two open incidents, none ends before it starts, and they are sorted by start', () => {
-    fc.assert(
+  test('no component has two open incidents, none ends before it starts, and they are sorted by start', async () => {
+    await fc.assert(
       fc.property(anyLog, (log) => {
         const incidents = deriveIncidents(log);
         const open = incidents.filter(({ to }) => to === null).map(({ system }) => system);
@@ -410,8 +410,8 @@ describe('for any event log', () => {
     );
   });
 
-  test("a component's incident never starts before its previous one has ended", () => {
-    fc.assert(
+  test("a component's incident never starts before its previous one has ended", async () => {
+    await fc.assert(
       fc.property(anyLog, (log) => {
         for (const part of parts) {
           const own = deriveIncidents(log).filter(({ system }) => system === part);
@@ -423,8 +423,8 @@ describe('for any event log', () => {
     );
   });
 
-  test('processing the log at once or event by event gives the same result', () => {
-    fc.assert(
+  test('processing the log at once or event by event gives the same result', async () => {
+    await fc.assert(
       fc.property(anyLog, (log) => {
         let live: readonly Incident[] = [];
         for (const [index, event] of log.entries()) live = updateIncidents(live, event, log.slice(0, index + 1));

@@ -1,7 +1,7 @@
 /** Every view of a snapshot is derived from the same findings, so all of them give the same level. */
 
 import { stripVTControlCharacters } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { renderToString } from 'ink';
 import { createElement } from 'react';
 import { expect, test } from 'vitest';
@@ -139,7 +139,7 @@ async function expectViewsToAgree({ faultNames, reasons, accepted }: Situation):
 
 const samples: readonly Situation[] = [
   { faultNames: ['engine lost'], reasons: [], accepted: [] },
-  ...fc.sample(situations, { seed: 1, numRuns: 150 }),
+  ...(await fc.sample(situations, { seed: 1, numRuns: 150 })),
 ];
 
 test('status, status --wait, the doctor, the header, the topology and the metrics agree about the level', async () => {

@@ -1,6 +1,6 @@
 /** Compares the verdict with a model of a client on the stack's network, once the stack has settled after several faults. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
@@ -74,7 +74,7 @@ const sequences = fc.uniqueArray(
   { minLength: 2, maxLength: 6, selector: ([name]) => name },
 );
 
-test('after several faults, the verdict and the tolerances agree with what a client can do', () => {
+test('after several faults, the verdict and the tolerances agree with what a client can do', async () => {
   const property = fc.property(sequences, fc.boolean(), (sequence, hasFailsafe) => {
     const world = { out: sequence.map(([name]) => name), hasFailsafe };
     const roles = settle(healthyRoles, world);
@@ -104,7 +104,7 @@ test('after several faults, the verdict and the tolerances agree with what a cli
     const named = verdict.reasons.filter(({ code, cause }) => code.endsWith('.network-lost') && cause === undefined);
     expect(named.map(({ member }) => member).sort()).toEqual(disconnected.sort());
   });
-  fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 300) });
+  await fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 300) });
 });
 
 const assess = (...changes: readonly h.Modifier[]) =>

@@ -1,6 +1,6 @@
 /** A split brain is left out, because stopping one of two leaders does repair it. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { levelRanks } from '../../source/base/levels.ts';
 import type { SystemName } from '../../source/base/topology.ts';
@@ -52,7 +52,7 @@ const isUnknown = (system: SystemName, report: Report): boolean =>
 
 const troubles = { silent: h.silent, refusing: h.refusing, paused: h.paused, starting: h.starting };
 
-test.each(Object.entries(situations))('one more stopped member never improves the verdict: %s', (_, start) => {
+test.each(Object.entries(situations))('one more stopped member never improves the verdict: %s', async (_, start) => {
   const names = listMembers(start);
   const trouble = fc.tuple(fc.constantFrom('silent', 'refusing', 'paused', 'starting'), fc.constantFrom(...names));
   const order = fc.shuffledSubarray(names, { minLength: names.length });
@@ -80,5 +80,5 @@ test.each(Object.entries(situations))('one more stopped member never improves th
       expect(before.verdict.level).toBe('down');
     },
   );
-  fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 15) });
+  await fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 15) });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { displayWidth } from '../../source/base/format.ts';
 import { shell } from '../../source/base/quoting.ts';
@@ -38,8 +38,10 @@ test('a command moves to the next line as a whole, and one that is too long has 
   expect(wrapAdvice(advice, 10)).toEqual(['Run', 'docker start shop-db-1', 'and wait.']);
 });
 
-test('continued lines fit, and the shell runs them as it would run the whole command', () => {
-  const cases = fc.sample(fc.tuple(hostileNames, hostileNames, fc.integer({ min: 36, max: 80 })), 50);
+test('continued lines fit, and the shell runs them as it would run the whole command', async () => {
+  const cases = await fc.sample(fc.tuple(hostileNames, hostileNames, fc.integer({ min: 36, max: 80 })), {
+    numRuns: 50,
+  });
   const lines = cases.map(([first, second]) => shell`docker cp ${first} /${second.repeat(8)}`);
   const continued = cases.map(([, , columns], index) => {
     const rows = findCommands(lines[index] ?? '').flatMap((command) => continueCommand(command, '    ', columns));

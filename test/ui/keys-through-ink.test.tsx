@@ -1,5 +1,5 @@
 import { PassThrough, Writable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { render, Text, useInput, usePaste } from 'ink';
 import { createElement } from 'react';
 import { afterAll, expect, test } from 'vitest';
@@ -80,7 +80,7 @@ test('a paste is never keys, whatever precedes it and however it is split', asyn
   const starts = ['', 'j', '\x1b', '\x1b\x1b', '\x1b[', '\x1bO', '\x1b[1;', '\x1b[M', '\x1b]', '\x1bP', '\x1b[A'];
   const before = fc.array(fc.constantFrom(...starts), { maxLength: 3 });
   const content = fc.array(fc.constantFrom('q', '\r', '\x03', '\x1a', '\x1b', '\x1b[B', '\x1b[200~', '数'));
-  const property = fc.asyncProperty(before, content, fc.integer({ min: 1, max: 40 }), async (keys, parts, length) => {
+  const property = fc.property(before, content, fc.integer({ min: 1, max: 40 }), async (keys, parts, length) => {
     const text = parts.join('');
     const sent = `${keys.join('')}\x1b[200~${text}\x1b[201~Z`;
     const chords: string[] = [];

@@ -245,7 +245,7 @@ export async function waitForContainers(
   const check = new ReadinessCheck(platform, acceptsClosedPorts);
 
   // A round judges only the `pending` containers. The wait ends when a round over all of `awaited` finds them ready.
-  for (let pending = awaited; ; ) {
+  for (let pending = awaited; ;) {
     const isFullRound = pending === awaited;
     const judged = await check.judge(pending, isFullRound ? 'all' : 'due');
     const judgedHere = judged.filter((service, index) => !isLeftToCluster(service, pending[index]));

@@ -43,7 +43,6 @@ export const stty: TtySettingsAccessor = {
 
 /** Continues as another program. Call it only while this process exits. */
 export function replaceProcess(program: string, args: readonly string[], env: NodeJS.ProcessEnv): void {
-  // `execve` never returns. Before Node.js 22.15, a child process is used instead.
+  // It never returns. Only Windows lacks it.
   process.execve?.(program, [program, ...args], env);
-  process.exitCode = spawnSync(program, args, { env, stdio: 'inherit' }).status ?? 1;
 }

@@ -21,7 +21,7 @@ const noSpans: readonly Span[] = [];
 export function createSecretFinder(texts: readonly string[]): (line: string) => readonly Span[] {
   if (texts.length === 0) return () => noSpans;
   // One search rules out most lines, however many secrets there are.
-  const beginnings = new RegExp(texts.map((text) => text.slice(0, 16).replace(/[$(-+.?[-^{-}]/g, '\\$&')).join('|'));
+  const beginnings = new RegExp(texts.map((text) => RegExp.escape(text.slice(0, 16))).join('|'));
   return (line) => (beginnings.test(line) ? findOccurrences(line, texts) : noSpans);
 }
 

@@ -35,7 +35,7 @@ const rules: readonly (readonly [SqlToken['kind'], RegExp, FindEnd?])[] = [
 /** Splits SQL into tokens losslessly: concatenating their texts reproduces the input. */
 export function tokenizeSql(sql: string, options: TokenizeOptions = {}): readonly SqlToken[] {
   const tokens: SqlToken[] = [];
-  for (let start = 0; start < sql.length; ) {
+  for (let start = 0; start < sql.length;) {
     for (const [kind, opening, findEnd] of rules) {
       opening.lastIndex = start;
       if (!opening.test(sql)) continue;
@@ -91,7 +91,7 @@ function endOfDollarQuote(sql: string, from: number, tag: string): number {
 function endOfComment(sql: string, from: number): number {
   const delimiter = /\/\*|\*\//g;
   delimiter.lastIndex = from;
-  for (let depth = 1; depth > 0; ) {
+  for (let depth = 1; depth > 0;) {
     const match = delimiter.exec(sql);
     if (match === null) return -1;
     depth += match[0] === '/*' ? 1 : -1;

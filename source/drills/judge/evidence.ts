@@ -65,11 +65,7 @@ export type UserFault = {
 
 /** `unobserved`: the drill ended before a fault could be measured. */
 type FaultEvidence =
-  | (Undo & { readonly kind: 'injected' })
-  | ImitatedFault
-  | UserFault
-  | RehearsedFault
-  | { readonly kind: 'unobserved' };
+  (Undo & { readonly kind: 'injected' }) | ImitatedFault | UserFault | RehearsedFault | { readonly kind: 'unobserved' };
 
 /** Something that the run was to measure: a ledger's subject, an application's name, or `workloadSubject`. */
 export type PlannedCheck = {

@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
-import zlib from 'node:zlib';
+import { crc32 } from 'node:zlib';
 import { StackError } from '../../base/errors.ts';
 
 /**
@@ -35,15 +35,6 @@ const maxPayloadBytes = 64 * 2 ** 20;
 const maxKind = 31;
 const earliestTime = Date.UTC(1980);
 const latestTime = Date.UTC(3000);
-
-/** `zlib.crc32` was added in Node.js 22.2. */
-const crc32: (bytes: Uint8Array) => number = zlib.crc32 ?? computeCrc32WithGzip;
-
-/** A gzip stream ends with the CRC-32 and the size of its input, four bytes each (RFC 1952). */
-function computeCrc32WithGzip(bytes: Uint8Array): number {
-  const stream = zlib.gzipSync(bytes, { level: 0 });
-  return stream.readUInt32LE(stream.length - 8);
-}
 
 /** Encodes one record. `at` is in epoch ms. */
 export function encodeRecord(kind: RecordKind, at: number, payload: Uint8Array): Buffer {

@@ -9,7 +9,7 @@ import { etcdActions } from './actions/actions.ts';
 import { buildEtcdConnectionStrings } from './connections.ts';
 import { etcdLeadership } from './leadership.ts';
 
-export const etcdConsole: SystemConsole = {
+const etcdConsole: SystemConsole = {
   clients: ['etcdctl'],
   command: (context) => ({
     ...buildCommandsThenShell(
@@ -35,7 +35,7 @@ function etcdEnv({ endpoint, credentials, tls }: MemberAccess, details: Containe
   };
 }
 
-export const etcdScaleDownRules: ScaleDownRules = {
+const etcdScaleDownRules: ScaleDownRules = {
   /** Stopped members still count toward the cluster size, so a majority of all members must remain to keep the quorum. */
   obstacle({ stackState: { report }, remains, hasDependents }) {
     const { etcd } = report;

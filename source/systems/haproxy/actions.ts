@@ -107,7 +107,7 @@ async function run(context: ActionRunContext, { state, result }: AdminActionSpec
   return `${formatServerName(name)} ${result}${note}`;
 }
 
-export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
+const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
   id: spec.id,
   label: spec.label,
   description: spec.description,

@@ -82,7 +82,7 @@ async function resumeAll(context: ActionRunContext): Promise<string> {
 
 const base = { scope: 'member', system: 'pgbouncer', acceptsMultiple: false, prompt: null } as const;
 
-export const pgbouncerActions: readonly Action[] = [
+const pgbouncerActions: readonly Action[] = [
   {
     ...base,
     id: 'pgbouncer.pause',

@@ -12,14 +12,7 @@ export type PostgresClientIdentity = { readonly application: string; readonly ad
 
 /** What a session is there for. It decides whether its wait matters, and whether it may be ended. `monitor` is paws-top. */
 export type SessionKind =
-  | 'client'
-  | 'backup'
-  | 'maintenance'
-  | 'autovacuum'
-  | 'replay'
-  | 'subscription'
-  | 'prepared'
-  | 'monitor';
+  'client' | 'backup' | 'maintenance' | 'autovacuum' | 'replay' | 'subscription' | 'prepared' | 'monitor';
 
 export type BlockingSession = PostgresClientIdentity & {
   readonly pid: number;

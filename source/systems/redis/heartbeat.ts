@@ -6,8 +6,6 @@ import { classifyRedisWriteError, isRedisMaster, openRedisMemberClient } from '.
 
 const key = 'paws-top:heartbeat';
 const testKey = 'paws-top:proof';
-/** The keys that paws-top itself writes, and that therefore are no application's data. */
-export const probeKeys: readonly string[] = [key, testKey];
 /** This timeout matters only for a client that is shutting down. */
 const timeoutMs = 5_000;
 

@@ -19,7 +19,7 @@ import { longestSentinelTimeouts } from './sentinel/rules.ts';
 /** The estimate for the Sentinels' agreement, vote and promotion, after they have detected a failure. */
 const failoverMs = 3_000;
 
-export const redisLeadership: LeadershipOperations = {
+const redisLeadership: LeadershipOperations = {
   leader: ({ redis }) => redis?.master ?? null,
   candidates: ({ report: { redis } }, excluded) =>
     (redis?.members ?? [])

@@ -143,7 +143,7 @@ function paintRowText({ text, runs }: LogDisplayText, row: LogTextRow, options: 
   let runIndex = 0;
   let matchIndex = 0;
 
-  for (let at = row.from; at < row.to; ) {
+  for (let at = row.from; at < row.to;) {
     while ((runs[runIndex]?.to ?? Infinity) <= at) runIndex += 1;
     while ((matchRanges[matchIndex]?.[1] ?? Infinity) <= at) matchIndex += 1;
 

@@ -95,7 +95,7 @@ export async function saveLogLines(
   const formatLine = isJson(path) ? formatJsonLine : formatPlainLine;
   const byIndex = new Map(sources.map((source) => [source.index, source]));
   try {
-    for (let next = 0; next < lines.length; ) {
+    for (let next = 0; next < lines.length;) {
       const until = performance.now() + sliceMs;
       const chunk: Buffer[] = [];
       for (let size = 0; size < chunkBytes && performance.now() < until; next += 1) {

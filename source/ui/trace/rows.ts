@@ -72,7 +72,7 @@ function mergeIfSame(transaction: Transaction, statements: readonly LiveStatemen
 /** Turns `a b a b c` into `[a a] [b b] [c]`. */
 function foldRepeats<T>(items: readonly T[], isSame: (a: T, b: T) => boolean): NonEmpty<T>[] {
   const folded: NonEmpty<T>[] = [];
-  for (let start = 0; start < items.length; ) {
+  for (let start = 0; start < items.length;) {
     const { end, length } = findLoop(items, start, isSame);
     const firstFold = folded.length;
     for (let offset = 0; start + offset < end; offset += 1) {

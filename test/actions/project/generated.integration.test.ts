@@ -2,7 +2,7 @@
  * For generated projects and the screen's actions, the engine's events equal the plan. PAWS_TEST_RUNS sets the number
  * of projects, and PAWS_TEST_SEED selects others.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { changeContainers, makeImages } from '../../../source/actions/project/apply.ts';
 import { prepareChange } from '../../../source/actions/project/prepare.ts';
@@ -30,7 +30,7 @@ const projectShape = fc.record({
   services: fc.array(serviceShape, { minLength: 3, maxLength: 5 }),
   steps: fc.array(stepShape, { minLength: 5, maxLength: 5 }),
 });
-const shapes = fc.sample(fc.noBias(projectShape), Number(process.env.PAWS_TEST_RUNS ?? 1));
+const shapes = await fc.sample(fc.noBias(projectShape), { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 1) });
 type Shape = (typeof shapes)[number];
 
 const flag = { FLAG: 'on' };

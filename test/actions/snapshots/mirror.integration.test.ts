@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   areEqual,
@@ -119,7 +119,7 @@ describe.each([
 
   test('the copy equals the folder after any changes, also within one second', async () => {
     const rounds = fc.array(fc.array(change, { minLength: 1, maxLength: 12 }), { minLength: 3, maxLength: 3 });
-    const property = fc.asyncProperty(rounds, async (changes) => {
+    const property = fc.property(rounds, async (changes) => {
       const folders = createFolders();
       let origin = nothing;
       for (const round of changes) {

@@ -3,12 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { formatAsDotenv, formatForShell } from '../../../source/commands/env/env-formats.ts';
 import { readEnvFile } from '../../../source/platform/compose/env-file.ts';
 
-const values = fc.sample(fc.string({ unit: fc.constantFrom(...'an \'"\\$`#&=;~*{}!\né'), maxLength: 8 }), 300);
+const values = await fc.sample(fc.string({ unit: fc.constantFrom(...'an \'"\\$`#&=;~*{}!\né'), maxLength: 8 }), {
+  numRuns: 300,
+});
 const variables = Object.fromEntries(values.map((value, index) => [`V${index}`, value]));
 
 test('a shell reads back every value', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type DrillEvidence,
@@ -119,31 +119,31 @@ const evidence: fc.Arbitrary<DrillEvidence> = fc
 const runs = { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 1_000) };
 const verdictOf = (input: DrillEvidence) => judgeDrill(input).verdict;
 
-test('the generated drills have every verdict', () => {
-  const verdicts = Object.groupBy(fc.sample(evidence, 500), verdictOf);
+test('the generated drills have every verdict', async () => {
+  const verdicts = Object.groupBy(await fc.sample(evidence, { numRuns: 500 }), verdictOf);
   for (const verdict of ['passed', 'failed', 'inconclusive'] as const)
     expect(verdicts[verdict]?.length).toBeGreaterThan(25);
 });
 
-test('no baseline removes a failure, or makes a drill pass', () => {
+test('no baseline removes a failure, or makes a drill pass', async () => {
   const property = fc.property(evidence, anyLimits, (input, baseline) => {
     const without = verdictOf(input);
     const withBaseline = verdictOf({ ...input, baseline });
     expect([without, 'failed']).toContain(withBaseline);
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test('no added measurement or application makes a drill pass', () => {
+test('no added measurement or application makes a drill pass', async () => {
   const additions = fc.tuple(fc.array(measurement, { maxLength: 2 }), fc.array(app, { maxLength: 2 }));
   const property = fc.property(evidence, additions, (input, [measurements, apps]) => {
     const larger = { ...input, measurements: [...input.measurements, ...measurements], apps: [...input.apps, ...apps] };
     if (verdictOf(larger) === 'passed') expect(verdictOf(input)).toBe('passed');
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test('a lost write on a system that guarantees its writes always fails the drill', () => {
+test('a lost write on a system that guarantees its writes always fails the drill', async () => {
   const inputs = fc.tuple(evidence, measurement, fc.integer({ min: 1, max: 50 }), anyLimits, anyLimits);
   const property = fc.property(inputs, ([input, other, lost, limits, baseline]) => {
     const lossy = { ...other, expects: { ...other.expects, loss: 'none' as const }, writes: { ...other.writes, lost } };
@@ -151,10 +151,10 @@ test('a lost write on a system that guarantees its writes always fails the drill
     expect(verdict).toBe('failed');
     expect(codes).toContain('drill.data-loss');
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test("an application's lost, duplicated or missed write always fails the drill, and an unread one never passes", () => {
+test("an application's lost, duplicated or missed write always fails the drill, and an unread one never passes", async () => {
   const property = fc.property(evidence, app, appWrites, (input, checked, writes) => {
     const { verdict, codes } = judgeDrill({ ...input, apps: [{ ...checked, writes }] });
     const { lost, duplicated, staleReads, unread } = writes.readBack ?? {};
@@ -163,10 +163,10 @@ test("an application's lost, duplicated or missed write always fails the drill, 
     if (lost || duplicated || staleReads) expect(verdict).toBe('failed');
     if (unread) expect(verdict).not.toBe('passed');
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test('a workload removes no failure, and passes only if it met the fault without failing', () => {
+test('a workload removes no failure, and passes only if it met the fault without failing', async () => {
   const property = fc.property(evidence, workload, (input, added) => {
     const { connected, ending, exitCode } = added;
     const verdict = verdictOf({ ...input, workload: added });
@@ -175,7 +175,7 @@ test('a workload removes no failure, and passes only if it met the fault without
     if (connected && ending === 'after-fault') expect(verdict).toBe(exitCode === 0 ? verdictOf(input) : 'failed');
     if (!connected || ending === 'before-fault' || ending === 'unfinished') expect(verdict).not.toBe('passed');
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
 const faults: fc.Arbitrary<DrillEvidence['fault']> = fc.oneof(
@@ -267,10 +267,10 @@ function listReductions(input: DrillEvidence): DrillEvidence[] {
   ];
 }
 
-test('removing a piece of evidence never turns another verdict into a pass', () => {
+test('removing a piece of evidence never turns another verdict into a pass', async () => {
   const property = fc.property(plannedRun, (input) => {
     fc.pre(verdictOf(input) !== 'passed');
     expect(listReductions(input).filter((reduced) => verdictOf(reduced) === 'passed')).toEqual([]);
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });

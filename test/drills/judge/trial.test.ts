@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
@@ -182,7 +182,7 @@ const removals: readonly ((known: Trial) => Trial | null)[] = [
   (known) => ({ ...known, isConfirmed: false }),
 ];
 
-test('removing a piece of evidence never makes a rehearsal pass', () => {
+test('removing a piece of evidence never makes a rehearsal pass', async () => {
   const property = fc.property(fc.array(anyTrial, { minLength: 1, maxLength: 3 }), (trials) => {
     const plannedTrials = trials.length;
     fc.pre(judge({ trials, plannedTrials }).verdict !== 'passed');
@@ -195,7 +195,7 @@ test('removing a piece of evidence never makes a rehearsal pass', () => {
       }
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test('the suspicion of an exit hides no damage', () => {

@@ -1,5 +1,5 @@
 /** Feeds the same attempts to the code that builds the reports of a drill, of `measure` and of an imitation. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type AppProbe, isAppSteady } from '../../../source/application/probe.ts';
 import { addRemediesToReport } from '../../../source/application/remedies.ts';
@@ -121,7 +121,7 @@ function buildReports(
 const stepOf = (kind: Step[0], minMs: number, maxMs: number): fc.Arbitrary<Step> =>
   fc.integer({ min: minMs / intervalMs, max: maxMs / intervalMs }).map((ticks) => [kind, ticks * intervalMs]);
 
-test('the same attempts give the same outages and the same recovery through every path', () => {
+test('the same attempts give the same outages and the same recovery through every path', async () => {
   // Writes and checks have different thresholds for silence and steadiness, so no length lies between the two.
   const trouble = fc.oneof(stepOf('refused', 50, 200), stepOf('refused', 50, 5_000), stepOf('silent', 1_100, 5_000));
   const service = fc.oneof(stepOf('ok', 50, 900), stepOf('ok', 2_200, 4_000));
@@ -154,10 +154,10 @@ test('the same attempts give the same outages and the same recovery through ever
     // This is what an imitation waits for before it undoes its fault.
     expect(isAppSteady(toProbe(toAttempts(steps)), faultAt)).toBe(isSteady);
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
-test('a drill and measure agree on any writes, also with losses and own trouble', () => {
+test('a drill and measure agree on any writes, also with losses and own trouble', async () => {
   const kinds = ['ok', 'ok', 'lost', 'refused', 'silent', 'expired'] as const;
   const anySteps = fc.array(fc.oneof(...kinds.map((kind) => stepOf(kind, 50, 3_000))), { minLength: 1 });
   const property = fc.property(anySteps, fc.nat(6_000), (steps, outageMs) => {
@@ -166,7 +166,7 @@ test('a drill and measure agree on any writes, also with losses and own trouble'
     expect(measure.systems[0]?.outageMs).toBe(drill.systems[0]?.outageMs);
     expect(measure.verdict).toBe(drill.verdict);
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
 const ok: Step = ['ok', 3_000];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { levelRanks } from '../../../source/base/levels.ts';
 import { findAcceptProblem } from '../../../source/config/accepted-codes.ts';
@@ -76,7 +76,7 @@ function replaceErrors(recording: Recording, words: string): Recording {
 
 test.for(failing)('$name is not OK, whatever the words of its error', async ({ name }) => {
   const recording = loadRecording(name);
-  const property = fc.asyncProperty(fc.lorem({ maxCount: 8 }), async (words) => {
+  const property = fc.property(fc.lorem({ maxCount: 8 }), async (words) => {
     expect((await replay(replaceErrors(recording, words))).verdict.level).toBe('degraded');
   });
   await fc.assert(property, { numRuns: 3 });

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toProblem } from '../../../source/base/errors.ts';
 import {
@@ -68,7 +68,7 @@ const steps = fc.array(
 
 test('each line is delivered once and in sequence, however often the stream breaks, ends or is aborted', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const store = createFakeLogStore();
       const { texts, attach } = followed(store);
       const wrote: string[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import {
@@ -98,9 +98,9 @@ const { tree } = fc.letrec<{ tree: unknown }>((again) => ({
   ),
 }));
 
-test('arbitrary values round-trip as they would through JSON, even when the structure changes', () => {
+test('arbitrary values round-trip as they would through JSON, even when the structure changes', async () => {
   const snapshot = fc.record({ passed: fc.integer({ min: 0, max: 9_000 }), tree });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(snapshot, { minLength: 1, maxLength: 8 }), (steps) => {
       let at = now;
       const inputs = steps.map((step) => {
@@ -113,8 +113,8 @@ test('arbitrary values round-trip as they would through JSON, even when the stru
   );
 });
 
-test('numbers that change within the same structure round-trip exactly', () => {
-  fc.assert(
+test('numbers that change within the same structure round-trip exactly', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(anyNumber, { minLength: 4, maxLength: 4 }), { maxLength: 12 }), (rows) => {
       const inputs = rows.map((row, index) => ({ at: now + 250 * index, row, same: 'word' }) as unknown as Snapshot);
       const { frames, decoded } = roundTrip(inputs);

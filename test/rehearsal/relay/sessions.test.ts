@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { authMethods } from '../../../source/base/ssl-modes.ts';
@@ -111,7 +111,7 @@ describe.each(protocols)('a relayed session of $name', ({ start, login, exchange
 
   const chunkSizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 200_000 })));
 
-  test('forwards the same bytes and pairs the same answers, wherever the streams are split', () => {
+  test('forwards the same bytes and pairs the same answers, wherever the streams are split', async () => {
     const property = fc.property(
       fc.array(fc.constantFrom(...exchanges), { maxLength: 6 }),
       chunkSizes,
@@ -124,7 +124,7 @@ describe.each(protocols)('a relayed session of $name', ({ start, login, exchange
         });
       },
     );
-    fc.assert(property, { examples: [[[...exchanges], [1]]] });
+    await fc.assert(property, { examples: [[[...exchanges], [1]]] });
   });
 
   test('holds back nothing of an endless message but its head', () => {
@@ -132,7 +132,7 @@ describe.each(protocols)('a relayed session of $name', ({ start, login, exchange
     expect(play([[request, '', []]], [4_096]).request).toHaveLength(login[0].length + request.length);
   });
 
-  test('answers damaged bytes only with the error that closes the connection', () => {
+  test('answers damaged bytes only with the error that closes the connection', async () => {
     const short = exchanges.filter(([request, answer]) => request.length + answer.length < 1_000);
     const property = fc.property(
       fc.constantFrom(...short),
@@ -148,7 +148,7 @@ describe.each(protocols)('a relayed session of $name', ({ start, login, exchange
         }
       },
     );
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 });
 

@@ -1,5 +1,5 @@
 /** The judge of rows on numbers of every magnitude, and on the times that look like them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
 import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
@@ -69,7 +69,7 @@ const trials = [
   { written: [], result: 'dropped' },
 ];
 
-test("a verdict depends neither on a number's magnitude, nor on the order of the trials", () => {
+test("a verdict depends neither on a number's magnitude, nor on the order of the trials", async () => {
   const anyOrder = fc.shuffledSubarray(trials, { minLength: trials.length });
   const property = fc.property(anyCounter, anyOrder, (counter, order) => {
     let position = 0;
@@ -95,7 +95,7 @@ test("a verdict depends neither on a number's magnitude, nor on the order of the
   const debit: Counter = { start: 2_000_000_000n, step: -500n, decimals: 0, form: '#', intervalMs: 150 };
   const growing: Counter = { ...debit, start: 1n, step: 160_000_000n };
   const examples = [debit, growing].map((counter): [Counter, typeof trials] => [counter, trials]);
-  fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 150), examples });
+  await fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 150), examples });
 });
 
 test.each([1_500_000_000, 1_800_000_000, 1_801_000_000, 2_000_000_000])(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSqlDescriber } from '../../../source/systems/postgres/relay/effect.ts';
 
@@ -59,11 +59,11 @@ test('a summary reaches the table, and keeps a subtraction', () => {
   );
 });
 
-test('any text and any Bind message are described', () => {
+test('any text and any Bind message are described', async () => {
   const word = fc.constantFrom(...`with insert into update set select conflict from ( ) , ; = ' $1 $0 t`.split(' '));
   const property = fc.property(fc.array(word), fc.uint8Array({ max: 9, size: 'medium' }), (words, bytes) => {
     const bind = Buffer.concat([Buffer.from('B\0\0\0\0\0\0\0\x01\0\x01\0\x02\0\0\0'), bytes]);
     expect(describeSql(words.join(' '), bind).text).not.toBe('');
   });
-  fc.assert(property, { examples: [[['select', '('.repeat(8_000)], new Uint8Array()]] });
+  await fc.assert(property, { examples: [[['select', '('.repeat(8_000)], new Uint8Array()]] });
 });

@@ -1,5 +1,5 @@
 /** Generated programs. Each write has a slot of its own, so the tables show how often it took effect. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Clients, Program } from './tracer.ts';
 
 export const slotsSchema = `create table entries (slot int, id text, unique (slot, id));

@@ -1,7 +1,7 @@
 /** The relay and the judge on real servers. `PAWS_TEST_RECORD=1` rewrites the traces that the unit test replays. */
 
 import { writeFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { isDamaged } from '../../../source/model/drills/rehearsal.ts';
@@ -76,7 +76,7 @@ test('for generated programs, the judge agrees with the tables', async () => {
   }
 
   const seen = new Set<string>();
-  const property = fc.asyncProperty(anySteps, anyStart, fc.gen(), async (steps, start, draw) => {
+  const property = fc.property(anySteps, anyStart, fc.gen(), async (steps, start, draw) => {
     await direct.query('update cells set n = $1', [start]);
     const program = toProgram(steps);
     const { clean, points } = await tracer.learn(program);

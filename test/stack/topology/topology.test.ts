@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
@@ -102,14 +102,14 @@ test('with 30 members, a small terminal still shows the leaders and the failed m
   for (const name of ['patroni2 ★', '✖ patroni12', 'redis1 ★']) expect(drawn.join('\n')).toContain(name);
 });
 
-test('no line is too wide, and every character has an ASCII substitute', () => {
+test('no line is too wide, and every character has an ASCII substitute', async () => {
   const { encode } = createTheme({ LANG: 'C' });
   const inputs = [
     fc.constantFrom(...Object.values(situations)),
     fc.integer({ min: 58, max: 200 }),
     fc.integer({ min: 5, max: 60 }),
   ] as const;
-  fc.assert(
+  await fc.assert(
     fc.property(...inputs, (snapshot, columns, lines) => {
       for (const line of drawTopology(groupsOf(snapshot), columns, lines)) {
         expect(spansWidth(line)).toBeLessThanOrEqual(columns);

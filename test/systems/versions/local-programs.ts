@@ -1,9 +1,10 @@
 /** Backup and restore run PostgreSQL's programs in the leader's container. This runs the same command lines on this machine. */
 import { spawn } from 'node:child_process';
-import { Duplex, PassThrough } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
+import { joinStreams } from '../../helpers/duplex.ts';
 
 /** The details of a container that has no settings. */
 export const emptyContainer = (name: string) =>
@@ -30,7 +31,7 @@ export function createLocalExec(bin: string): NonNullable<Platform['exec']> {
       onExit?.(code ?? 137);
       output.end();
     });
-    return Duplex.from({ writable: input, readable: output });
+    return joinStreams(output, input);
   };
 }
 

@@ -9,7 +9,7 @@ const bookworm = (version: string) => ({ version, from: 'bookworm' }) as const;
 const trixie = (version: string) => ({ version, from: 'trixie' }) as const;
 
 /** The oldest release that `engines` in package.json allows, and the newest major version. */
-export const nodeVersions = ['22.0', '26'] as const;
+export const nodeVersions = ['26.0', '26.15'] as const;
 const [oldestNode, newestNode] = nodeVersions;
 
 /** A row's commands run under `node`, except `status`, which runs under the other version. */

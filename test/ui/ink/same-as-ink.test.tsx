@@ -1,7 +1,7 @@
 /** Draws the same components through the row writer and with Ink alone, and compares the cells of two terminals. */
 import { Writable } from 'node:stream';
 import xterm from '@xterm/headless';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Box, type BoxProps, render, renderToString, Text } from 'ink';
 import { createRef, Fragment, type ReactNode, type Ref, useImperativeHandle, useState } from 'react';
 import { expect, onTestFinished, test } from 'vitest';
@@ -166,7 +166,7 @@ function arbitraryBox(depth: number): fc.Arbitrary<ReactNode> {
 
 test('the writer draws what Ink alone would, for random boxes that follow each other', async () => {
   const { draw } = openCanvas();
-  const property = fc.asyncProperty(arbitraryBox(2), async (children) => {
+  const property = fc.property(arbitraryBox(2), async (children) => {
     expect(await draw(children)).toEqual(await drawWithInk(children));
   });
   await fc.assert(property, { numRuns: 200 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type LayoutOptions, layOutPanes, type PaneNeed } from '../../../source/ui/overview/layout.ts';
 
@@ -88,9 +88,9 @@ const anyNeeds = fc
   )
   .chain((needs) => fc.subarray(needs, { minLength: 2 }));
 
-test('any panes fill any screen exactly, and the focused one is open', () => {
+test('any panes fill any screen exactly, and the focused one is open', async () => {
   const size = fc.record({ columns: fc.integer({ min: 60, max: 300 }), rows: fc.integer({ min: 15, max: 90 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyNeeds,
       size,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import { type LogBuffer, type LogLevel, type LogLineId, logLevels } from '../../../source/logs/types.ts';
@@ -71,8 +71,8 @@ function naive(buffer: LogBuffer, { sources, levels: wanted, search, context }: 
   );
 }
 
-const run = (check: (buffer: LogBuffer, wanted: Filters, start: number) => void) =>
-  fc.assert(
+const run = async (check: (buffer: LogBuffer, wanted: Filters, start: number) => void) =>
+  await fc.assert(
     fc.property(fc.array(lineSpec, { maxLength: 30 }), filters, fc.nat({ max: 19 }), (lines, wanted, start) => {
       const buffer = bufferOf(lines);
       check(buffer, wanted, start);
@@ -83,8 +83,8 @@ const run = (check: (buffer: LogBuffer, wanted: Filters, start: number) => void)
 const idAt = (buffer: LogBuffer, position: number | undefined): LogLineId | null =>
   position === undefined ? null : buffer.idOf(buffer.slotAt(position));
 
-test('a walk from any position in either direction agrees with the reference implementation', () => {
-  run((buffer, wanted, start) => {
+test('a walk from any position in either direction agrees with the reference implementation', async () => {
+  await run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
     const { walk } = createFilteredLogView(buffer, filterOf(buffer, wanted));
     const from = Math.min(start, buffer.size);
@@ -99,8 +99,8 @@ test('a walk from any position in either direction agrees with the reference imp
   });
 });
 
-test('stepping, first, last, search hits and time lookups use only the lines that pass the filter', () => {
-  run((buffer, wanted, start) => {
+test('stepping, first, last, search hits and time lookups use only the lines that pass the filter', async () => {
+  await run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
     const { layout } = createFilteredLogView(buffer, filterOf(buffer, wanted));
     const at = (index: number) => idAt(buffer, all[Math.max(0, Math.min(all.length - 1, index))]);
@@ -159,9 +159,9 @@ test('an evicted line is replaced by the oldest buffered line', () => {
   expect(window.layout.ms(evicted)).toBeNull();
 });
 
-test('a page is filled with consecutive lines and contains the cursor, or ends with the newest line', () => {
+test('a page is filled with consecutive lines and contains the cursor, or ends with the newest line', async () => {
   const places = fc.record({ cursor: fc.option(fc.nat({ max: 19 })), top: fc.option(fc.nat({ max: 19 })) });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(lineSpec, { maxLength: 30 }),
       filters,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import { assignServiceColours, createTheme } from '../../../source/text/theme.ts';
@@ -176,7 +176,7 @@ const anyText = fc.oneof(
     .map((parts) => parts.join('')),
 );
 
-test('for any log content, every row is exactly the terminal width and contains no control characters from the log', () => {
+test('for any log content, every row is exactly the terminal width and contains no control characters from the log', async () => {
   const line: fc.Arbitrary<FakeLine> = fc.record({
     ago: fc.integer({ min: 0, max: 90_000_000 }),
     service: fc.constantFrom(null, ...stackServices),
@@ -196,7 +196,7 @@ test('for any log content, every row is exactly the terminal width and contains 
     raw: fc.boolean(),
     ansi: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(line, { maxLength: 12 }),
       changes,

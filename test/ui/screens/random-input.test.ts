@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { keyBindings } from '../../../source/keys/bindings.ts';
 import { isTooSmall } from '../../../source/ui/overview/layout.ts';
@@ -96,7 +96,7 @@ test('random keys, pastes, clicks and resizes never end the screen or leave it u
     hasEnded = true;
   });
 
-  const steps = fc.sample(step, stepCount);
+  const steps = await fc.sample(step, { numRuns: stepCount });
   for (const [index, next] of steps.entries()) {
     await perform(screen, next);
     await setImmediate();

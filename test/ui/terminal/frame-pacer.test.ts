@@ -50,7 +50,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
     timers: () => timers.size,
     /** Advances the clock one millisecond at a time, calling `each` after every step. */
     pass(ms: number, each: (now: number) => void = () => {}) {
-      for (const until = now + ms; now < until; ) {
+      for (const until = now + ms; now < until;) {
         now += 1;
         for (const [callback, due] of timers) {
           if (due > now) continue;

@@ -1,5 +1,5 @@
 import xterm from '@xterm/headless';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { paintLine, paintSelectedLine } from '../../../source/text/spans.ts';
 import { createTheme, type Style } from '../../../source/text/theme.ts';
@@ -52,7 +52,7 @@ const frame = fc.array(line, { minLength: rows, maxLength: rows });
 
 test('after any sequence of frames, the terminal shows the last one, with its styles', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(frame, { maxLength: 3 }), frame, async (earlier, last) => {
+    fc.property(fc.array(frame, { maxLength: 3 }), frame, async (earlier, last) => {
       const { draw, output } = openWriter();
       for (const lines of [...earlier, last]) await draw(lines);
       expect(await cellsAfter(output())).toEqual(await cellsAfter(last.join('\r\n')));
@@ -85,7 +85,7 @@ test('the rows are written again after Ink has printed over them', async () => {
 
 test('rows that move up are scrolled, and the rows around them stay', async () => {
   await fc.assert(
-    fc.asyncProperty(frame, fc.nat(2), fc.integer({ min: 3, max: 5 }), line, async (first, top, end, added) => {
+    fc.property(frame, fc.nat(2), fc.integer({ min: 3, max: 5 }), line, async (first, top, end, added) => {
       const last = first.toSpliced(top, 1).toSpliced(end, 0, added);
       const { draw, output } = openWriter();
       for (const lines of [first, last]) await draw(lines);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { LiveStatement } from '../../../source/rehearsal/attach/types.ts';
 import { maxTracedStatements, TraceBuffer } from '../../../source/ui/trace/buffer.ts';
@@ -31,8 +31,8 @@ test('overlapping transactions are listed one after the other', () => {
   expect(outline(parse('abc xyz').sort((a, b) => a.sentAt - b.sentAt))).toBe('a1 b1 c1 x1 y1 z1');
 });
 
-test('each statement is in exactly one row, which has its text', () => {
-  fc.assert(
+test('each statement is in exactly one row, which has its text', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[ab ]{0,60}$/, { size: 'medium' }), (words) => {
       const statements = parse(words);
       const listed = buildTraceRows(statements).flatMap(({ runs, latest }) =>

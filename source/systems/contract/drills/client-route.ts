@@ -53,8 +53,7 @@ export type ClientRoute = TestData &
 
 /** An address that the user gave, or the members of a discovered cluster, which are looked up for each new connection. */
 export type ClientRouteSource =
-  | Pick<ClusterSearch, 'address' | 'env' | 'accessOf'>
-  | { readonly members: readonly MemberAccess[] };
+  Pick<ClusterSearch, 'address' | 'env' | 'accessOf'> | { readonly members: readonly MemberAccess[] };
 
 export type ClientRouteSupport = {
   /** The schemes of the addresses that applications connect to. */

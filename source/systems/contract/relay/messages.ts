@@ -52,7 +52,7 @@ export function createMessageFilter(
   }
 
   return (chunk) => {
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const end = findEnd(chunk, start);
       const isWholeChunk = start === 0 && end === chunk.length;
       const part = isWholeChunk ? chunk : chunk.subarray(start, end < 0 ? chunk.length : end);

@@ -26,7 +26,7 @@ const nearlyFullRatio = 0.8;
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
 
-export const etcdChecks: readonly DoctorCheck[] = [
+const etcdChecks: readonly DoctorCheck[] = [
   {
     id: 'etcd.slow-disk',
     area: 'etcd',

@@ -160,6 +160,7 @@ async function authenticate(client: Etcd3, name: string, password: string, deadl
 function openEtcd3(endpoint: Endpoint, { channel }: ManagedGrpcChannel, token: () => string | null): Etcd3 {
   return new Etcd3({
     hosts: `${endpoint.host}:${endpoint.port}`,
+    // etcd3 1.1 takes the policies of cockatiel 3, so package.json keeps that version.
     faultHandling: { host: () => noop, global: noop },
     grpcOptions: { channelOverride: channel, interceptors: [sendToken(token)] },
   });

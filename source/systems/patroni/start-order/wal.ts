@@ -138,7 +138,7 @@ type Cursor = { position: number; segment: Segment | null; load(number: number):
 /** Reads across pages and segments, without their headers. Returns null where the WAL ends. */
 async function readBytes(cursor: Cursor, count: number): Promise<Buffer | null> {
   const parts: Buffer[] = [];
-  for (let missing = count; missing > 0; ) {
+  for (let missing = count; missing > 0;) {
     const number = Math.floor(cursor.position / segmentBytes);
     if (cursor.segment?.number !== number) cursor.segment = await cursor.load(number);
     if (cursor.segment?.bytes.length !== segmentBytes) return null;

@@ -12,8 +12,7 @@ import { StackError } from '../../../base/errors.ts';
  * not end a line, so a function body is never mistaken for a statement. Text is decoded as latin1, which preserves every byte.
  */
 export type DumpPiece =
-  | { readonly kind: 'line'; readonly text: string }
-  | { readonly kind: 'rows'; readonly bytes: Buffer };
+  { readonly kind: 'line'; readonly text: string } | { readonly kind: 'rows'; readonly bytes: Buffer };
 
 /** The length of a SQL line is limited because the line is held in memory. COPY rows are streamed and have no limit. */
 export const maxDumpLineBytes = 16 * 1024 * 1024;

@@ -32,7 +32,7 @@ export function readParameters(bind: Buffer): readonly string[] {
   const countAt = formatsAt + 2 + 2 * formats;
   const count = Math.min(readCount(countAt), maxParameters);
   const parameters: string[] = [];
-  for (let at = countAt + 2; parameters.length < count && at + 4 <= bind.length; ) {
+  for (let at = countAt + 2; parameters.length < count && at + 4 <= bind.length;) {
     const length = bind.readInt32BE(at);
     const bytes = bind.subarray(at + 4, at + 4 + Math.max(0, length));
     if (length < 0) parameters.push('null');

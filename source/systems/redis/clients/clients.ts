@@ -10,7 +10,7 @@ import { redisLibraries } from './libraries.ts';
 import { openRedisSessionsProbe, openSlowLogProbe } from './sessions.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
-export const openRefusalCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {
+const openRefusalCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {
   // The first poll's counts are kept, so that `added` is the increase since watching began.
   let initialCounters: readonly RefusalCounter[] | null = null;
   return createRedisCommandProbe(access, timeoutMs, async (send) => {

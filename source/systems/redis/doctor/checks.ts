@@ -14,7 +14,7 @@ import { waitingScriptSearch } from './waiting-scripts.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
-export const redisChecks: readonly DoctorCheck[] = [
+const redisChecks: readonly DoctorCheck[] = [
   {
     id: 'redis.masterauth',
     area: 'redis',

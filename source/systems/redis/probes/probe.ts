@@ -212,7 +212,7 @@ const writeCheckCommands: readonly RedisCommand[] = [
  * off. With too few good replicas, only writes fail (src/server.c, processCommand; src/replication.c,
  * checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c, CLUSTERDOWN).
  */
-export function diagnoseRejectedWrites(
+function diagnoseRejectedWrites(
   text: string,
   replies: readonly unknown[],
 ): Pick<RedisProbeResult, 'full' | 'replicasInSync' | 'minReplicas'> {
@@ -250,7 +250,7 @@ const parseMatchingFields = (info: ReadonlyMap<string, string>, name: RegExp) =>
  * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
  * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
  */
-export function parseRedisCluster(info: unknown, nodes: unknown): RedisClusterView | null {
+function parseRedisCluster(info: unknown, nodes: unknown): RedisClusterView | null {
   const state = parseInfoReply(String(info)).get('cluster_state');
   if (state === undefined || nodes instanceof Error) return null;
 

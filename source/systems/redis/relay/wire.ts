@@ -54,7 +54,7 @@ export function createEndFinder(side: 'requests' | 'answers'): FindMessageEnd {
   }
 
   return (chunk, start) => {
-    for (let at = start; at < chunk.length; ) {
+    for (let at = start; at < chunk.length;) {
       const skipped = Math.min(blobBytesLeft, chunk.length - at);
       blobBytesLeft -= skipped;
       at = skipped > 0 ? at + skipped : readLine(chunk, at);

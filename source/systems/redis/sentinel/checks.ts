@@ -33,7 +33,7 @@ const minFailoverTimeoutFactor = 3;
 
 const authPassFix = 'Run `SENTINEL SET NAME auth-pass …` on every Sentinel, passing the password from a file or stdin.';
 
-export const sentinelChecks: readonly DoctorCheck[] = [
+const sentinelChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.host-names',
     area: 'sentinel',

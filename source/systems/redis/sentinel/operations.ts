@@ -7,7 +7,7 @@ import { createRedisConsole } from '../console.ts';
 import { sentinelActions } from './actions.ts';
 
 /** After members are removed, the remaining Sentinels must be reset; otherwise they list those members as down forever. */
-export const sentinelScaleDownRules: ScaleDownRules = {
+const sentinelScaleDownRules: ScaleDownRules = {
   /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
   effects(_state, { removesMembers, addsMembers, remaining }) {
     if (removesMembers && remaining === 0) return ['no Sentinel remains: clients must connect to Redis directly'];

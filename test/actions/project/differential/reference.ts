@@ -13,12 +13,7 @@ import { containersOf, inspectProject, type Twin } from './twin.ts';
 type Containers = readonly ContainerInspectInfo[];
 export type Variables = Readonly<Record<string, string>>;
 export type UpFlag =
-  | '--build'
-  | '--remove-orphans'
-  | '--no-cache'
-  | '--pull always'
-  | '--renew-anon-volumes'
-  | '--reset-variables';
+  '--build' | '--remove-orphans' | '--no-cache' | '--pull always' | '--renew-anon-volumes' | '--reset-variables';
 export type Request =
   | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
   | { readonly kind: 'add' | 'remove'; readonly service: Service }

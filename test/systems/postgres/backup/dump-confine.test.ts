@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createDumpSplitter } from '../../../../source/systems/postgres/backup/dump-lines.ts';
 import { DumpScanner, type DumpSummary } from '../../../../source/systems/postgres/backup/dump-summary.ts';
@@ -38,7 +38,7 @@ test.each([
   ["CREATE SUBSCRIPTION s CONNECTION 'x' PUBLICATION p", 'CREATE SUBSCRIPTION'],
   ['ALTER SUBSCRIPTION s ENABLE', 'ALTER SUBSCRIPTION ENABLE'],
   ['DO $$ BEGIN IF true THEN CREATE ROLE app ; END IF ; END $$', 'CREATE ROLE'],
-])('%s is refused, however it is laid out', (sql, command) => {
+])('%s is refused, however it is laid out', async (sql, command) => {
   const before = fc.constantFrom(
     '',
     '  ',
@@ -50,11 +50,17 @@ test.each([
   const after = fc.constantFrom(';', ';\n', '; SELECT 1;\n', '\n;', '', '\n');
   const footer = '--\n-- PostgreSQL database cluster dump complete';
   const dump = fc.constantFrom(sampleDump().replace(footer, '@\n$&'), `${inDatabase('')}@`);
-  fc.assert(
-    fc.property(dump, before, fc.infiniteStream(gap), after, (text, start, gaps, end) => {
-      const statement = start + sql.replaceAll(' ', () => gaps.next().value) + end;
-      expect(scan(text.replace('@', () => statement)).problem).toContain(`"${command}"`);
-    }),
+  await fc.assert(
+    fc.property(
+      dump,
+      before,
+      fc.iterator(gap, { minLength: Number.POSITIVE_INFINITY }),
+      after,
+      (text, start, gaps, end) => {
+        const statement = start + sql.replaceAll(' ', () => gaps.next().value ?? ' ') + end;
+        expect(scan(text.replace('@', () => statement)).problem).toContain(`"${command}"`);
+      },
+    ),
   );
 });
 
@@ -96,7 +102,7 @@ test.each([
   expect(scan(amongRoles(sql)).problem).toMatch(cause);
 });
 
-test('statements are found again in any layout', () => {
+test('statements are found again in any layout', async () => {
   const value = fc.constantFrom(
     "'a;\n'",
     "'\\'",
@@ -109,7 +115,7 @@ test('statements are found again in any layout', () => {
     '1',
   );
   const statement = fc.array(fc.tuple(gap, value)).map((parts) => `SELECT${parts.flat().join('')};`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.oneof(gap, fc.constant('')), statement)), (parts) => {
       const reader = new StatementReader();
       const pieces = [...createDumpSplitter().push(Buffer.from(`${parts.flat().join('')}\n`))];

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { DumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
 import { readDumpChunks, restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
@@ -156,7 +156,7 @@ test('the edited dump names no live database and no role, and keeps its line num
   expect(text.split('\n')).toHaveLength(sampleDump().split('\n').length);
 });
 
-test('passes quoted text through unchanged, even if it looks like a statement', () => {
+test('passes quoted text through unchanged, even if it looks like a statement', async () => {
   const line = fc.constantFrom(
     '\\connect paws',
     'ALTER DATABASE paws OWNER TO x;',
@@ -167,7 +167,7 @@ test('passes quoted text through unchanged, even if it looks like a statement', 
     "''",
   );
   const quote = fc.constantFrom("'", '$body$');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), quote, fc.integer({ min: 1, max: 50 }), (lines, mark, size) => {
       const statement = `COMMENT ON SCHEMA a$b$ IS ${mark}\n${lines.join('\n')}\n${mark}; -- it's`;
       const dump = sampleDump().replace('CREATE SCHEMA mine;', () => statement);
@@ -193,14 +193,14 @@ test('a backup taken during a restore does not bring back the temporary objects 
   expect(`${restoreSetupSql(plan)}${swapDatabasesSql(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
 });
 
-test('passes COPY rows through unchanged for any content and chunk size', () => {
+test('passes COPY rows through unchanged for any content and chunk size', async () => {
   const nasty = [
     ...['\\.', '\\\\.', '-- Database "postgres" dump', '\\connect postgres', 'CREATE ROLE paws;', ''],
     ...['DROP DATABASE paws;', '-- PostgreSQL database cluster dump complete', 'COPY x FROM stdin;', 'x'.repeat(99)],
   ];
   // COPY escapes a backslash by doubling it.
   const row = fc.oneof(fc.constantFrom(...nasty), fc.string()).map((text) => text.replace(/[\\\n\r]/g, '\\\\'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(row), fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (rows, sizes) => {
       const given = rows.map((text) => `${text}\n`).join('');
       const text = edited(sampleDump(given), sizes);
