@@ -24,8 +24,8 @@ const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile']
 const offlineCommands: readonly (string | null)[] = ['replay', 'keys', 'trust'];
 
 /** These match `kubernetes:` and `hosts:` outside of comments, to avoid loading the YAML parser. */
-const kubernetesKeyPattern = /^[^#\r\n]*\bkubernetes["']?\s*:/m;
-const hostsKeyPattern = /^[^#\r\n]*\bhosts["']?\s*:/m;
+const kubernetesKeyPattern = /^[^#\n]*\bkubernetes["']?\s*:/m;
+const hostsKeyPattern = /^[^#\n]*\bhosts["']?\s*:/m;
 
 /**
  * Selects a Kubernetes namespace, the `--config` file, or the engines from `--host` or else from the project file in

@@ -10,12 +10,8 @@ export type Placeholder = (typeof memberPlaceholders)[number] | 'container' | 'u
 /** Matches `{name}`, but not a shell's `${NAME}`, curl's `%{name}` or Go's `{{name}}`. */
 export const placeholderPattern = /(?<![$%{])\{([a-z]+)\}/gi;
 
-/**
- * Matches white space, a quoted text, an escaped character, or any other single character. White space includes no-break
- * spaces, which text that is copied from a web page may have.
- */
-const tokenPattern =
-  /(?<space>[ \t\u00A0]+|\\\r?\n)|'(?<single>[^']*)'|"(?<double>(?:[^"\\]|\\.)*)"|\\(?<escaped>.)|./gs;
+/** Matches white space, a quoted text, an escaped character, or any other single character. */
+const tokenPattern = /(?<space>[ \t]+|\\\r?\n)|'(?<single>[^']*)'|"(?<double>(?:[^"\\]|\\.)*)"|\\(?<escaped>.)|./gs;
 
 /** Messages never quote the command, which may hold a secret. @throws StackError `usage` */
 export function parseCommandTemplate(text: string, placeholders: readonly Placeholder[]): CommandTemplate {
@@ -54,6 +50,7 @@ function splitWords(text: string): readonly string[] {
 function assertPlainCharacter(character: string): void {
   if (/['"\\]/.test(character)) throw invalidCommand(`has an unmatched ${character}`);
   if (/[‘’“”]/.test(character)) throw invalidCommand(`has the typographic quote ${character}; use ' or "`);
+  if (character === '\u00A0') throw invalidCommand('has a no-break space; replace it with a space');
 
   const isShellSyntax = /[|&;<>()$`\r\n]/.test(character);
   if (!isShellSyntax) return;

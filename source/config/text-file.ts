@@ -12,23 +12,17 @@ export const maxFileBytes = mebibyte;
 /** Reading from a pipe fails after this long without data. */
 const pipeTimeoutMs = 30_000;
 
-/**
- * Reads a user's text file: UTF-8, or UTF-16 if it has a byte-order mark. Other encodings are not guessed.
- * @throws StackError `usage`
- */
+/** Reads a user's text file as UTF-8, without its byte-order mark, and with LF for CRLF. @throws StackError `usage` */
 export async function readText(path: string, maxBytes = maxFileBytes): Promise<string> {
   const bytes = await readBytes(path, maxBytes);
-  const text = decodeText(bytes);
-  if (detectUtf16(bytes) !== undefined || (isUtf8(bytes) && !text.includes('\0'))) return text;
-  const line = text.split('\n').findIndex((content) => /[\0\uFFFD]/.test(content)) + 1;
-  throw new StackError('usage.invalid-encoding', `${path}, line ${line}: invalid UTF-8; save the file as UTF-8`);
+  const text = new TextDecoder().decode(bytes).replace(/\r(?=\n|$)/g, '');
+  // UTF-16 can be valid UTF-8 with NULs. After a lone CR, a parser would take the next line for part of a comment or value.
+  if (isUtf8(bytes) && !/[\0\r]/.test(text)) return text;
+
+  const line = text.split('\n').findIndex((content) => /[\0\r\uFFFD]/.test(content)) + 1;
+  const problem = 'unsupported encoding or line ending; save the file as UTF-8, with LF or CRLF line endings';
+  throw new StackError('usage.invalid-encoding', `${path}, line ${line}: ${problem}`);
 }
-
-/** Decodes by the byte-order mark, else as UTF-8. Invalid bytes become U+FFFD. */
-export const decodeText = (bytes: Buffer): string => new TextDecoder(detectUtf16(bytes) ?? 'utf-8').decode(bytes);
-
-const encodingByMark: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
-const detectUtf16 = (bytes: Buffer): string | undefined => encodingByMark[bytes.toString('hex', 0, 2)];
 
 /** Caches the content of pipes such as `--config <(…)`, which can be read only once but are needed on every connect. */
 const pipeContents = new Map<string, Promise<Buffer>>();

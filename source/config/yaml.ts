@@ -13,8 +13,7 @@ export function parseYamlMapping(
   text: string,
   { asTyped = false, maxAliasCount = 100 } = {},
 ): Readonly<Record<string, unknown>> | null {
-  const lines = text.replace(/\r\n?/g, '\n'); // includes classic Mac OS line endings
-  const document = parseDocument(lines, {
+  const document = parseDocument(text, {
     merge: true,
     prettyErrors: false,
     uniqueKeys: false,
@@ -34,7 +33,6 @@ export function parseYamlMapping(
 
 /** Returns the line of the first syntax error, or null. An error at the very end belongs to the last line with text. */
 export function findYamlErrorLine(text: string): number | null {
-  const lines = text.replace(/\r\n?/g, '\n').trimEnd();
-  const [error] = parseDocument(lines, { prettyErrors: false, logLevel: 'error' }).errors;
-  return error === undefined ? null : lines.slice(0, error.pos[0]).split('\n').length;
+  const [error] = parseDocument(text.trimEnd(), { prettyErrors: false, logLevel: 'error' }).errors;
+  return error === undefined ? null : text.slice(0, error.pos[0]).split('\n').length;
 }

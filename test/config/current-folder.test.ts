@@ -96,9 +96,13 @@ describe('.env in the current directory', () => {
   test("provides the included stack's settings and ignores an application's variables", async () => {
     const text = 'COMPOSE_PROJECT_NAME=shop\nnot a variable\nPG=15432\nA="open\nexport PAWS_POSTGRES1_PORT=$PG\n';
     expect(await read(text)).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
-    expect(await read(`${text}PAWS_PROJECT=`.replaceAll('\n', '\r'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
-    expect(await read(Buffer.from(`\uFEFF${text}`, 'utf16le'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
+    expect(await read(`${text}PAWS_PROJECT=`.replaceAll('\n', '\r\n'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
     expect(warnings).toEqual([]);
+  });
+
+  test('a file in UTF-16 is ignored with a warning', async () => {
+    expect(await read(Buffer.from('\uFEFFPAWS_POSTGRES1_PORT=15432\n', 'utf16le'))).toEqual({});
+    expect(warnings).toEqual([expect.stringMatching(/\.env, line 1: .*UTF-8.*ignored/)]);
   });
 
   test('a misspelt setting and a command are reported, without their values', async () => {

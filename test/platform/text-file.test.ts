@@ -19,15 +19,16 @@ const utf16 = Buffer.from(`\uFEFF${text}`, 'utf16le');
 test.each([
   ['UTF-8', Buffer.from(text)],
   ['UTF-8 with a byte-order mark', Buffer.from(`\uFEFF${text}`)],
-  ['little-endian UTF-16', utf16],
-  ['big-endian UTF-16', Buffer.from(utf16).swap16()],
+  ['CRLF', Buffer.from(text.replaceAll('\n', '\r\n'))],
 ])('%s is read', async (_, bytes) => {
   expect(await read(bytes)).toBe(text);
 });
 
 test.each([
   ['Windows-1252', Buffer.from(`# first\n${text}`, 'latin1'), 2],
-  ['UTF-16 without a byte-order mark', utf16.subarray(2), 1],
+  ['UTF-16', utf16, 1],
+  ['UTF-16 without a byte-order mark', Buffer.from('steps: []', 'utf16le'), 1],
+  ['a lone CR', Buffer.from('steps: []\n# a comment\rname: x\n'), 2],
 ])('%s is rejected with a clear message', async (_, bytes, line) => {
   await expect(read(bytes)).rejects.toThrow(errorWith('usage.invalid-encoding', `${path}, line ${line}:`));
 });

@@ -68,8 +68,7 @@ const defaultWithinMs = 60_000;
  * @throws StackError `usage` with the file, the line and the problem
  */
 export function parseDrillFile(text: string, path: string, stack?: DrillFileContext): DrillSequence {
-  // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
-  const document = parseUserYaml(text.replaceAll('\u00A0', ' '), path);
+  const document = parseUserYaml(text, path);
   const [duplicate] = document.duplicates;
   if (duplicate !== undefined) throw new StackError('usage.duplicate-key', duplicate);
   return toDrillSequence(document, path, stack);

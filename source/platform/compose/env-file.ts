@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { decodeText, maxFileBytes, readBytes } from '../../config/text-file.ts';
+import { maxFileBytes, readBytes, readText } from '../../config/text-file.ts';
 import { type ComposeVariables, interpolateVariables } from './compose-variables.ts';
 
 /**
@@ -23,7 +23,7 @@ export async function readEnvEntries(
   env: ComposeVariables,
   prefix: string,
 ): Promise<readonly EnvEntry[]> {
-  const text = decodeText(await readBytes(path)).replace(/\r\n?/g, '\n');
+  const text = await readText(path);
   return text.includes(prefix) ? [...parseEnvEntries(text, env)].filter(({ name }) => name.startsWith(prefix)) : [];
 }
 

@@ -92,7 +92,7 @@ async function findProjectFiles(
 
 /**
  * Reads a project file that may belong to another stack. An invalid file is ignored, unless its text has `neededKey`,
- * the key that the caller is looking for.
+ * the key that the caller is looking for. A file that cannot be read may have that key, so it is an error.
  */
 export async function readProjectFileIn(
   folder: string,
@@ -104,13 +104,13 @@ export async function readProjectFileIn(
 
   const { readText } = await import('../../config/text-file.ts');
   const { parseProjectFile } = await import('../../config/project-file.ts');
-  const text = await readText(path).catch(fallbackOnStackError(''));
+  const text = await readText(path);
   try {
     return parseProjectFile(text, path, env);
   } catch (error) {
-    const keyOutsideComment = new RegExp(`^[^#\\r\\n]*\\b${neededKey}["']?\\s*:`, 'm');
+    const keyOutsideComment = new RegExp(`^[^#\\n]*\\b${neededKey}["']?\\s*:`, 'm');
     // With a misspelt key, a job that the user has marked `manual` would run.
-    if (keyOutsideComment.test(text) || (neededKey === 'jobs' && /^[^#\r\n]*\bmanual\b/m.test(text))) throw error;
+    if (keyOutsideComment.test(text) || (neededKey === 'jobs' && /^[^#\n]*\bmanual\b/m.test(text))) throw error;
     if (neededKey === 'jobs' && error instanceof StackError) warnOnce(`the project file is ignored: ${error.message}`);
     return fallbackOnStackError(null)(error);
   }

@@ -87,7 +87,7 @@ async function readService(service: string, env: Env): Promise<readonly (readonl
 
 /** Returns the lines between `[service]` and the next heading; null if there is no such section. */
 function findSection(content: string, service: string): readonly string[] | null {
-  const lines = content.split(/\r\n?|\n/).map((line) => line.trim());
+  const lines = content.split('\n').map((line) => line.trim());
   const start = lines.findIndex((line) => line.startsWith(`[${service}]`));
   if (start === -1) return null;
 
@@ -126,7 +126,7 @@ function checkPasswordFile(path: string): boolean {
 }
 
 export function parsePasswordFile(content: string): PasswordLookup {
-  const lines = content.split(/\r\n?|\n/);
+  const lines = content.split('\n');
   const entries = lines.map((line) => entryPattern.exec(line)?.slice(1)).filter((entry) => entry !== undefined);
   const removeEscapes = (text = ''): string => text.replace(/\\(.)/g, '$1');
 

@@ -241,8 +241,8 @@ test.each(['', '{"schema":1', '[]', 'null', '{"runs":[1]}', '{"runs":[]}'])(
   },
 );
 
-test.each(['utf8', 'utf16le'] as const)('a baseline in %s with a byte order mark is read', async (encoding) => {
-  const baseline = fileWith(Buffer.from(`\uFEFF${(await runSuite({})).text}`, encoding));
+test('a baseline with a byte order mark is read', async () => {
+  const baseline = fileWith(`\uFEFF${(await runSuite({})).text}`);
   expect((await runSuite({ baseline }, withDoubledTtl)).code).toBe(1);
 });
 

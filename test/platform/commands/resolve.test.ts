@@ -56,8 +56,8 @@ describe('a command line', () => {
     expect(() => parseCommandTemplate(line, ['name', 'host'])).toThrow(failing('usage', word));
   });
 
-  test('is split at no-break spaces too', () => {
-    expect(parseCommandTemplate('ssh\u00A0{host}', ['host'])).toEqual(['ssh', '{host}']);
+  test('is refused with a no-break space', () => {
+    expect(() => parseCommandTemplate('ssh -t\u00A0{host}', ['host'])).toThrow(/no-break space/);
   });
 
   test("keeps other programs' braces", () => {

@@ -73,10 +73,9 @@ test('a third-party project is named by its `name` or its folder, normalized as 
   expect((await open({ composeFile: typed })).name).toBe('mystack');
 });
 
-test('a compose file may use UTF-16 and CR line endings, but Latin-1 is rejected', async () => {
-  const text = 'name: größe\rservices:\r  a:\r    image: redis\r';
-  const saved = put('compose.yaml', '');
-  writeFileSync(saved, `\uFEFF${text}`, 'utf16le');
+test('a compose file may have a byte-order mark and CRLF, but Latin-1 is rejected', async () => {
+  const text = 'name: größe\r\nservices:\r\n  a:\r\n    image: redis\r\n';
+  const saved = put('compose.yaml', `\uFEFF${text}`);
   expect(await open({ composeFile: saved })).toMatchObject({ name: 'gre', file: { services: [{ image: 'redis' }] } });
   writeFileSync(saved, text, 'latin1');
   await expect(open({ composeFile: saved })).rejects.toThrow(

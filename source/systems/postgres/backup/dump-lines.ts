@@ -94,7 +94,7 @@ export function createDumpSplitter() {
   /** Appends a chunk to the pending bytes. */
   function receive(chunk: Buffer): void {
     // PostgreSQL's text types cannot hold a NUL byte, and bytea is written in hex.
-    if (chunk.includes(0)) throw invalidDumpError('contains NUL bytes, so it is damaged or not a dump');
+    if (chunk.includes(0)) throw invalidDumpError('contains NUL bytes, so it is damaged, compressed or not a dump');
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
   }
 

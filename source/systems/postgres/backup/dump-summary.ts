@@ -40,19 +40,12 @@ export type DumpSummary = {
   readonly rows: number;
 };
 
-/** Matches the title `-- PostgreSQL database dump`, and captures `cluster ` (from pg_dumpall) and the line ending. */
-const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump([ \t]*(?:\r\n?|\n))/m;
+/** Matches the title `-- PostgreSQL database dump`, and captures `cluster ` (from pg_dumpall). */
+const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump\n/m;
 /** How the custom and tar formats begin (pg_backup_archiver.c, _discoverArchiveFormat). */
 const archiveHeader = /^(PGDMP|toc\.dat\0)/;
 /** Matches an archive's first entry (pg_dump.c, dumpEncoding) if a terminal has put a carriage return before its newline. */
 const entryFromTerminal = /SET client_encoding = '\w+';\r\n/;
-/** The magic numbers of other compressors, by the program that reads each (RFC 8878 for zstd, and each format's specification). */
-const compressedHeaders: Readonly<Record<string, string>> = {
-  zstd: '\x28\xb5\x2f\xfd',
-  lz4: '\x04\x22\x4d\x18',
-  xz: '\xfd7zXZ\0',
-  bzip2: 'BZh',
-};
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
 const plainFooter = /\n--\n-- PostgreSQL database dump complete\n--\s*(\\unrestrict \w+\s*)?$/;
@@ -63,9 +56,8 @@ const maxEmptyLines = 1_000;
 const transactionEnd = /^(commit|end|rollback|abort|prepare)\b/i;
 
 export const builtInDatabases: readonly string[] = ['postgres', 'template1'];
-const notADump = 'is not a pg_dumpall dump or a file of pg_dump: their header is missing; load other SQL with psql';
-const reencodedMessage = (how: string): string =>
-  `was saved ${how}, which corrupts the data; convert it back, or create the dump again with --file`;
+const notADump =
+  'is not a pg_dumpall dump or a file of pg_dump: their header is missing; convert UTF-16 to UTF-8, decompress anything but gzip, and load other SQL with psql';
 
 function countNewlines(bytes: Buffer): number {
   const newline = 10;
@@ -82,17 +74,8 @@ function detectFormat(head: string): DumpSummary['format'] | null {
       'was corrupted by a terminal or a conversion of line endings; create it again with docker exec without -t, or with pg_dump --file',
     );
   }
-  for (const [program, magic] of Object.entries(compressedHeaders)) {
-    if (head.startsWith(magic))
-      throw invalidDumpError(`is compressed with ${program}; decompress it first with ${program} -d`);
-  }
-  // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
-  if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
 
   const match = header.exec(head);
-  const ending = match?.[2] ?? '\n';
-  if (ending.startsWith('\r')) throw invalidDumpError(reencodedMessage('with Windows or old Mac line endings'));
-  if (ending !== '\n') throw invalidDumpError(reencodedMessage('with spaces at the ends of its lines'));
   if (match !== null) return match[1] === undefined ? 'plain' : 'cluster';
   if (head.length >= headerBytes) throw invalidDumpError(notADump);
   return null;

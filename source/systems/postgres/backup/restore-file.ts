@@ -109,7 +109,7 @@ async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerat
   let hasCarriageReturns: boolean | undefined;
   let heldBack = '';
   for await (const chunk of chunks) {
-    hasCarriageReturns ??= /^[^\0]*-- PostgreSQL database dump\r\n/.test(chunk.toString('latin1', 0, 100));
+    hasCarriageReturns ??= /^[^\0]*-- PostgreSQL database (cluster )?dump\r\n/.test(chunk.toString('latin1', 0, 100));
     if (!hasCarriageReturns) {
       yield chunk;
       continue;

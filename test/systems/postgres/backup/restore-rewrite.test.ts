@@ -77,9 +77,8 @@ test('rejects a dump that is truncated at any position', () => {
 
 test.each([
   ['other SQL', 'select 1;\n', /not a pg_dumpall dump/],
-  ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /Windows/],
-  ['CR', sampleDump().replaceAll('\n', '\r'), /line endings/],
-  ['trailing spaces', sampleDump().replaceAll('\n', ' \n'), /spaces/],
+  ['CR', sampleDump().replaceAll('\n', '\r'), /header is missing/],
+  ['trailing spaces', sampleDump().replaceAll('\n', ' \n'), /header is missing/],
   ['nothing', '', /empty/],
   ['--clean', sampleDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
   ['a short \\connect', sampleDump().replace('\\connect paws', '\\c paws'), /psql command/],
@@ -92,10 +91,7 @@ test.each([
 });
 
 test.each([
-  ['\x28\xb5\x2f\xfd', /zstd -d/],
-  ['\x04\x22\x4d\x18', /lz4 -d/],
-  ['\xfd7zXZ\0', /xz -d/],
-  ['BZh9', /bzip2 -d/],
+  ['\x28\xb5\x2f\xfd', /decompress/],
   ["PGDMP\x01\x0e\0SET client_encoding = 'UTF8';\r\n", /without -t/],
   ["-- PostgreSQL database dump\nINSERT INTO t VALUES ('", /--inserts/],
 ])('the advice for a file that begins with %j names its cause', (start, advice) => {
@@ -310,10 +306,12 @@ test.each([undefined, '', 'template0', 'x'.repeat(64), 'a\nb', 'paws_top_restore
   (name) => expect(findSelectionProblem(facts(databaseDump(table)), name)).not.toBeNull(),
 );
 
-test('a file of pg_dump with Windows line endings is read as the original, wherever a chunk ends', async () => {
+test.each([
+  ['pg_dump', databaseDump(`INSERT INTO public.t VALUES ('${'\r\n'.repeat(300_000)}');`)],
+  ['pg_dumpall', sampleDump()],
+])('a file of %s with Windows line endings is read as the original, wherever a chunk ends', async (_, original) => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-dump-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const original = databaseDump(`INSERT INTO public.t VALUES ('${'\r\n'.repeat(300_000)}');`);
   writeFileSync(join(folder, 'x.sql'), original.replaceAll('\n', '\r\n'));
   const read = await readText(readDumpChunks(join(folder, 'x.sql')));
   expect(read === original).toBe(true);
