@@ -66,6 +66,20 @@ export const single = defineSet(startProject, {
     }
   },
 
+  'daily-commands': async ({ run }) =>
+    formatConsole(
+      await run('paws-top exec web printenv DATABASE_URL | cut -d @ -f 2'),
+      await run("paws-top psql -c 'select * from stock'"),
+    ),
+
+  snapshots: async ({ run }) =>
+    formatConsole(
+      excerpt(await run('paws-top snapshot save before-migration --yes'), /^.*saved the snapshot.*/m),
+      await run("psql -c 'drop table stock'"),
+      excerpt(await run('paws-top snapshot restore before-migration --yes'), /^.*restored.*/m),
+      await run("psql -Atc 'select count from stock'"),
+    ),
+
   'log-view': (shell) =>
     takePicture(shell, {
       name: 'log-view',
