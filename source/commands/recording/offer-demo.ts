@@ -9,7 +9,6 @@ export async function promptForDemo(input: NodeJS.ReadableStream, output: NodeJS
     const answer = await lines.question('Show a recorded failover instead? [Y/n] ', { signal: closed.signal });
     return /^(y(es)?)?$/i.test(answer.trim());
   } catch {
-    output.write('\n');
     return false;
   } finally {
     lines.close();

@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { promptForDemo } from '../../../source/commands/recording/offer-demo.ts';
 
@@ -9,7 +10,7 @@ async function answered(typed: string, end = false): Promise<{ yes: boolean; sho
   if (end) input.end(typed);
   else input.write(typed);
   const yes = await prompt;
-  return { yes, shown: String(output.read()) };
+  return { yes, shown: await text(output.end()) };
 }
 
 test('Enter, y and yes show the recording', async () => {
