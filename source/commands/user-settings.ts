@@ -36,7 +36,7 @@ export async function applyUserSettings(
   givenFlags: readonly string[],
 ): Promise<StartFlags & UserSettings> {
   // Values under `keys` stay text, so that a keyboard key such as 1 does not become a number.
-  const document = parseUserYaml(await readText(path), path, ([key]) => key === 'keys');
+  const document = parseUserYaml(await readText(path), path, (key) => key === 'keys');
   const [duplicate] = document.duplicates;
   if (duplicate !== undefined) throw new StackError('usage.invalid-value', duplicate);
 

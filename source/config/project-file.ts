@@ -107,7 +107,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** @throws StackError `usage` with the line and the problem, but never a value that may be a secret */
 export function parseProjectFile(text: string, path: string, env: Env): ProjectFile {
   // Outside `app`, scalars stay as they were typed, so that a password such as 0123 does not become a number.
-  const document = parseUserYaml(text, path, ([key]) => key !== 'app');
+  const document = parseUserYaml(text, path, (key) => key !== 'app');
   for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
   const tree = withoutBlanks(document.value ?? {}, []);
   if (!isMapping(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');

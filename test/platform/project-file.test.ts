@@ -36,6 +36,9 @@ test('a setting without a value is treated as absent', async () => {
   expect(configured.services).toEqual({});
 });
 
+const nestedAliases = (innermost: string): string =>
+  `app: [&0 ${innermost}, ${Array.from({ length: 20 }, (_, n) => `&${n + 1} [*${n}, *${n}, *${n}]`)}]`;
+
 test.each([
   ['# mine\nservice:\n  cache: redis', 2, 'unknown-key', /"service".*"services"\?/],
   ['stack: a\nreddis: [a]', 2, 'unknown-key', /"reddis".*"redis"\?/],
@@ -53,22 +56,20 @@ test.each([
   ['redis: []', 1, 'invalid-value', /"redis".*address/],
   ['redis: { user: a }', 1, 'missing-key', /"redis.members"/],
   ['services:\n\tcache: redis', 2, 'invalid-yaml', /tabs/],
-  ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, 'invalid-yaml', /\{.*closed/],
-  ['stack: a\nredis: [a, b\n\napp: http://a', 2, 'invalid-yaml', /\[.*closed/],
-  ['stack: "a\nredis: [a]\napp: http://a', 1, 'invalid-yaml', /".*closed/],
-  ['```yaml\nstack: a\n```', 1, 'invalid-yaml', /Markdown/],
+  ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 5, 'invalid-yaml', /end with a \}/],
+  ['stack: a\nredis: [a, b\n\napp: http://a', 4, 'invalid-yaml', /end with a \]/],
+  ['stack: "a\nredis: [a]\napp: http://a', 3, 'invalid-yaml', /closing "quote/],
+  ['```yaml\nstack: a\n```', 1, 'invalid-yaml', /key: value/],
   ['stack: a\n---\nstack: b', 2, 'invalid-yaml', /second/],
-  [`stack: ${'['.repeat(50_000)}`, 1, 'file-too-large', /64 levels/],
-  [`stack:\n${'- '.repeat(5_000)}a`, 2, 'file-too-large', /64 levels/],
+  ['services:\n \u00A0cache: redis', 2, 'invalid-yaml', /no-break spaces/],
+  ['redis: &r { members: [a] }\nsentinel:\n  <<: r', 3, 'invalid-yaml', /<<: \*name/],
+  [`stack: ${'['.repeat(20_000)}`, 1, 'invalid-yaml', /nested too deeply/],
+  [`stack:\n${'- '.repeat(20_000)}a\nproject: b`, 3, 'invalid-yaml', /nested too deeply/],
   [`redis: [${'a,'.repeat(100_000)}]`, 1, 'file-too-large', /50000/],
-  ['app: &a [*a]', 1, 'file-too-large', /aliases/],
-  [
-    `app: [&0 [a], ${Array.from({ length: 20 }, (_, n) => `&${n + 1} [*${n}, *${n}, *${n}]`)}]`,
-    1,
-    'file-too-large',
-    /aliases/,
-  ],
-  [`app: [&a ${'x'.repeat(100_000)}${', *a'.repeat(1_000)}]`, 1, 'file-too-large', /aliases/],
+  ['app: &a [*a]', 1, 'invalid-yaml', /aliases/],
+  [nestedAliases('[a]'), 1, 'invalid-yaml', /aliases/],
+  [nestedAliases('[]'), 1, 'invalid-yaml', /aliases/],
+  [`app: [&a ${'x'.repeat(100_000)}${', *a'.repeat(1_000)}]`, 1, 'invalid-yaml', /aliases/],
 ])('invalid file %#: line $1, $2', (text, line, code, values) => {
   const message = new RegExp(`^/srv/.paws-top.yaml, line ${line}: .*${values.source}`);
   expect(() => parse(text)).toThrow(errorWith(`usage.${code}`, message));
@@ -79,6 +80,11 @@ test.each([
   'redis: { members: [a], password:hunter2 }',
   'redis: { members: [a], password: *hunter2 }',
   'redis: { members: [a], password: [hunter2] }',
+  'redis:\n  members: [a]\n  password: !hunter2',
+  'redis:\n  members: [a]\n  password: &hunter2',
+  'redis:\n  members: [a]\n  password: {{ hunter2 }}',
+  'redis:\n  members: [a]\n  password:\u00A0hunter2',
+  'redis:\n  members: [a]\n  password: "hunter2',
   'redis:\n  members: [a]\n  password: |hunter2',
   'redis:\n  members: [a]\n  password: "\\xhunter2"',
   'redis: ["redis://default:hunter2@a:6379"]',
@@ -93,6 +99,12 @@ app: { url: "http://$HOST/", status: 204, body: { n: 1, none: null } }`);
   expect(systems.redis?.settings).toEqual({ password: '0123', user: 'null' });
   expect(systems.sentinel?.settings).toEqual({ password: '1e3', user: 'null' });
   expect(apps).toEqual([{ url: 'http://10.0.0.9/', status: 204, body: '{"n":1,"none":null}' }]);
+});
+
+test('hundreds of services may share one anchor, and a name that looks like a number stays as typed', () => {
+  const others = Array.from({ length: 300 }, (_, n) => `  0${n}: { <<: *shared, port: ${n + 1} }`);
+  const { services } = parse(`services:\n  first: &shared { password: 0123 }\n${others.join('\n')}`);
+  expect(services['0299']?.settings).toEqual({ password: '0123', port: 300 });
 });
 
 test.each(['', '# nothing yet\n', '---\n'])('%j is an empty file', (text) => {

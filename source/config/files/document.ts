@@ -1,19 +1,18 @@
 import {
-  type Alias,
   type Document,
   isAlias,
   isMap,
   isNode,
   isScalar,
   isSeq,
-  type Node,
+  Lexer,
+  LineCounter,
+  parseDocument,
   visit,
   type YAMLError,
-  type YAMLMap,
 } from 'yaml';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
-import { maxYamlDepth, parseYamlWithLimits, type ThrowAtOffset } from './bounded-yaml.ts';
 
 /** The keys and list indexes that lead to a value. */
 export type YamlPath = readonly PropertyKey[];
@@ -33,11 +32,12 @@ export type YamlDocument = {
   fail(path: YamlPath, problem: string, code?: ErrorCode): never;
 };
 
-/** A project file or a drill file with more YAML tokens is refused. */
+type FailAt = (offset: number, problem: string, code?: ErrorCode) => never;
+
+/** The library has no such limit, and needs over 1 GB of memory for a file of 1 MiB in which every byte is a token. */
 const maxTokens = 50_000;
-/** Limits on what aliases may expand to. */
-const maxValues = 50_000;
-const maxCharacters = 4 * 2 ** 20;
+const maxAliasCount = 10_000;
+const maxExpandedCharacters = 4 * 2 ** 20;
 const maxReportedDuplicates = 10;
 
 export const isMapping = (value: unknown): value is Mapping =>
@@ -46,214 +46,141 @@ export const isMapping = (value: unknown): value is Mapping =>
 export const quoteForMessage = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
 
 /**
- * Parses a user's YAML file. Errors never quote values, which may be secrets. `isVerbatim` selects scalars to keep as
- * typed instead of converting them, such as the password 0123.
+ * Parses a user's YAML file. Errors never quote values, which may be secrets. `isVerbatim` selects the top-level keys
+ * whose scalars stay as they were typed, such as the password 0123.
  * @throws StackError `usage`
  */
-export function parseUserYaml(
-  source: string,
-  file: string,
-  isVerbatim: (path: YamlPath) => boolean = () => false,
-): YamlDocument {
-  const text = normalise(source);
-  const lineAt = (offset: number): number => text.slice(0, offset).split('\n').length;
+export function parseUserYaml(text: string, file: string, isVerbatim?: (key: string) => boolean): YamlDocument {
+  const lineCounter = new LineCounter();
+  const lineAt = (offset: number): number => lineCounter.linePos(offset).line || 1;
   const describeAt = (offset: number, problem: string): string => `${file}, line ${lineAt(offset)}: ${problem}`;
-
-  const failAt: ThrowAtOffset = (offset, problem, code = 'usage.invalid-yaml') => {
+  const failAt: FailAt = (offset, problem, code = 'usage.invalid-yaml') => {
     throw new StackError(code, describeAt(offset, problem));
   };
 
-  // The library's check for duplicate keys takes quadratic time.
-  const document = parseYamlWithLimits(text, { uniqueKeys: false }, maxTokens, failAt);
-  const [error] = document.errors;
-  if (error !== undefined) failAt(...explainSyntaxError(error, document.contents, text));
+  const document = parseWithinLimits(text, lineCounter, failAt);
+  // The library only warns about `password: !secret`, and reads it as an empty value with a tag.
+  const error = document.errors[0] ?? document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
+  if (error !== undefined) {
+    const [offset] = error.pos;
+    failAt(offset, `invalid YAML at column ${lineCounter.linePos(offset).col}: ${describeSyntaxError(error)}`);
+  }
 
-  const converter = new NodeConverter(resolveAliases(document), isVerbatim, failAt);
-  const value = converter.convert(document.contents, [], 0);
-  const { offsets, duplicates } = converter;
-
-  /** Returns the offset in the text of the value at `path`, or of its nearest existing parent. */
-  function locate(path: YamlPath): number {
-    let current = value;
-    let offset = offsetOf(document.contents) ?? 0;
-    for (const key of path) {
-      if (typeof current !== 'object' || current === null) break;
-      const keyOffset = offsets.get(current)?.get(key);
-      if (keyOffset === undefined) break;
-      current = Reflect.get(current, key);
-      offset = keyOffset;
-    }
-    return offset;
+  const duplicates = checkNodes(document, failAt).slice(0, maxReportedDuplicates);
+  let value = toValue(document, failAt);
+  if (isVerbatim !== undefined && isMapping(value)) {
+    visit(document, { Scalar: (_, scalar) => void Object.assign(scalar, { value: scalar.source }) });
+    const verbatim = Object.entries(toValue(document, failAt) as Mapping).filter(([key]) => isVerbatim(key));
+    value = { ...value, ...Object.fromEntries(verbatim) };
   }
 
   return {
-    value: value === '' ? null : value,
-    duplicates: [...duplicates].map(([offset, problem]) => describeAt(offset, problem)),
-    lineOf: (path) => lineAt(locate(path)),
-    describe: (path, problem) => describeAt(locate(path), problem),
-    fail: (path, problem, code = 'usage.invalid-value') => failAt(locate(path), problem, code),
+    value,
+    duplicates: duplicates.map((key) => describeAt(offsetOf(key), `duplicate key ${quoteForMessage(key)}`)),
+    lineOf: (path) => lineAt(locate(document, path)),
+    describe: (path, problem) => describeAt(locate(document, path), problem),
+    fail: (path, problem, code = 'usage.invalid-value') => failAt(locate(document, path), problem, code),
   };
 }
 
-type AliasTargets = ReadonlyMap<Alias, Node | undefined>;
+function parseWithinLimits(text: string, lineCounter: LineCounter, failAt: FailAt): Document {
+  if (!new Lexer().lex(text).drop(maxTokens).next().done)
+    failAt(0, `the file is too large: the limit is ${maxTokens} YAML tokens`, 'usage.file-too-large');
 
-/** Maps each alias (`*name`) to the nearest node before it with that anchor (`&name`), if there is one. */
-function resolveAliases(document: Document): AliasTargets {
-  const anchors = new Map<string, Node>();
-  const targets = new Map<Alias, Node | undefined>();
-  visit(document, {
-    Node(_, node) {
-      if (isAlias(node)) targets.set(node, anchors.get(node.source));
-      else if (node.anchor !== undefined) anchors.set(node.anchor, node);
-    },
-  });
-  return targets;
-}
-
-type PartialMapping = { readonly entries: Map<string, unknown>; readonly keyOffsets: Map<PropertyKey, number> };
-
-/** Converts the nodes of one document to plain values, and limits what its aliases expand to. */
-class NodeConverter {
-  /** For each list and mapping, where its items begin in the text. */
-  readonly offsets = new WeakMap<object, ReadonlyMap<PropertyKey, number>>();
-  /** The message for each duplicate key, by its offset in the text. */
-  readonly duplicates = new Map<number, string>();
-
-  readonly #targets: AliasTargets;
-  readonly #isVerbatim: (path: YamlPath) => boolean;
-  readonly #failAt: ThrowAtOffset;
-  /** The values and characters converted so far. An alias counts again each time that it is used. */
-  #values = 0;
-  #characters = 0;
-
-  constructor(targets: AliasTargets, isVerbatim: (path: YamlPath) => boolean, failAt: ThrowAtOffset) {
-    this.#targets = targets;
-    this.#isVerbatim = isVerbatim;
-    this.#failAt = failAt;
-  }
-
-  /** `aliasOffset` is the offset of the outermost alias being expanded, if any. */
-  convert(node: unknown, path: YamlPath, depth: number, aliasOffset?: number): unknown {
-    const at = aliasOffset ?? offsetOf(node) ?? 0;
-    if (isScalar(node)) this.#characters += node.source?.length ?? 0;
-    this.#values += 1;
-    if (this.#values > maxValues || this.#characters > maxCharacters || depth > maxYamlDepth) {
-      this.#failAt(at, 'the file is too large once its aliases are expanded', 'usage.file-too-large');
-    }
-
-    if (isAlias(node)) {
-      const target =
-        this.#targets.get(node) ?? this.#failAt(at, 'unknown YAML alias; quote a value that starts with "*"');
-      return this.convert(target, path, depth + 1, at);
-    }
-    if (isScalar(node)) return this.#isVerbatim(path) ? node.source : node.value;
-    if (isSeq(node)) {
-      const items = node.items.map((item, index) => this.convert(item, [...path, index], depth + 1, aliasOffset));
-      this.offsets.set(items, new Map(node.items.map((item, index) => [index, offsetOf(item) ?? at])));
-      return items;
-    }
-    return isMap(node) ? this.#convertMap(node, path, depth, aliasOffset) : null;
-  }
-
-  #convertMap(node: YAMLMap, path: YamlPath, depth: number, aliasOffset: number | undefined): Mapping {
-    const at = aliasOffset ?? offsetOf(node) ?? 0;
-    const entries = new Map<string, unknown>();
-    const keyOffsets = new Map<PropertyKey, number>();
-    // Unlike `entries`, this omits the keys merged in with `<<`, since overriding one of those is no duplicate.
-    const writtenKeys = new Set<string>();
-
-    for (const [index, pair] of node.items.entries()) {
-      const keyAt = offsetOf(pair.key) ?? at;
-      const keyNode = isAlias(pair.key) ? this.#targets.get(pair.key) : pair.key;
-      if (!isScalar(keyNode)) this.#failAt(keyAt, 'a key must not be a list or a mapping');
-      const key = keyNode.source ?? '';
-      this.#characters += key.length;
-
-      // In { password: a,b } the "key" b is the rest of the password.
-      if (pair.value === null && node.flow && String(node.items[index - 1]?.key) === 'password') {
-        this.#failAt(keyAt, 'a password that contains a comma must be quoted');
-      }
-
-      if (key === '<<' && keyNode.type === 'PLAIN') {
-        this.#merge(this.convert(pair.value, path, depth + 1, aliasOffset), keyAt, { entries, keyOffsets });
-        continue;
-      }
-
-      if (writtenKeys.has(key) && this.duplicates.size < maxReportedDuplicates)
-        this.duplicates.set(keyAt, `duplicate key ${quoteForMessage(key)}`);
-      writtenKeys.add(key);
-      entries.set(key, this.convert(pair.value, [...path, key], depth + 1, aliasOffset));
-      keyOffsets.set(key, keyAt);
-    }
-
-    const mapping = Object.fromEntries(entries);
-    this.offsets.set(mapping, keyOffsets);
-    return mapping;
-  }
-
-  /** Adds the entries that the value of a `<<` key has and the mapping lacks. */
-  #merge(value: unknown, keyAt: number, { entries, keyOffsets }: PartialMapping): void {
-    for (const merged of [value].flat()) {
-      if (!isMapping(merged)) this.#failAt(keyAt, '"<<" must refer to a mapping');
-      for (const name of Object.keys(merged).filter((key) => !entries.has(key))) {
-        entries.set(name, merged[name]);
-        keyOffsets.set(name, this.offsets.get(merged)?.get(name) ?? keyAt);
-      }
-    }
+  try {
+    return parseDocument(text, {
+      lineCounter,
+      merge: true,
+      prettyErrors: false,
+      resolveKnownTags: false,
+      stringKeys: true,
+      uniqueKeys: false,
+    });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    return failAt(text.length, 'the values are nested too deeply');
   }
 }
 
-const offsetOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined);
-
-/** The indentation, any list dashes, and a `key:` with the spaces after it. */
-const linePrefixPattern = /^[ \u00A0-]*(?:\w[\w.-]*:[ \u00A0]*)?/gm;
-
-/** Accepts classic Mac OS line endings, and no-break spaces before values (common in text copied from web pages). */
-const normalise = (text: string): string =>
-  text.replace(/\r\n?/g, '\n').replace(linePrefixPattern, (prefix) => prefix.replaceAll('\u00A0', ' '));
-
-/** The library's own messages may quote the file, so these messages replace them. */
 const syntaxProblems: Partial<Record<YAMLError['code'], string>> = {
   TAB_AS_INDENT: 'indent with spaces, not tabs',
-  BAD_INDENT: 'wrong indentation',
   BAD_DQ_ESCAPE: 'unknown escape sequence; put a value with a backslash in single quotes',
   BAD_SCALAR_START: 'a value that starts with this character must be quoted',
+  TAG_RESOLVE_FAILED: 'unknown tag; quote a value that starts with "!"',
   BLOCK_AS_IMPLICIT_KEY: 'the indentation is wrong, or a value that contains ": " is not quoted',
   MULTILINE_IMPLICIT_KEY: 'expected "key: value"; check the indentation and the space after the colon',
-  MISSING_CHAR: 'a colon, comma, space or "- " is missing, or the indentation is wrong',
+  NON_STRING_KEY: 'a key must be text; quote a value that starts with "{" or "["',
+  MULTIPLE_DOCS: 'a second YAML document starts here; only one is allowed',
+  RESOURCE_EXHAUSTION: 'the values are nested too deeply',
 };
 
-/** Reports an unclosed bracket or quote where it opens; the library detects it only further down. */
-function explainSyntaxError(error: YAMLError, root: Node | null, text: string): [offset: number, problem: string] {
-  const [errorOffset] = error.pos;
-  const openerOffset = findUnclosedOpener(root, text, errorOffset);
-  const offset = openerOffset ?? errorOffset;
-  const problem =
-    openerOffset === null ? describeSyntaxError(error, text) : `this ${text.charAt(openerOffset)} is not closed`;
-  const column = offset - text.slice(0, offset).lastIndexOf('\n');
-  return [offset, `invalid YAML at column ${column}: ${problem}`];
-}
-
-function describeSyntaxError({ code, pos: [offset] }: YAMLError, text: string): string {
-  if (text.startsWith('```', offset)) return 'remove the lines with ```, which are Markdown';
+/** The library's messages may quote the file, except for these two codes. */
+function describeSyntaxError({ code, message }: YAMLError): string {
+  if (code === 'BAD_INDENT' || code === 'MISSING_CHAR') return message;
   return syntaxProblems[code] ?? 'unexpected text; a value with special characters must be quoted';
 }
 
-const closers: Readonly<Record<string, string>> = { '{': '}', '[': ']', '"': '"', "'": "'" };
-
-/** Returns the offset of the last bracket or quote up to `errorOffset` that is never closed, or null. */
-function findUnclosedOpener(root: Node | null, text: string, errorOffset: number): number | null {
-  let openerOffset: number | null = null;
-  visit(root, {
-    Value(_, node) {
-      const [start = 0, end = 0] = node.range ?? [];
-      const isDelimited = isScalar(node) ? node.type?.startsWith('QUOTE') : node.flow;
-      const closer = closers[text.charAt(start)];
-      if (!isDelimited || closer === undefined || start > errorOffset) return;
-
-      const isClosed = end > start + 1 && text[end - 1] === closer;
-      if (!isClosed) openerOffset = start;
+/** Refuses what the library would misread, or report without a line. Returns the nodes of the repeated keys. */
+function checkNodes(document: Document, failAt: FailAt): readonly unknown[] {
+  const anchors = new Set<string | undefined>();
+  const duplicates: unknown[] = [];
+  visit(document, {
+    Scalar(_, scalar) {
+      if (scalar.anchor !== undefined && scalar.type === 'PLAIN' && scalar.source === '')
+        failAt(offsetOf(scalar), 'an anchor has no value; quote a value that starts with "&"');
+      anchors.add(scalar.anchor);
+    },
+    Seq: (_, { anchor }) => void anchors.add(anchor),
+    Alias(_, alias) {
+      if (!anchors.has(alias.source)) failAt(offsetOf(alias), 'unknown YAML alias; quote a value that starts with "*"');
+    },
+    Map(_, { anchor, flow, items }) {
+      anchors.add(anchor);
+      const names = new Set<string>();
+      for (const [index, { key, value }] of items.entries()) {
+        const name = String(key);
+        // In { password: a,b } the "key" b is the rest of the password.
+        if (flow && value === null && String(items[index - 1]?.key) === 'password')
+          failAt(offsetOf(key), 'a password that contains a comma must be quoted');
+        if (name.startsWith('\u00A0')) failAt(offsetOf(key), 'indent with spaces, not no-break spaces');
+        if (name === '<<' && isScalar(value)) failAt(offsetOf(key), '"<<" must refer to a mapping, as in "<<: *name"');
+        if (name !== '<<' && names.has(name)) duplicates.push(key);
+        names.add(name);
+      }
     },
   });
-  return openerOffset;
+  return duplicates;
+}
+
+function toValue(document: Document, failAt: FailAt): unknown {
+  try {
+    const value: unknown = document.toJS({ maxAliasCount });
+    // `maxAliasCount` lets an alias inside its own anchor pass, and does not count empty lists or the length of a text.
+    let characters = 0;
+    JSON.stringify(value, (key, item: unknown) => {
+      characters += 1 + key.length + (typeof item === 'string' ? item.length : 0);
+      if (characters > maxExpandedCharacters) throw new RangeError('too large');
+      return item;
+    });
+    return value;
+  } catch {
+    const problem = 'the aliases are circular, expand to too much, or give "<<" no mapping; write the values out';
+    return failAt(offsetOf(document.contents), problem);
+  }
+}
+
+const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0);
+
+/** Returns the offset in the text of the key or item at `path`, or of its nearest existing parent. */
+function locate(document: Document, path: YamlPath): number {
+  let node: unknown = document.contents;
+  let offset = offsetOf(node);
+  for (const step of path) {
+    const parent = isAlias(node) ? node.resolve(document) : node;
+    const pair = isMap(parent) ? parent.items.findLast(({ key }) => String(key) === step) : undefined;
+    node = isSeq(parent) ? parent.items[Number(step)] : pair?.value;
+    if (node === undefined) break;
+    offset = offsetOf(pair?.key ?? node);
+  }
+  return offset;
 }

@@ -126,7 +126,7 @@ describe('an invalid file is rejected with its name, the line and the problem', 
   test.each([
     ['unknown-drill', 4, 'unknown-drill', /"patroni-leader-klil".*"patroni-leader-kill"/],
     ['no-unit', 4, 'invalid-value', /"wait".*duration/],
-    ['no-yaml', 5, 'invalid-yaml', /\{/],
+    ['no-yaml', 6, 'invalid-yaml', /end with a \}/],
     ['nothing-broken', 1, 'invalid-value', /drill.*break/],
   ])('%s.yaml', (name, line, code, values) => {
     expect(rejectionOf(file(name))).toEqual(errorAt(line, code, values));
