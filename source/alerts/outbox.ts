@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs';
-import { readFile, rename } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoreError } from '../base/debug.ts';
 import { toProblem } from '../base/errors.ts';
 import { pause } from '../base/wait.ts';
-import { writePrivateFile } from '../platform/state-dir.ts';
+import { readStoredJson, writePrivateFile } from '../platform/state-dir.ts';
 import type { Alert } from './alert.ts';
 import type { DeliveryFailure } from './http-failures.ts';
 import type { AlertMessage } from './message.ts';
@@ -122,10 +120,8 @@ export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): 
 }
 
 async function readOutboxFile(path: string, log: AlertOutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
-  if (existsSync(path)) {
-    const contents: Partial<OutboxFile> | null = await readFile(path, 'utf8')
-      .then(JSON.parse)
-      .catch(ignoreError('read the alert queue', null));
+  const contents = readStoredJson(path) as Partial<OutboxFile> | null | undefined;
+  if (contents !== undefined) {
     const { version, alerts, queue } = contents ?? {};
     // Version 0.1.0 saved its alerts without codes.
     if (version === 1 && Array.isArray(alerts) && Array.isArray(queue))

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { logIgnoredError } from '../base/debug.ts';
 import { isProcessRunning } from '../base/process/is-running.ts';
-import { readTextOrNull } from '../platform/address.ts';
-import { projectStateDir } from '../platform/state-dir.ts';
+import { projectStateDir, readStoredText } from '../platform/state-dir.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
 import { isEntryOnEngine } from './journal.ts';
 import { isActionEntry, isAttachmentEntry, parseJournalEntry } from './journal-entry.ts';
@@ -28,9 +28,12 @@ export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string
   function readNewEntries(folder: string, files: ReadonlySet<string>): void {
     for (const file of files) {
       if (tracked.has(file)) continue;
-      const entry = parseJournalEntry(readTextOrNull(join(folder, file)) ?? '');
-      // A string is a parse error. Files are written atomically, so this file was probably just removed.
-      if (typeof entry !== 'string') tracked.set(file, { entry, endedAt: null });
+      try {
+        const entry = parseJournalEntry(readStoredText(join(folder, file)));
+        if (typeof entry !== 'string') tracked.set(file, { entry, endedAt: null });
+      } catch (error) {
+        logIgnoredError('read a journal entry', error); // just removed, or else the verdict reports it
+      }
     }
   }
 

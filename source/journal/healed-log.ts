@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { appendFile, mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { appendFile, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { projectStateDir } from '../platform/state-dir.ts';
+import { projectStateDir, readStoredText } from '../platform/state-dir.ts';
 import { healedLogName } from './leftovers.ts';
 
 /** Records that the watchdog undid a fault, so that paws-top can report it when it next starts. `at` is epoch ms. */
@@ -26,7 +26,7 @@ export async function takeUndoRecords(env: NodeJS.ProcessEnv, project: string): 
   const claimedPath = `${path}.${randomBytes(4).toString('hex')}`;
   try {
     await rename(path, claimedPath);
-    const text = await readFile(claimedPath, 'utf8');
+    const text = readStoredText(claimedPath);
     await rm(claimedPath, { force: true });
     return text
       .split('\n')

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
-import { open, readdir, readFile, rm } from 'node:fs/promises';
+import { open, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sslEnvVariableNames } from '../base/ssl-modes.ts';
 import { projectFileNames } from '../config/startup.ts';
-import { isSameEngine, projectStateDir, writePrivateFile } from '../platform/state-dir.ts';
+import { isSameEngine, projectStateDir, readStoredText, writePrivateFile } from '../platform/state-dir.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
 import { parseJournalEntry } from './journal-entry.ts';
 import { readDirOrEmpty } from './leftovers.ts';
@@ -57,7 +57,7 @@ export function openJournal({ env, project, section = 'faults' }: JournalLocatio
     recordFailure: async (entry, failure) => {
       if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
       // Keep the stored `ssl` and `folder` fields, which describe the process that wrote the entry.
-      const stored = parseJournalEntry(await readFile(pathOf(entry.id), 'utf8'));
+      const stored = parseJournalEntry(readStoredText(pathOf(entry.id)));
       await save({ ...(typeof stored === 'string' ? {} : stored), ...entry, failure });
     },
     list: async () => {
@@ -65,7 +65,7 @@ export function openJournal({ env, project, section = 'faults' }: JournalLocatio
       const unreadable: string[] = [];
       for (const name of await listEntryFiles(folder)) {
         const path = join(folder, name);
-        const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => error);
+        const text = await Promise.try(readStoredText, path).catch((error: NodeJS.ErrnoException) => error);
         if (text instanceof Error && text.code === 'ENOENT') continue; // just undone by another process
 
         const parsed = text instanceof Error ? `cannot read the file (${text.message})` : parseJournalEntry(text);

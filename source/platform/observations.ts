@@ -1,9 +1,9 @@
 /** Stores facts about a container on disk for later commands. If a fact is lost, those commands are only more cautious. */
 import { join } from 'node:path';
-import { ignoreError, logIgnoredError } from '../base/debug.ts';
+import { ignoreError } from '../base/debug.ts';
+import { recordOrEmpty } from '../base/fields.ts';
 import type { Validator } from '../base/validators.ts';
-import { readTextOrNull } from './address.ts';
-import { stackStateDir, writePrivateFile } from './state-dir.ts';
+import { readStoredJson, stackStateDir, writePrivateFile } from './state-dir.ts';
 
 export type ContainerKey = { readonly project: string | null; readonly name: string };
 
@@ -23,21 +23,12 @@ export function createObservationStore<Value>(folder: string, isValue: Validator
 
   return {
     read(container) {
-      const stored = parseStored(readTextOrNull(findPath(container)));
-      return stored?.version === version && isValue(stored.value) ? (stored.value as Value) : null;
+      const stored = recordOrEmpty(readStoredJson(findPath(container)));
+      return stored.version === version && isValue(stored.value) ? (stored.value as Value) : null;
     },
     async save(container, value) {
       const text = `${JSON.stringify({ version, value })}\n`;
       await writePrivateFile(findPath(container), text).catch(ignoreError('save an observation', undefined));
     },
   };
-}
-
-function parseStored(text: string | null): { readonly version?: unknown; readonly value?: unknown } | null {
-  try {
-    return text === null ? null : JSON.parse(text);
-  } catch (error) {
-    logIgnoredError('parse an observation', error);
-    return null;
-  }
 }

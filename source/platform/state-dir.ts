@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { logIgnoredError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { identifyStartAddress, startAddressPrefix, startAddressSeparator } from '../config/startup.ts';
 import { isKubernetesAddress, parseMembersFileAddress, splitEngineAddresses } from './address.ts';
@@ -51,6 +52,30 @@ function resolveLinks(path: string): string {
   return join(resolveLinks(parent), basename(path));
 }
 
+/** The largest stored files are drill reports, which take about 10 kB. */
+const maxStoredMebibytes = 16;
+
+const isTooLarge = (path: string): boolean =>
+  (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > maxStoredMebibytes * 2 ** 20;
+
+/** Reads a file of the state directory. @throws the system's error, or StackError `precondition` if it is too large */
+export function readStoredText(path: string): string {
+  if (!isTooLarge(path)) return readFileSync(path, 'utf8');
+  const message = `a stored file may be up to ${maxStoredMebibytes} MiB in size; move this one out of the state directory`;
+  throw new StackError('precondition.stored-file-too-large', message);
+}
+
+/** Parses a file of the state directory. Returns undefined if it is missing, and null if it is unreadable or damaged. */
+export function readStoredJson(path: string): unknown {
+  if (!existsSync(path)) return undefined;
+  try {
+    return JSON.parse(readStoredText(path));
+  } catch (error) {
+    logIgnoredError('read a stored file', error);
+    return null;
+  }
+}
+
 const fullDiskCodes = ['ENOSPC', 'EDQUOT'];
 const unwritableCodes = ['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'];
 
@@ -87,6 +112,8 @@ export async function writePrivateFile(path: string, text: string): Promise<void
       await file.close();
     }
 
+    // Such a file was never read, so the new text lacks whatever it holds.
+    if (isTooLarge(path)) await rename(path, `${path}.unread`);
     await rename(partial, path);
     const directory = await open(folder, 'r');
     await directory.sync().finally(() => directory.close());

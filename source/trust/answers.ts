@@ -1,12 +1,11 @@
 /** Stores whether the user trusts a project file or a certificate. One file per answer keeps processes from clashing. */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ignoreError, logIgnoredError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { recordOrEmpty } from '../base/fields.ts';
-import { projectStateDir, writeInStateDir, writePrivateFile } from '../platform/state-dir.ts';
+import { projectStateDir, readStoredJson, writeInStateDir, writePrivateFile } from '../platform/state-dir.ts';
 import type { PastAnswer } from './decide.ts';
 
 /** `name` is the path of a project file, or the HOST:PORT of a server. */
@@ -28,15 +27,8 @@ export function answerPath(env: NodeJS.ProcessEnv, { kind, name }: Subject): str
 const isTextList = (value: unknown): value is readonly string[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'string');
 
-async function readAnswerAt(path: string): Promise<Answer | UnreadableAnswer> {
-  const text = await readFile(path, 'utf8').catch(ignoreError('read a stored answer', ''));
-  let stored: unknown = null;
-  try {
-    stored = JSON.parse(text);
-  } catch (error) {
-    logIgnoredError('parse a stored answer', error);
-  }
-
+function readAnswerAt(path: string): Answer | UnreadableAnswer {
+  const stored = readStoredJson(path);
   const { version: storedVersion, kind, name, isAllowed, digests, at, summary } = recordOrEmpty(stored);
   if (typeof storedVersion === 'number' && storedVersion > version) return { path, problem: 'newer' };
   const hasSubject = (kind === 'file' || kind === 'certificate') && typeof name === 'string';
@@ -64,7 +56,7 @@ export async function listAnswers(env: NodeJS.ProcessEnv): Promise<readonly (Ans
   const names = await readdir(folder).catch((cause: unknown) => {
     throw new StackError('precondition.unreadable-file', `cannot read the answers in ${folder}`, { cause });
   });
-  return Promise.all(names.filter((name) => name.endsWith('.json')).map((name) => readAnswerAt(join(folder, name))));
+  return names.filter((name) => name.endsWith('.json')).map((name) => readAnswerAt(join(folder, name)));
 }
 
 /** @throws StackError `precondition` if it cannot be written, or would replace the answer of a newer release */

@@ -58,6 +58,7 @@ test.each([
   ['a newer schema', JSON.stringify({ schema: 2, id: 'x' }), /schema 2/],
   ['an unknown undo step', entryWithStep('rm'), /invalid/],
   ['an undo step named after an Object property', entryWithStep('constructor'), /invalid/],
+  ['too many bytes', JSON.stringify(entryWith({ id: 'x' })).padEnd(16 * 2 ** 20 + 1), /16 MiB.*move/],
   ['another project', JSON.stringify(entryWith({ id: 'x', project: 'other' })), /"x".*"other"/],
 ])('a file with %s is reported and kept, and does not hide other entries', async (_, text, detail) => {
   const env = tempStateEnv();

@@ -1,8 +1,15 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { engineDirName, writeInStateDir, writePrivateFile } from '../../source/platform/state-dir.ts';
+import {
+  engineDirName,
+  projectStateDir,
+  readStoredJson,
+  writeInStateDir,
+  writePrivateFile,
+} from '../../source/platform/state-dir.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 
 function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
@@ -38,4 +45,17 @@ test('different engines have different keys, and equivalent addresses have the s
   const addresses = ['ssh://a', 'ssh://b', 'ssh://ann@a', 'tcp://a:2375', 'ssh://a,ssh://b', 'members:/a/../b.yaml'];
   expect(new Set(addresses.map(engineDirName)).size).toBe(addresses.length);
   for (const address of addresses) expect(engineDirName(address)).toMatch(/^[\w@-]+$/);
+});
+
+test('a stored file that is too large counts as damaged, and is kept when a new one takes its name', async () => {
+  const path = join(projectStateDir(tempStateEnv(), 'shop'), 'jobs.json');
+  expect(readStoredJson(path)).toBeUndefined();
+
+  const tooLarge = '{}'.padEnd(16 * 2 ** 20 + 1);
+  await writePrivateFile(path, tooLarge);
+  expect(readStoredJson(path)).toBeNull();
+
+  await writePrivateFile(path, '{"version":1}');
+  expect(readStoredJson(path)).toEqual({ version: 1 });
+  expect(statSync(`${path}.unread`).size).toBe(tooLarge.length);
 });

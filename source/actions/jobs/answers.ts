@@ -1,10 +1,4 @@
-/**
- * Reads when each finished job runs again, from `jobs` in the project file. Releases before 2.0 also asked the user, and
- * stored the answers in the state directory. Those still count.
- */
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { logIgnoredError } from '../../base/debug.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { type JobAnswers, jobAnswers } from '../../base/jobs.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
@@ -13,7 +7,7 @@ import { warnOnce } from '../../base/warnings.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
-import { stackStateDir } from '../../platform/state-dir.ts';
+import { readStoredJson, stackStateDir } from '../../platform/state-dir.ts';
 import { readProjectFileIn } from '../../systems/find/project-config.ts';
 
 type Project = Pick<ComposeProject, 'name' | 'folder' | 'file'>;
@@ -33,14 +27,10 @@ const isStored = objectWith({
 const pathOf = (env: NodeJS.ProcessEnv, { name }: Project): string => join(stackStateDir(env, name), 'jobs.json');
 
 function readStored(path: string): AnswersByFolder {
-  if (!existsSync(path)) return {};
+  const stored = readStoredJson(path);
+  if (stored === undefined) return {};
+  if (isStored(stored)) return (stored as { readonly folders: AnswersByFolder }).folders;
 
-  try {
-    const stored = JSON.parse(readFileSync(path, 'utf8'));
-    if (isStored(stored)) return stored.folders;
-  } catch (error) {
-    logIgnoredError('read the answers about jobs', error);
-  }
   warnOnce(
     `${path} is ignored: it is unreadable, damaged or from a newer paws-top; remove it, and set "jobs" in .paws-top.yaml`,
   );

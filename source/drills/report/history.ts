@@ -1,10 +1,10 @@
 /** Saves drill reports in the state directory, in one folder for each drill, and reads them back. */
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
 import { migrateDrillReport } from '../../migration/migrate.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
-import { projectStateDir, stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
+import { projectStateDir, readStoredText, stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 
 const maxReportsPerDrill = 200;
 
@@ -42,7 +42,7 @@ export async function readDrillHistory(
   limit = maxReportsPerDrill,
 ): Promise<{ readonly reports: readonly DrillReport[]; readonly notes: readonly string[] }> {
   const paths = await listReportPaths(reportRoots(env, project).map((root) => join(root, folderName(drill))));
-  const results = await Promise.all(paths.slice(-limit).map((path) => readReport(path, drill)));
+  const results = paths.slice(-limit).map((path) => readReport(path, drill));
   return {
     reports: results
       .filter((report) => typeof report !== 'string')
@@ -64,7 +64,7 @@ export async function readDrillReportsSince(
   const folders = await Promise.all(reportRoots(env, project).map(listDrillFolders));
   const paths = await listReportPaths(folders.flat());
   const recentPaths = paths.filter((path) => basename(path) >= earliestName);
-  const results = await Promise.all(recentPaths.map((path) => readReport(path, null)));
+  const results = recentPaths.map((path) => readReport(path, null));
   return results
     .filter((report) => typeof report !== 'string')
     .filter(({ endedAt }) => Date.parse(endedAt) >= since)
@@ -82,34 +82,32 @@ export function createRecentReportsReader<Summary>(
   summarise: (report: DrillReport) => readonly Summary[],
 ) {
   /** The summaries that the previous call selected, by path. Each call replaces it, which drops all other files. */
-  let cache: ReadonlyMap<string, Promise<readonly Summary[]>> = new Map();
-  const readSummaries = async (path: string): Promise<readonly Summary[]> => {
-    const report = await readReport(path, null);
+  let cache: ReadonlyMap<string, readonly Summary[]> = new Map();
+  const readSummaries = (path: string): readonly Summary[] => {
+    const report = readReport(path, null);
     // The fault of `paws-top measure` is unknown, so its report shows nothing about automatic failover.
     return typeof report === 'string' || report.command !== undefined ? [] : summarise(report);
   };
   return async (project: string): Promise<readonly Summary[]> => {
     const folders = await listDrillFolders(ownReportRoot(env, project));
     const paths = await listReportPaths(folders);
-    const selected = new Map<string, Promise<readonly Summary[]>>();
-    function select(path: string): Promise<readonly Summary[]> {
+    const selected = new Map<string, readonly Summary[]>();
+    function select(path: string): readonly Summary[] {
       const summaries = selected.get(path) ?? cache.get(path) ?? readSummaries(path);
       selected.set(path, summaries);
       return summaries;
     }
 
     // Select the newest reports, and then go back through each drill's folder until a report has a summary.
-    await Promise.all(paths.slice(-maxRecentReports).map(select));
+    for (const path of paths.slice(-maxRecentReports)) select(path);
     for (const drillPaths of Map.groupBy(paths, dirname).values()) {
       for (const path of drillPaths.toReversed()) {
-        const summaries = await select(path);
-        if (summaries.length > 0) break;
+        if (select(path).length > 0) break;
       }
     }
     cache = selected;
 
-    const summariesByReport = await Promise.all(paths.map((path) => selected.get(path) ?? []));
-    return summariesByReport.flat();
+    return paths.flatMap((path) => selected.get(path) ?? []);
   };
 }
 
@@ -141,9 +139,9 @@ async function listReportNames(folder: string): Promise<string[]> {
 }
 
 /** Returns the report, or a message if the file is invalid or belongs to another drill. A null `drill` accepts any. */
-async function readReport(path: string, drill: string | null): Promise<DrillReport | string> {
+function readReport(path: string, drill: string | null): DrillReport | string {
   try {
-    const report = migrateDrillReport(JSON.parse(await readFile(path, 'utf8')));
+    const report = migrateDrillReport(JSON.parse(readStoredText(path)));
     if (report !== null && (drill === null || report.drill === drill)) return report;
     return `skipped ${path}: not a report of ${drill ?? 'a drill'}`;
   } catch (error) {

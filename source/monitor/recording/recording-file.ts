@@ -32,6 +32,8 @@ const timeOffset = 9;
 const checkedFrom = kindOffset;
 /** A record outside these limits is corrupt. Checking them before the checksum speeds up the search for a valid record. */
 const maxPayloadBytes = 64 * 2 ** 20;
+/** The search for the next valid record gives up after this many bytes, because it takes 0.2 s for each MiB. */
+export const maxCorruptBytes = 4 * 2 ** 20;
 const maxKind = 31;
 const earliestTime = Date.UTC(1980);
 const latestTime = Date.UTC(3000);
@@ -185,6 +187,7 @@ function scan(read: Read, size: number, ...[onRecord, onCorrupt]: Parameters<Rec
     if (record === null) {
       // The length field itself may be corrupt, so search for the next record byte by byte.
       corruptFrom ??= offset;
+      if (offset - corruptFrom >= maxCorruptBytes) break;
       offset += 1;
       continue;
     }

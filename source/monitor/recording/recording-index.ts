@@ -4,6 +4,7 @@ import { createPlaybackClock } from './recording-clock.ts';
 import { decompressJson } from './recording-compression.ts';
 import {
   type CorruptRange,
+  maxCorruptBytes,
   minuteMs,
   type RecordingFile,
   type RecordingMeta,
@@ -109,5 +110,10 @@ function describeCorruption({ bytes, snapshots }: CorruptStretch, previousAt: nu
 const describeClockSetBack = (previousAt: number, at: number, laterMs: number): string =>
   `The clock was set back from ${toIsoTime(previousAt)} to ${toIsoTime(at)} during the recording, so ${formatDuration(laterMs)} is added to all times shown after that point.`;
 
-const describeTruncation = (count: number): string =>
-  `Skipped ${plural(count, 'byte')} at the end of the recording: the recorder was interrupted while writing.`;
+function describeTruncation(count: number): string {
+  const reason =
+    count > maxCorruptBytes
+      ? `the first ${maxCorruptBytes / 2 ** 20} MiB of them are corrupt, so the rest was not searched`
+      : 'the recorder was interrupted while writing';
+  return `Skipped ${plural(count, 'byte')} at the end of the recording: ${reason}.`;
+}

@@ -13,7 +13,7 @@ import { lastOutputLines, type SubprocessResult } from '../../base/process/run.t
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { findYamlErrorLine } from '../../config/yaml.ts';
 import { readTextOrNull } from '../address.ts';
-import { writePrivateFile } from '../state-dir.ts';
+import { readStoredText, writePrivateFile } from '../state-dir.ts';
 import type { ComposeFile } from './compose-file.ts';
 import { type ComposeFilePaths, listComposePaths } from './compose-files.ts';
 import type { ComposeVariables } from './compose-variables.ts';
@@ -110,8 +110,8 @@ function writeCached(path: string, key: Buffer, answer: Answer): Promise<void> {
 }
 
 function readCached(path: string, key: Buffer): Answer | null {
-  const stored = Buffer.from(readTextOrNull(path) ?? '', 'base64');
   try {
+    const stored = Buffer.from(readStoredText(path), 'base64');
     const decipher = createDecipheriv('aes-256-gcm', key, stored.subarray(0, 12), { authTagLength: 16 });
     decipher.setAuthTag(stored.subarray(12, 28));
     return JSON.parse(Buffer.concat([decipher.update(stored.subarray(28)), decipher.final()]).toString());

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
 import { isJsonObject } from '../../base/validators.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { readTextOrNull } from '../address.ts';
-import { projectStateDir, stackStateDir, writePrivateFile } from '../state-dir.ts';
+import { projectStateDir, readStoredJson, stackStateDir, writePrivateFile } from '../state-dir.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 
 export const subnetVariable = 'PAWS_SUBNET_PREFIX';
@@ -48,21 +47,15 @@ export function readAdjustableAddresses(
 
 function readSavedAddresses(owner: AddressOwner): Addresses {
   const path = pathOf(owner);
-  const text = readTextOrNull(path);
-  if (text === null) return {};
+  const stored = readStoredJson(path);
+  if (stored === undefined) return {};
 
-  const addresses = parseAddresses(text);
+  const addresses = parseAddresses(stored);
   if (addresses === null) warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
   return addresses ?? {};
 }
 
-function parseAddresses(text: string): Addresses | null {
-  let stored: unknown;
-  try {
-    stored = JSON.parse(text);
-  } catch {
-    return null;
-  }
+function parseAddresses(stored: unknown): Addresses | null {
   if (!isJsonObject(stored) || stored.version !== version || !isJsonObject(stored.variables)) return null;
 
   const addresses: Record<string, string> = {};

@@ -1,7 +1,7 @@
 /** Keeps the included stack's generated passwords in an env file in the state directory, for as long as its data exists. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { StackError } from '../../base/errors.ts';
@@ -9,7 +9,7 @@ import { startupEnvVarNames } from '../../config/startup.ts';
 import { readTextOrNull } from '../address.ts';
 import type { ContainerDetails } from '../container.ts';
 import type { Platform } from '../platform.ts';
-import { projectStateDir, writePrivateFile } from '../state-dir.ts';
+import { projectStateDir, readStoredText, writePrivateFile } from '../state-dir.ts';
 import { type ComposeFile, listPasswordVariables } from './compose-file.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 
@@ -66,7 +66,7 @@ export async function ensureSecrets(options: {
   readonly volumes: () => Promise<readonly string[]>;
 }): Promise<EnsureSecretsOutcome> {
   const path = secretsFilePath(options.env, options.project);
-  const stored = await readSecrets(path);
+  const stored = readSecrets(path);
   const engineKeys = readEngineKeys(path);
   engineKeys.add(engineKeyOf(options.platform));
   await writeEngineKeys(path, engineKeys);
@@ -119,9 +119,9 @@ function recoverSecrets(file: ComposeFile, containers: readonly ContainerDetails
   return secrets;
 }
 
-async function readSecrets(path: string): Promise<ComposeVariables | null> {
+function readSecrets(path: string): ComposeVariables | null {
   try {
-    return parseEnv(await readFile(path, 'utf8'));
+    return parseEnv(readStoredText(path));
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
     const message = `cannot read the passwords in ${path}; make the file readable or remove it`;

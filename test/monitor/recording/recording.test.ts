@@ -184,6 +184,17 @@ test('a file truncated at any byte replays its complete snapshots and reports th
   expect([...counts]).toEqual([1, 2, 3, 4, 5]);
 });
 
+test('junk at the end is not searched through, and the file stays as it is', { timeout: 30_000 }, async () => {
+  const { bytes, served } = await fewSeconds();
+  const path = tempRecordingPath('junk');
+  const records = bytes.subarray(bytes.indexOf('\n') + 1);
+  const withJunk = Buffer.concat([bytes, Buffer.alloc(5 * 2 ** 20, 'junk'), records]);
+  const { shows, notes } = openWith(withJunk, path);
+  expect(JSON.stringify(shows)).toBe(JSON.stringify(served));
+  expect(notes).toEqual([expect.stringMatching(/at the end .* 4 MiB of them are corrupt/)]);
+  expect(statSync(path).size).toBe(withJunk.length);
+});
+
 test('a corrupt byte loses only the frames up to the next keyframe and is reported', { timeout: 30_000 }, async () => {
   const { bytes, served } = await fewSeconds();
   const texts = new Set(served.map((snapshot) => JSON.stringify(snapshot)));

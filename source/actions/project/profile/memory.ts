@@ -1,9 +1,8 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
 import { numberOrNull, recordOrEmpty } from '../../../base/fields.ts';
 import type { Report } from '../../../model/report.ts';
-import { projectStateDir, writePrivateFile } from '../../../platform/state-dir.ts';
+import { projectStateDir, readStoredJson, writePrivateFile } from '../../../platform/state-dir.ts';
 
 /** The last measured memory usage of each service on this machine, in bytes. */
 export type SavedMemoryUsage = Readonly<Record<string, number>>;
@@ -12,9 +11,8 @@ const memoryFilePath = (env: NodeJS.ProcessEnv, project: string): string =>
   join(projectStateDir(env, project), 'memory.json');
 
 /** Returns an empty record if nothing has been measured yet. */
-export async function readSavedMemoryUsage(env: NodeJS.ProcessEnv, project: string): Promise<SavedMemoryUsage> {
-  const parsed = readFile(memoryFilePath(env, project), 'utf8').then(JSON.parse);
-  const saved = recordOrEmpty(await parsed.catch(ignoreError('read the remembered profile settings', null))); // missing, or partly written by another process
+export function readSavedMemoryUsage(env: NodeJS.ProcessEnv, project: string): SavedMemoryUsage {
+  const saved = recordOrEmpty(readStoredJson(memoryFilePath(env, project)));
   const sizes = Object.entries(saved).map(([name, value]) => [name, numberOrNull(value)]);
   return Object.fromEntries(sizes.filter(([, bytes]) => bytes !== null));
 }
@@ -30,7 +28,7 @@ export async function saveMemoryUsage(
     if (service !== null && state === 'running' && memoryBytes !== null) current.push([service, memoryBytes]);
   }
 
-  const saved = await readSavedMemoryUsage(env, project);
+  const saved = readSavedMemoryUsage(env, project);
   const merged = { ...saved, ...Object.fromEntries(current) };
   await writePrivateFile(memoryFilePath(env, project), `${JSON.stringify(merged, null, 2)}\n`).catch(
     ignoreError('save the profile settings'),

@@ -63,11 +63,8 @@ export async function readProfilePlanInput(
   const { project } = launch;
   const selection = selectProfiles(launch, request);
   const [access, systems] = await Promise.all([dependencies.access(), loadSystemOperations()]);
-  const [settings, savedMemoryUsage, pendingChanges] = await Promise.all([
-    readSettings(systems, access),
-    readSavedMemoryUsage(dependencies.env, project.name),
-    dependencies.pendingChanges(),
-  ]);
+  const savedMemoryUsage = readSavedMemoryUsage(dependencies.env, project.name);
+  const [settings, pendingChanges] = await Promise.all([readSettings(systems, access), dependencies.pendingChanges()]);
   const listed = [...containers, ...(platform.omitted ?? [])];
   const existing = listServiceContainers(listed, project.name).map(describeContainer);
   const services = servicesToStart(selection.wanted, existing);

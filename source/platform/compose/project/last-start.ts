@@ -1,11 +1,9 @@
 /** Stores how a Compose project was last started: its files, profiles and numbers of containers. */
 import { join } from 'node:path';
-import { logIgnoredError } from '../../../base/debug.ts';
 import { listOf, objectWith, type Validator, validate } from '../../../base/validators.ts';
 import { warnOnce } from '../../../base/warnings.ts';
-import { readTextOrNull } from '../../address.ts';
 import type { ContainerSummary } from '../../container.ts';
-import { stackStateDir, writePrivateFile } from '../../state-dir.ts';
+import { readStoredJson, stackStateDir, writePrivateFile } from '../../state-dir.ts';
 import { type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 
 export type RememberedService = {
@@ -94,15 +92,10 @@ const pathOf = (env: NodeJS.ProcessEnv, project: string): string =>
 
 export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStart | null {
   const path = pathOf(env, project);
-  const text = readTextOrNull(path);
-  if (text === null) return null;
+  const stored = readStoredJson(path) as LastStart | undefined;
+  if (stored === undefined) return null;
+  if (isLastStart(stored)) return { ...stored, services: stored.services.map(omitGuesses) };
 
-  try {
-    const stored = JSON.parse(text);
-    if (isLastStart(stored)) return { ...stored, services: stored.services.map(omitGuesses) };
-  } catch (error) {
-    logIgnoredError('parse the last start', error);
-  }
   warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
   return null;
 }
@@ -127,7 +120,8 @@ export function findContainerFiles(details: ContainerSummary, lastStart: LastSta
 export async function saveLastStart(env: NodeJS.ProcessEnv, project: string, lastStart: LastStart): Promise<void> {
   const path = pathOf(env, project);
   const text = `${JSON.stringify({ version, ...lastStart }, null, 2)}\n`;
-  const save = async () => (readTextOrNull(path) === text ? undefined : writePrivateFile(path, text));
+  const isSaved = (): boolean => `${JSON.stringify(readStoredJson(path), null, 2)}\n` === text;
+  const save = async () => (isSaved() ? undefined : writePrivateFile(path, text));
   lastSave = lastSave.then(save, save);
   await lastSave;
 }
