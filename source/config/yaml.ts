@@ -1,4 +1,4 @@
-import { parseDocument } from 'yaml';
+import { isScalar, parseDocument, visit } from 'yaml';
 import { logIgnoredError } from '../base/debug.ts';
 
 export const isRecord = (value: unknown): value is Record<string, unknown> =>
@@ -7,7 +7,7 @@ export const isRecord = (value: unknown): value is Record<string, unknown> =>
 /**
  * Parses a third-party YAML file; null unless it is a valid mapping. The last duplicate key wins, as in Python. Errors
  * are not reported, because the parser's messages quote lines that may hold secrets. With `asTyped`, all values stay
- * strings, so that a password such as 0123 does not become a number.
+ * strings.
  */
 export function parseYamlMapping(
   text: string,
@@ -21,6 +21,13 @@ export function parseYamlMapping(
     schema: asTyped ? 'failsafe' : 'core',
   });
   if (document.errors.length > 0) return null;
+
+  // YAML 1.2 takes the passwords 0189 and 12e4 for numbers, whereas Python keeps them as text.
+  visit(document, {
+    Pair(_, { key, value }) {
+      if (String(key) === 'password' && isScalar(value) && typeof value.value === 'number') value.value = value.source;
+    },
+  });
 
   try {
     const tree: unknown = document.toJS({ maxAliasCount });

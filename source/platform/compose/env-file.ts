@@ -9,6 +9,13 @@ import { type ComposeVariables, interpolateVariables } from './compose-variables
  */
 export async function readEnvFile(path: string, env: ComposeVariables): Promise<Record<string, string>> {
   const text = new TextDecoder().decode(await readBytes(path)); // Compose also accepts invalid UTF-8
+  // Compose would take whatever follows a lone CR for part of the comment or value before it.
+  const lineWithCr = text.split('\n').findIndex((line) => /\r[^\r\0]/.test(line)) + 1;
+  if (lineWithCr > 0) {
+    const problem = 'unsupported line ending; save the file with LF or CRLF line endings';
+    throw new StackError('usage.invalid-env-file', `${path}, line ${lineWithCr}: ${problem}`);
+  }
+
   const entries = [...parseEnvEntries(text, env)].map((entry) => {
     if ('value' in entry) return [entry.name, entry.value];
     const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';

@@ -6,7 +6,7 @@ import { unescape as unescapePath } from 'node:querystring';
 import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { readText } from '../../../config/text-file.ts';
-import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { findYamlErrorLine, isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { kubernetesAddressPrefix, readTextOrNull } from '../../address.ts';
 
 export type Env = Readonly<Record<string, string | undefined>>;
@@ -80,8 +80,11 @@ async function readYamlMapping(file: string): Promise<KubeconfigEntry['values']>
   // Blank lines, comments and `---` do not count as content.
   const hasContent = /^(?!---\s*$)[ \t]*[^#\s]/m.test(text);
   const tree = hasContent ? parseYamlMapping(text) : {};
-  if (tree === null) throw invalidKubeconfigError(`${file} is not a YAML mapping; check it with kubectl config view`);
-  return tree;
+  if (tree !== null) return tree;
+
+  const line = findYamlErrorLine(text);
+  const problem = line === null ? `${file} is not a YAML mapping` : `${file}, line ${line}: invalid YAML`;
+  throw invalidKubeconfigError(`${problem}; check it with kubectl config view`);
 }
 
 function toEntry(item: KubeconfigEntry['values'], section: string, file: string): KubeconfigEntry {
