@@ -216,7 +216,7 @@ async function runOnTarget(
   const hasMoreInSystem = remaining.some(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
-  if (operation.isTemporary && !hasWaitedForHealth) await waitUntilHealthy(running, target, since);
+  if (operation.isTemporary && !hasWaitedForHealth) await waitUntilHealthy(running, target, since, before);
   // With `anyway`, the user has accepted downtime.
   if (member === null || choice === 'anyway') return;
 

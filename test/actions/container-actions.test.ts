@@ -5,7 +5,7 @@ import { serviceActions } from '../../source/actions/project/actions.ts';
 import type { ContainerControl } from '../../source/platform/platform.ts';
 import { cancelledMessage } from '../../source/systems/contract/actions/preview.ts';
 import type { Action } from '../../source/systems/contract/actions/types.ts';
-import { healthySnapshot, missing, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, missing, postgres, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { errorWith } from '../platform/error-with.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 
@@ -52,6 +52,19 @@ test('the next restart waits until the previous container is healthy again', asy
   await expect.poll(() => fake.calls).toEqual(['restart paws-redis2-1', 'restart paws-redis3-1']);
   fake.change(healthySnapshot());
   expect(await done).toContain('redis2 and redis3');
+});
+
+test('a restart does not wait for the end of a problem that the member had before, but names it', async () => {
+  const snapshot = withChanges(
+    healthySnapshot(),
+    postgres('patroni1', { held: { full: true, crowded: { of: 97, by: [] } } }),
+  );
+  const fake: ReturnType<typeof fakeActionDependencies> = fakeActionDependencies(snapshot, {
+    control: { restart: async () => fake.change(snapshot) },
+  });
+  const given = fake.runContext([serviceTarget('patroni1')]);
+  expect(await findAction('container.restart').run(given)).toBe('patroni1 restarted');
+  expect(given.logged).toContainEqual(expect.stringMatching(/^as before: .*connection/));
 });
 
 test('an aborted restart reports which containers were restarted and which were not', async () => {

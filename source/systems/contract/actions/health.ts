@@ -1,6 +1,9 @@
 /** Lets an action wait until a member, or its whole system, has recovered from what the action did. */
+
+import { levelRanks } from '../../../base/levels.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import { problemsOf } from '../../../model/finding.ts';
+import { type Finding, problemsOf } from '../../../model/finding.ts';
+import { isSameFinding } from '../../../model/member-reasons.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { SystemOperations } from './operations.ts';
 import { containerRowOfTarget, listedMemberOfTarget, memberOfTarget } from './targets.ts';
@@ -11,19 +14,21 @@ export const healthyTimeoutMs = 120_000;
 /** Time allowed for a system's remaining members to stabilise. */
 const settleTimeoutMs = 60_000;
 
-/** Masks the numbers in a reason, so that `out of space (…)` counts as the same reason at 15M and at 8M. */
-const maskNumbers = (text: string): string => text.replace(/\d[\d.,]*/g, '…');
+/** Lists the problems of a member, or without one those of the system as a whole. */
+const listProblems = (system: SystemName, member: string | undefined, { report }: StackState): readonly Finding[] =>
+  problemsOf(report.verdict).filter((problem) => problem.system === system && problem.member === member);
 
-const collectMaskedReasons = ({ report }: StackState): ReadonlySet<string> =>
-  new Set(report.verdict.reasons.map(({ text }) => maskNumbers(text)));
+/** An action did not cause a problem that was there before it, unless that has become worse. */
+function hasNewProblem(system: SystemName, member: string | undefined, before: StackState, now: StackState): boolean {
+  const earlier = listProblems(system, member, before);
+  return listProblems(system, member, now).some(
+    (problem) =>
+      !earlier.some((other) => isSameFinding(other, problem) && levelRanks[other.level] >= levelRanks[problem.level]),
+  );
+}
 
 /** Whether the container, if any, is healthy and the member has responded after `since` (epoch ms) with no new problem. */
-function isHealthy(
-  target: ActionTarget,
-  state: StackState,
-  since: number,
-  earlierReasons: ReadonlySet<string>,
-): boolean {
+function isHealthy(target: ActionTarget, state: StackState, since: number, before: StackState): boolean {
   const row = containerRowOfTarget(target, state);
   const memberWithoutContainer = listedMemberOfTarget(target);
   const isContainerHealthy = row?.state === 'running' && row.health !== 'starting' && row.health !== 'unhealthy';
@@ -36,32 +41,30 @@ function isHealthy(
   const probed = state.snapshot[member.system]?.find(({ name }) => name === member.name);
   if (probed?.reading.status !== 'ok' || (probed.reading.at ?? 0) < since) return false;
 
-  return !problemsOf(state.report.verdict).some(
-    ({ system, member: name, text }) =>
-      system === member.system && name === member.name && !earlierReasons.has(maskNumbers(text)),
-  );
+  return !hasNewProblem(member.system, member.name, before, state);
 }
 
-/** Waits until the target is healthy, ignoring problems that it already had in `before`. @throws StackError `timeout` */
+/** Waits until the target has no problems but those that it had in `before`, and logs those. @throws StackError `timeout` */
 export async function waitUntilHealthy(
-  { dependencies, signal }: ActionRunContext,
+  { dependencies, signal, log, stackState }: ActionRunContext,
   target: ActionTarget,
   since: number,
-  before?: StackState,
+  before = stackState,
 ): Promise<StackState> {
-  const earlierReasons = before === undefined ? new Set<string>() : collectMaskedReasons(before);
-  return dependencies.waitUntil((state) => isHealthy(target, state, since, earlierReasons), {
+  const after = await dependencies.waitUntil((state) => isHealthy(target, state, since, before), {
     timeoutMs: healthyTimeoutMs,
     what: `${target.name} is healthy again`,
     signal,
   });
+  const member = memberOfTarget(target, after);
+  for (const { text } of member === null ? [] : listProblems(member.system, member.name, after))
+    log(`as before: ${text}`);
+  return after;
 }
 
 /** Returns the problems that concern a system as a whole rather than one member. */
-export const clusterWideReasonTexts = (system: SystemName, { report }: StackState): readonly string[] =>
-  problemsOf(report.verdict)
-    .filter((reason) => reason.system === system && reason.member === undefined)
-    .map(({ text }) => text);
+export const clusterWideReasonTexts = (system: SystemName, state: StackState): readonly string[] =>
+  listProblems(system, undefined, state).map(({ text }) => text);
 
 /** Waits until the system as a whole has no problems other than those it had before. @throws StackError `timeout` */
 export async function waitUntilSystemStable(
@@ -70,12 +73,8 @@ export async function waitUntilSystemStable(
   options: { readonly before: StackState; readonly since: number; readonly isStable?: SystemOperations['isStable'] },
 ): Promise<StackState> {
   const { before, since, isStable = () => true } = options;
-  const earlierReasons = new Set(clusterWideReasonTexts(system, before).map(maskNumbers));
-
   const isSettled = (state: StackState): boolean =>
-    state.snapshot.at >= since &&
-    clusterWideReasonTexts(system, state).every((text) => earlierReasons.has(maskNumbers(text))) &&
-    isStable(before, state, since);
+    state.snapshot.at >= since && !hasNewProblem(system, undefined, before, state) && isStable(before, state, since);
 
   return dependencies.waitUntil(isSettled, { timeoutMs: settleTimeoutMs, what: `${system} is stable`, signal });
 }

@@ -57,8 +57,7 @@ async function defragmentAll(context: ActionRunContext): Promise<number> {
     const before = dependencies.stackState() ?? stackState;
     await callEtcdMember(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
-    // The last argument makes the wait tolerate problems that existed before. A NOSPACE alarm is one: it is disarmed
-    // only after all members are defragmented.
+    // A NOSPACE alarm outlasts this wait, because it is disarmed only after all members are defragmented.
     const after = await waitUntilHealthy(context, createMemberTarget('etcd', name, before), since, before);
     await waitUntilSystemStable(context, 'etcd', { before, since });
 

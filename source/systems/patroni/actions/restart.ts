@@ -34,7 +34,7 @@ async function restartOne(context: ActionRunContext, name: string, body: object)
   await sendPatroniChange(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
 
   const since = Date.now();
-  await waitUntilHealthy(context, createMemberTarget('patroni', name, before), since);
+  await waitUntilHealthy(context, createMemberTarget('patroni', name, before), since, before);
   await waitUntilSystemStable(context, 'patroni', { before, since, isStable: isReplicationRestored });
   log(`Postgres on ${name} restarted`);
   return connection;
