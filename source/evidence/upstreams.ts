@@ -2,6 +2,7 @@
 import type { ServiceObservation } from '../model/service.ts';
 import { isNameOf } from '../systems/clients/addresses.ts';
 import type { ClassifiedLog } from './classify/classified-log.ts';
+import { isProxy } from './links/proxies.ts';
 
 export type Peer = {
   readonly log: ClassifiedLog;
@@ -12,7 +13,6 @@ export type Peer = {
 
 /** A failed request and its error are logged within this time, also by two services. */
 export const sameRequestMs = 1_000;
-const proxyPattern = /nginx|openresty|caddy|traefik|envoy|httpd/i;
 
 /** Lists a service itself, the services that it needs, and those that they need in turn. */
 export function listWithUpstreams(service: Peer, peers: readonly Peer[]): readonly Peer[] {
@@ -39,8 +39,7 @@ function listUpstreams(service: Peer, peers: readonly Peer[]): readonly Peer[] {
       (isServer(peer) && hasFailedAt(peer, unresolved.at(-1)?.at ?? Infinity)),
   );
   // A proxy has its routes in files, which are not read. Without any other sign, each server may be behind it.
-  const isProxy = proxyPattern.test(`${details.container.image} ${details.container.service}`);
-  return known.length === 0 && isProxy ? others.filter(isServer) : known;
+  return known.length === 0 && isProxy(details) ? others.filter(isServer) : known;
 }
 
 /** Whether a service exposes a port, listens on one, says that it does, or has answered a request. */

@@ -16,8 +16,8 @@ export type ContainerDetails = {
   readonly origin: ContainerOrigin;
   /** The path that its health check requests over HTTP. */
   readonly healthCheckPath?: string | undefined;
-  /** The ports that the container's Traefik labels route requests to, each with its label. */
-  readonly routedPorts?: readonly Readonly<{ label: string; port: number }>[];
+  /** The ports that the container's Traefik labels route requests to, each with its label, and `traefik.enable`. */
+  readonly routedPorts?: readonly Readonly<{ label: string; port: number; isEnabled: boolean }>[];
   readonly hostname: string;
   /** When it was created (epoch ms), from which image, and for which user; absent if the platform does not say. */
   readonly createdAt?: number | undefined;

@@ -20,6 +20,7 @@ import type { Diagnostician, NetworkInput } from '../failures/diagnose.ts';
 import type { FailingService, NetworkSubject } from '../failures/types.ts';
 import { quoteLog } from '../judge/symptoms.ts';
 import { sameRequestMs } from '../upstreams.ts';
+import { listRoutedContainers } from './proxies.ts';
 
 type Hop = {
   /** The address or host name to which the service connects. */
@@ -76,10 +77,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     for (const target of subject === null ? unnamed : [subject])
       hops.unshift({ subject: target, evidence, failedAt, needsListener });
   }
-  const routes = /traefik/.test(`${details.container.image} ${details.container.service}`)
-    ? containers.flatMap(listLabelledRoutes)
-    : [];
-  return [...hops, ...routes];
+  return [...hops, ...listRoutedContainers(details, containers).flatMap(listLabelledRoutes)];
 }
 
 /** The success of other routes does not end an error that came with the last of one route's failures. */

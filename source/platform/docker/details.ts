@@ -126,7 +126,7 @@ const routedPortLabel = /^traefik\.http\.services\.[^.]+\.loadbalancer\.server\.
 function toRoutedPorts(labels: Labels): Pick<ContainerDetails, 'routedPorts'> {
   const routedPorts = Object.entries(labels)
     .filter(([label, port]) => routedPortLabel.test(label) && /^\d{1,5}$/.test(port ?? ''))
-    .map(([label, port]) => ({ label, port: Number(port) }));
+    .map(([label, port]) => ({ label, port: Number(port), isEnabled: labels['traefik.enable'] === 'true' }));
   return routedPorts.length === 0 || labels['traefik.enable'] === 'false' ? {} : { routedPorts };
 }
 

@@ -10,7 +10,7 @@ type Service = {
   readonly lines?: readonly Line[];
   readonly dependencies?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  readonly image?: string;
+  readonly argv?: readonly string[];
   readonly isServer?: true;
   readonly startSecond?: number;
 };
@@ -27,10 +27,10 @@ async function judge(services: Readonly<Record<string, Service>>) {
   const rows = recording.snapshot.containers.filter((other) => other !== row);
   const logs: Record<string, readonly string[]> = {};
   for (const [name, service] of Object.entries(services)) {
-    const { lines = [], dependencies = [], env = {}, image = 'shop', isServer, startSecond = -200 } = service;
-    const facts = { id: name, name, service: name, image, startedAt: toTime(startSecond) };
+    const { lines = [], dependencies = [], env = {}, argv = ['shop'], isServer, startSecond = -200 } = service;
+    const facts = { id: name, name, service: name, startedAt: toTime(startSecond) };
     const ports = isServer ? [{ port: 8000, hostIp: null, hostPort: null }] : [];
-    containers.push({ ...web, container: { ...web.container, ...facts }, networks: [], ports, env });
+    containers.push({ ...web, container: { ...web.container, ...facts }, networks: [], ports, env, argv });
     rows.push({ ...row, ...facts, dependencies });
     logs[name] = lines.map(([second, text]) => `${new Date(toTime(second)).toISOString()} ${text}`);
   }
@@ -51,8 +51,12 @@ test.for<[string, Service, Record<string, Service>]>([
   ['a service that depends on it restarts', {}, { front: { ...server, dependencies: ['web'] } }],
   ['a service restarts that has the name of its database', { env: { DB_NAME: 'shop' } }, { shop: server }],
   ['a worker that logs errors reloads', {}, { worker: { lines: [...thrice('Error: no key'), [30, 'Reloading']] } }],
-  ['it is a proxy, and a worker restarts', { image: 'nginx' }, { worker: restarted }],
-  ['it is a proxy for another server', { image: 'nginx', dependencies: ['api'] }, { api: {}, admin: server }],
+  ['it is a proxy, and a worker restarts', { argv: ['/docker-entrypoint.sh', 'nginx'] }, { worker: restarted }],
+  [
+    'it is a proxy for another server',
+    { argv: ['/docker-entrypoint.sh', 'nginx'], dependencies: ['api'] },
+    { api: {}, admin: server },
+  ],
 ])('failed requests stay a problem if %s', async ([, web, others]) => {
   const { verdict } = await judge({ web: { lines, ...web }, ...others });
   expect(verdict.reasons[0]).toMatchObject({ code: 'containers.requests-failing', level: 'degraded', member: 'web' });
@@ -68,7 +72,7 @@ test.for<[string, Service, Record<string, Service>]>([
   ['a host in its variables', { env: { API_HOST: 'api' } }, { api: restarted }],
   ['the host that it could not reach', { lines: refused }, { api: restarted }],
   ['a server that failed at the same time', {}, { api: { lines: [...lines, [30, 'Reloading']] } }],
-  ['any server, for a proxy with unknown routes', { image: 'nginx' }, { api: server }],
+  ['any server, for a proxy with unknown routes', { argv: ['/docker-entrypoint.sh', 'nginx'] }, { api: server }],
 ])('failed requests become a note after a change of %s', async ([, web, others]) => {
   const { verdict } = await judge({ web: { lines, ...web }, ...others });
   expect(verdict.level).toBe('ok');

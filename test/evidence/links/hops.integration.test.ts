@@ -122,7 +122,11 @@ test('a label that gives a proxy the wrong port fails its link, although nothing
   const label = 'traefik.http.services.api.loadbalancer.server.port';
   const project = await start(() => ({
     api: node(listen('::', 8000), { labels: { [label]: '8081' } }),
-    traefik: server,
+    gateway: {
+      ...server,
+      command: ['sh', '-c', 'ln -sf /bin/sleep /tmp/traefik; exec /tmp/traefik 600'],
+      environment: { TRAEFIK_PROVIDERS_DOCKER: 'true' },
+    },
   }));
   await expect
     .poll(async () => (await project.status()).verdict.reasons, patience)
