@@ -194,8 +194,8 @@ export class SocketWatch {
 
 /** Whether the container has refused a connection, and has never completed one. */
 function hasOnlyRefused(counters: string): boolean {
-  const { arrivalCount, resetCount } = parseTcpCounters(counters);
-  return arrivalCount === 0 && resetCount !== 0;
+  const { arrivalCount, hasRefused } = parseTcpCounters(counters);
+  return arrivalCount === 0 && hasRefused;
 }
 
 function parseAddresses(

@@ -54,13 +54,14 @@ export function countTcpSockets(pid: number): number | null {
 export const hasNoConnections = (pid: number): boolean => readCounter(pid, 'snmp', /^Tcp:(?: -?\d+){8} (\d+)/m) === 0;
 
 /**
- * In /proc/net/snmp, the sixth value is PassiveOpens, and the fourteenth OutRsts, which includes refused connections. A
- * container gets a new network, with new counters, at each start.
+ * In /proc/net/snmp, the sixth value is PassiveOpens, and the fourteenth OutRsts. Those are refusals of other machines'
+ * connections, apart from the container's own failed attempts and broken connections, which the seventh and eighth
+ * count (RFC 1213). A container gets a new network, with new counters, at each start.
  */
-export const parseTcpCounters = (text: string): Readonly<Record<'arrivalCount' | 'resetCount', number | null>> => ({
-  arrivalCount: parseCounter(text, /^Tcp:(?: -?\d+){5} (\d+)/m),
-  resetCount: parseCounter(text, /^Tcp:(?: -?\d+){13} (\d+)/m),
-});
+export function parseTcpCounters(text: string): { readonly arrivalCount: number | null; readonly hasRefused: boolean } {
+  const read = (position: number) => parseCounter(text, new RegExp(`^Tcp:(?: -?\\d+){${position - 1}} (\\d+)`, 'm'));
+  return { arrivalCount: read(6), hasRefused: (read(14) ?? 0) > (read(7) ?? 0) + (read(8) ?? 0) };
+}
 
 /** Once `isEnough` holds, the result may lack further ports. @throws StackError if the sockets cannot be read */
 export async function readListeners(

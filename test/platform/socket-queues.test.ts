@@ -115,7 +115,10 @@ test('rows are parsed in both families, also if the last is cut off', () => {
   ]);
 });
 
-test('the counters of arrivals and resets are read', () => {
-  const counters = 'Tcp: 1 200 120000 -1 5 6 7 8 9 10 11 12 13 14 15';
-  expect(parseTcpCounters(counters)).toEqual({ arrivalCount: 6, resetCount: 14 });
+test.each([
+  [15, false],
+  [16, true],
+])('whether %i resets show a refusal, beside 7 failed attempts and 8 broken connections: %s', (resets, hasRefused) => {
+  const counters = `Tcp: 1 200 120000 -1 5 6 7 8 9 10 11 12 13 ${resets} 15`;
+  expect(parseTcpCounters(counters)).toEqual({ arrivalCount: 6, hasRefused });
 });

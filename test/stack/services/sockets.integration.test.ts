@@ -124,6 +124,7 @@ test('a listener that the published port does not reach is named, whatever its p
       first: [node(listen('front-address'), { networks: { rear: {}, front: { aliases: ['front-address'] } } }), 3000],
       local: [node(listen('::1'), { sysctls: { 'net.ipv6.conf.all.disable_ipv6': 0 } }), 3000],
       six: [node(`${serve("{ port: 3000, host: '::', ipv6Only: true }")} console.log('up')`), 3000],
+      both: [node(`${listen('::')} require('net').connect(4318, '127.0.0.1').on('error', () => {})`), 3000],
       udp: [node(udp, { ports: ['127.0.0.1::3000/udp'], depends_on: ['mail'] }), 3000],
       mail: [{ ...node(''), entrypoint: ['sleep', '600'] }],
     },
@@ -141,6 +142,7 @@ test('a listener that the published port does not reach is named, whatever its p
   expect(findReason(report, 'local')?.text).toContain('only at ::1,');
   expect(findReason(report, 'udp')).toMatchObject({ level: 'ok', text: expect.stringContaining('UDP is not checked') });
   expect(findReason(report, 'six')).toMatchObject({ level: 'ok', text: expect.stringContaining('only at ::,') });
+  expect(findReason(report, 'both')).toBeUndefined();
   expect(report.containers.find(({ service }) => service === 'six')?.serviceState).toBe('running');
 
   for (const name of ['logging', 'silent']) {
