@@ -4,6 +4,7 @@
  */
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { networkErrors } from '../../systems/advice/client-errors/network.ts';
 import type { Complaint, FileSubject, NetworkSubject, Subject } from './types.ts';
 
 /** The texts and names of errno(3), and what shells and runtimes say in their place. The first match wins. */
@@ -44,10 +45,14 @@ const scriptPrefixPattern = /^[\w./-]+(?:: |:\d+:in .*?': )(?=.*:)/;
 const bystanderPattern =
   /\b(?:client|server|host|referrer): [^,]*,|, (?:host|referrer): .*|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) \/\S*|imported from \S+/g;
 
-const unresolvedPattern =
-  /ENOTFOUND|EAI_AGAIN|host not found|no such host|not (?:be )?resolve|service not known|name resolution|bad address|UnknownHost/i;
-const unreachedPattern =
-  /ECONNREFUSED|EHOSTUNREACH|ETIMEDOUT|connection refused|no route to host|is unreachable|(?:failed to|n't|not) connect|while connecting/i;
+const isKnownAs = (kinds: readonly string[], text: string): boolean =>
+  networkErrors.some(({ kind, pattern }) => kinds.includes(kind) && pattern.test(text));
+// The further words are those of proxies and command-line tools, which are too vague to blame a database for.
+const isUnresolved = (text: string): boolean =>
+  isKnownAs(['name'], text) || /host not found|not (?:be )?resolve|bad address|UnknownHost/i.test(text);
+const isUnreached = (text: string): boolean =>
+  isKnownAs(['refused', 'network'], text) ||
+  /is unreachable|(?:failed to|n't|not) connect|while connecting/i.test(text);
 /** Each captures a host, and perhaps a port. */
 const addressPatterns: readonly RegExp[] = [
   /(?:ENOTFOUND|EAI_AGAIN|lookup|resolve host:|in upstream|bad address|UnknownHostException:) ['"]?([\w.-]+)/,
@@ -70,11 +75,11 @@ export function listSubjects(error: string): readonly Subject[] {
   return address === null ? listFiles(text) : [address];
 }
 
-export const isAboutNetwork = (text: string): boolean => unresolvedPattern.test(text) || unreachedPattern.test(text);
+export const isAboutNetwork = (text: string): boolean => isUnresolved(text) || isUnreached(text);
 
 export function findAddress(text: string): NetworkSubject | null {
-  const kind = unresolvedPattern.test(text) ? 'name' : 'address';
-  if (kind === 'address' && !unreachedPattern.test(text)) return null;
+  const kind = isUnresolved(text) ? 'name' : 'address';
+  if (kind === 'address' && !isUnreached(text)) return null;
 
   const [match = '', host, port] = addressPatterns.map((pattern) => pattern.exec(text)).find(Boolean) ?? [];
   const defaultPort = match.startsWith('http:') ? 80 : null;

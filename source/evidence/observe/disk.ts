@@ -24,7 +24,8 @@ export const hasRoom = (space: DiskSpace): boolean => space.usedBytes < nearlyFu
 /** `stopsWrites`: the member takes the clients' writes, and cannot without room on this disk. */
 export function toDiskGauge(member: string, directory: string, space: DiskSpace, stopsWrites = false): Gauge {
   const limit = capacityOf(space);
-  const fix = `Free up space on the disk that holds ${directory}, or enlarge it. Do not delete files from the data directory.`;
+  const folder = directory.startsWith('/') ? directory : `the data of ${member}`;
+  const fix = `Free up space on the disk that holds ${folder}, or enlarge it. Do not delete files from the data directory.`;
   const judgeSpace = judgeLimit('cannot write data, because its disk is full', fix, nearlyFullAt(limit));
   const isDown = stopsWrites && space.usedBytes >= limit;
   const judge: Gauge['judge'] = (row) =>

@@ -19,6 +19,8 @@ test.each([
   ["Error: Cannot find module '/app/dist/main.js'", 'path /app/dist/main.js missing'],
   ["ModuleNotFoundError: No module named 'django'", 'module django missing'],
   ["python: can't open file '/app/manage.py': [Errno 2] No such file or directory", 'path /app/manage.py missing'],
+  ['dial tcp: lookup api on 127.0.0.11:53: server misbehaving', 'name api '],
+  ['dial tcp 172.19.0.4:8000: i/o timeout', 'address 172.19.0.4 8000'],
   ['sh: 1: vite: not found', 'program vite missing'],
   ['/start.sh: line 3: exec: gunicorn: not found', 'program gunicorn missing'],
   ['/start.sh: line 3: ./wait.sh: Permission denied', 'program ./wait.sh denied'],

@@ -9,7 +9,8 @@ import { openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
 import { createProbeError, toSocketError } from '../../clients/failures.ts';
 import { readOverHttp } from '../../clients/http-reader.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
-import { extractCommands, optionValue } from '../../find/command.ts';
+import { readMemberConfig } from '../../find/config.ts';
+import { etcdDiscovery, etcdSetting } from '../discovery.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
 import type { EtcdPeer } from '../types.ts';
 
@@ -104,15 +105,12 @@ function percentile99(text: string, name: string): number | null {
 }
 
 /** Returns the kernel's device number for the data directory. Fails if the image has no `stat`. */
-async function readDevice(
-  platform: Platform,
-  { argv, env, mounts, container }: ContainerDetails,
-): Promise<string | null> {
-  const args = extractCommands(argv, env).flatMap((command) => command.args);
+async function readDevice(platform: Platform, details: ContainerDetails): Promise<string | null> {
+  const { mounts, container } = details;
   const onlyMount = mounts?.length === 1 ? mounts[0]?.destination : undefined;
-  const folder = optionValue(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? onlyMount;
+  const folder = etcdSetting(await readMemberConfig(platform, details, etcdDiscovery), 'data-dir') ?? onlyMount;
   if (folder === undefined)
-    throw new StackError('rejected.setting-unknown', "--data-dir is not set in the container's command or environment");
+    throw new StackError('rejected.setting-unknown', "data-dir is not set in etcd's command, environment or file");
 
   const control = requireCapability(platform, 'control');
   const { exitCode, output } = await control.command(container.id, ['stat', '-c', '%d', folder]);
