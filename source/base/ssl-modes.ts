@@ -10,6 +10,9 @@ export type SslMode = (typeof sslModes)[number];
  */
 export type LoginVerification = 'off' | 'unless-accepted' | { readonly sslmode: SslMode; readonly sslrootcert: string };
 
+/** The absolute paths of a client certificate and its key. */
+export type KeyFiles = { readonly sslcert: string; readonly sslkey: string };
+
 export const tlsVersions = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 /** The methods that libpq's require_auth can name. */
 export const authMethods = ['password', 'md5', 'gss', 'sspi', 'scram-sha-256', 'oauth', 'none'] as const;

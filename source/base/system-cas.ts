@@ -41,8 +41,13 @@ const contexts = new Map<string, SecureContext>();
 /** Returns a cached context that trusts the system's CAs, and `otherCa` too. */
 export function getSystemContext(env: Env, otherCa: string | null = null): SecureContext {
   const key = JSON.stringify([env.SSL_CERT_FILE, env.SSL_CERT_DIR, otherCa]);
+  // An intermediate CA is trusted like a root, as it is for the members.
   const context =
-    contexts.get(key) ?? tls.createSecureContext({ ca: [...readSystemCas(env), ...(otherCa ? [otherCa] : [])] });
+    contexts.get(key) ??
+    tls.createSecureContext({
+      ca: [...readSystemCas(env), ...(otherCa ? [otherCa] : [])],
+      allowPartialTrustChain: true,
+    });
   contexts.set(key, context);
   return context;
 }

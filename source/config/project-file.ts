@@ -4,7 +4,7 @@ import type * as z from 'zod';
 import type { HealthCheckedApp } from '../base/app.ts';
 import type { JobAnswers } from '../base/jobs.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { LoginVerification, SslMode } from '../base/ssl-modes.ts';
+import type { KeyFiles, LoginVerification, SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { findAcceptProblem } from './accepted-codes.ts';
@@ -82,6 +82,7 @@ export type ConfiguredConnectionSettings = SslSettings & {
   readonly postgres?: ConfiguredConnectionSettings;
   /** What the source of the login says about the server. It applies to the member's own port, if that has TLS. */
   readonly verification?: LoginVerification;
+  readonly keyFiles?: KeyFiles;
 };
 /** A null `port` means the system's default port. */
 type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };

@@ -4,7 +4,7 @@
  * reconnect and undo a fault. The fragment holds libpq's environment variables.
  */
 
-import type { LoginVerification } from '../base/ssl-modes.ts';
+import type { KeyFiles, LoginVerification } from '../base/ssl-modes.ts';
 import { addMissingScheme } from './address-forms.ts';
 import {
   type ConnectionString,
@@ -30,6 +30,8 @@ export type StartAddress = ConnectionString & {
   readonly variables?: Readonly<Record<string, string>>;
   /** Set only for an address from another program's configuration. It is not stored. */
   readonly verification?: LoginVerification | undefined;
+  /** The paths of a client certificate and its key, from the same source. They are not stored either. */
+  readonly keyFiles?: KeyFiles | undefined;
 };
 
 type Env = Record<string, string | undefined>;

@@ -22,10 +22,10 @@ const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd
 const children: ChildProcess[] = [];
 const keyPair = (name: string) => ({ cert: readFileSync(at(`${name}.crt`)), key: readFileSync(at(`${name}.key`)) });
 
-function issue(name: string, days: number, altName: string): void {
+function issue(name: string, days: number, altName: string, ca = 'system'): void {
   writeFileSync(at('extensions'), `subjectAltName=${altName}`);
   openssl(`req ${newKeyFlags.join(' ')} -subj /CN=${name} -keyout ${name}.key -out request`);
-  openssl(`x509 -req -in request -CA system.crt -CAkey system.key -days ${days} -extfile extensions -out ${name}.crt`);
+  openssl(`x509 -req -in request -CA ${ca}.crt -CAkey ${ca}.key -days ${days} -extfile extensions -out ${name}.crt`);
 }
 
 let plainRedis: string;
@@ -39,6 +39,8 @@ beforeAll(async () => {
   issue('valid', 2, here);
   issue('wrong-name', 2, 'DNS:other.invalid');
   issue('expired', -1, here);
+  issue('intermediate', 2, `${here}\nbasicConstraints=CA:true`);
+  issue('indirect', 2, here, 'intermediate');
 
   const port = await freePort();
   await start(`redis-server --bind 127.0.0.1 --port ${port}`, /Ready to/);
@@ -80,11 +82,15 @@ async function startRedis(certificate: string, sentinelOf?: Server): Promise<Ser
 }
 
 /** `advertise` gets the member's URLs with and without TLS, and returns those that it advertises. */
-async function startEtcd(certificate: string, advertise = (secure: string, _plain: string) => secure): Promise<Server> {
+async function startEtcd(
+  certificate: string,
+  advertise = (secure: string, _plain: string) => secure,
+  flags = '',
+): Promise<Server> {
   const [address, metrics] = [`127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
   const [secure, plain] = [`https://${address}`, `http://127.0.0.1:${await freePort()}`];
   const urls = `--listen-client-urls=${secure},${plain} --advertise-client-urls=${advertise(secure, plain)}`;
-  const files = `--data-dir=etcd-${address} --cert-file=${certificate}.crt --key-file=${certificate}.key`;
+  const files = `--data-dir=etcd-${address} --cert-file=${certificate}.crt --key-file=${certificate}.key${flags}`;
   await start(
     `etcd ${urls} ${files} --listen-peer-urls=http://127.0.0.1:0 --listen-metrics-urls=${metrics}`,
     /serving client/,
@@ -137,6 +143,14 @@ const targets = {
 } satisfies Record<string, [(certificate: string) => Promise<Server>, (address: string) => string]>;
 
 describe.each(Object.entries(targets))('%s', (name, [startServer, formatCommand]) => {
+  test('a CA file may hold only an intermediate CA', async () => {
+    const server = await startServer('indirect');
+    const args = formatCommand(server.address).split(' ').toSpliced(1, 0, '--sslrootcert', 'intermediate.crt');
+    expect(await observe(server, () => runCli(args, createOptions({ SSL_CERT_FILE: at('other.crt') })))).toMatchObject({
+      isSent: true,
+    });
+  });
+
   test('a valid certificate needs no question', async () => {
     const server = await startServer('valid');
     const args = formatCommand(server.address).split(' ');
@@ -291,6 +305,19 @@ describe('a login comes with its TLS settings, also in a script', () => {
     expect(await isSentWith(etcd, api.address, { etcd3 })).toBe(expected);
     const env = { ETCDCTL_ENDPOINTS: etcd.address, ETCDCTL_USER: 'root:pw', ETCDCTL_CACERT: cacert };
     expect(await isSentWith(etcd, api.address, {}, { env })).toBe(expected);
+  });
+
+  test('etcd gets the client certificate that Patroni or etcdctl has', async () => {
+    const api = await startHttps('valid');
+    const etcd = await startEtcd('valid', undefined, ' --trusted-ca-file=system.crt');
+    const etcd3 = { hosts: etcd.address, protocol: 'https', username: 'root', password: 'pw' };
+    expect(await isSentWith(etcd, api.address, { etcd3 })).toBe(false);
+    expect(await isSentWith(etcd, api.address, { etcd3: { ...etcd3, cert: 'valid.crt', key: 'valid.key' } })).toBe(
+      true,
+    );
+    const files = { ETCDCTL_CERT: 'valid.crt', ETCDCTL_KEY: 'valid.key' };
+    const env = { ETCDCTL_ENDPOINTS: etcd.address, ETCDCTL_USER: 'root:pw', ...files };
+    expect(await isSentWith(etcd, api.address, {}, { env })).toBe(true);
   });
 
   test("the superuser's sslmode", async () => {

@@ -15,6 +15,7 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
     ...(address.user && { user: address.user }),
     ...(address.password && { password: address.password }),
     ...(address.verification && { verification: address.verification }),
+    ...(address.keyFiles && { keyFiles: address.keyFiles }),
   };
   const requests = address.servers.map(async (server) => {
     const givenMember = { ...server, name: server.host, tls: address.scheme === 'etcds' };

@@ -58,11 +58,7 @@ export async function resolveLocalRestrictions(options: LibpqSettings, folder: s
   const sslcert = findDefault('postgresql.crt');
   if (sslcert === undefined || options.sslcert || options.sslcertmode === 'disable') return restrictions;
 
-  const certificate = await readClientCertificate({ sslcert, sslkey }, readLocalFile).catch((error: unknown) => {
-    // The user did not ask for this default certificate, which may be meant for another server, so only warn.
-    if (error instanceof StackError) warnOnce(sanitizeLine(`${sslcert} is ignored: ${error.message}`));
-    return fallbackOnStackError(null)(error);
-  });
+  const certificate = await readFoundCertificate({ sslcert, sslkey }, readLocalFile);
   return certificate === null ? restrictions : { ...restrictions, certificate };
 }
 
@@ -99,6 +95,17 @@ async function readRevocationLists(path: string, read: ReadOptionFile): Promise<
   const lists = pem.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g);
   if (lists === null) throw invalidOptionError('sslcrl', `${path} contains no revocation list in PEM format`);
   return lists;
+}
+
+/** Reads a certificate that the user did not give to paws-top. The server may not need it, so a failure only warns. */
+export function readFoundCertificate(
+  files: LibpqSettings,
+  read: ReadOptionFile = (path) => readText(path),
+): Promise<NonNullable<LibpqRestrictions['certificate']> | null> {
+  return readClientCertificate(files, read).catch((error: unknown) => {
+    if (error instanceof StackError) warnOnce(sanitizeLine(`${files.sslcert} is ignored: ${error.message}`));
+    return fallbackOnStackError(null)(error);
+  });
 }
 
 async function readClientCertificate(

@@ -122,6 +122,9 @@ export async function resolveListedMemberAccess(
   // Parsing the system's CAs takes 0.2 s, which must not count against a probe's timeout.
   if (needsTrust && policies.own?.ca === undefined) getSystemContext(process.env);
 
+  const { keyFiles } = settings;
+  const certificate = keyFiles && (await (await import('./libpq-restrictions.ts')).readFoundCertificate(keyFiles));
+
   const access: MemberAccess = {
     member: { name, system, container: '', aliases },
     endpoint: withSslPolicy(needsTrust ? { ...endpoint, needsTrust } : endpoint, policies.own),
@@ -137,7 +140,7 @@ export async function resolveListedMemberAccess(
             credentials: credentialsFromSettings({ user: 'postgres', ...postgres }),
             database: postgres.database ?? 'postgres',
           },
-    tls: usesTls(policies.own, hasTls),
+    tls: usesTls(policies.own, hasTls) && (certificate ?? true),
   };
 
   return {

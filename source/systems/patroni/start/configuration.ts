@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { hostOfAddress } from '../../../base/members.ts';
-import type { LoginVerification } from '../../../base/ssl-modes.ts';
+import type { KeyFiles, LoginVerification } from '../../../base/ssl-modes.ts';
 import { parseSwitch } from '../../../base/switch.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import { parseServers } from '../../../config/connection-string.ts';
@@ -93,8 +93,12 @@ function readEtcdAddress(config: MemberConfig, servers: readonly string[]): Star
   ]);
   const isTls = read('protocol') === 'https' || urls.some((url) => url.startsWith('https:'));
   const address = etcdAddress(servers, isTls, read('username'), read('password'));
-  return { ...address, verification: verifyWith(read('cacert')) };
+  return { ...address, verification: verifyWith(read('cacert')), keyFiles: toKeyFiles(read('cert'), read('key')) };
 }
+
+/** Patroni also takes a key that is in the certificate's file (its manual, "YAML Configuration Settings", Etcd). */
+const toKeyFiles = (cert?: string | null, key?: string | null): KeyFiles | undefined =>
+  cert ? { sslcert: resolve(cert), sslkey: resolve(key || cert) } : undefined;
 
 /** Builds the TLS check for a CA file. Like Patroni and etcdctl, it checks the host name and accepts a relative path. */
 const verifyWith = (ca: string | null | undefined): Extract<LoginVerification, object> | undefined =>
@@ -171,12 +175,13 @@ export function readEtcdctlAddress(env: Env): StartAddress | null {
   // These are the true values of Go's strconv.ParseBool.
   const isInsecure = /^(1|t|true)$/i.test(env.ETCDCTL_INSECURE_SKIP_TLS_VERIFY ?? '');
   const verification = isInsecure ? 'off' : verifyWith(env.ETCDCTL_CACERT);
-  // With a CA, etcdctl uses TLS also for an endpoint without a scheme.
-  const tlsEndpoint = env.ETCDCTL_CACERT ? /^(?!http:)/ : /^https:/;
+  // With a CA or a certificate, etcdctl uses TLS also for an endpoint without a scheme.
+  const tlsEndpoint = env.ETCDCTL_CACERT || env.ETCDCTL_CERT ? /^(?!http:)/ : /^https:/;
   const isTls = endpoints.some((endpoint) => tlsEndpoint.test(endpoint.trim()));
   try {
     const password = env.ETCDCTL_PASSWORD || passwordInUser || null;
-    return { ...etcdAddress(servers, isTls, user || null, password), verification };
+    const keyFiles = toKeyFiles(env.ETCDCTL_CERT, env.ETCDCTL_KEY);
+    return { ...etcdAddress(servers, isTls, user || null, password), verification, keyFiles };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     warnOnce('ETCDCTL_ENDPOINTS is ignored: it must be a list of HOST:PORT or of http(s) URLs');

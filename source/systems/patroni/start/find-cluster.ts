@@ -223,7 +223,12 @@ async function findEtcd(
   const configured = {
     etcd: {
       members,
-      settings: omitNullish({ user: etcd.user, password: etcd.password, verification: etcd.verification }),
+      settings: omitNullish({
+        user: etcd.user,
+        password: etcd.password,
+        verification: etcd.verification,
+        keyFiles: etcd.keyFiles,
+      }),
     },
   };
   const cluster = await findOther(etcd).catch(fallbackOnStackError(null));
