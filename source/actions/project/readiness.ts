@@ -50,8 +50,6 @@ const recoveryMs = 65_000;
 /** How long a service may fail to serve. It gets longer if it has only logged an error, because it may be trying again. */
 const closedPortMs = { withKnownCause: 1_000, afterError: 15_000 };
 const doubtfulJobMs = 30_000;
-/** How long after its start a service may listen on no port, if nothing shows that it has failed. */
-const silentStartMs = 90_000;
 const logLineCount = 8;
 
 /** The role is left out, because a job may use a server's image, and must not be judged as that server. */
@@ -60,14 +58,6 @@ function toService(details: ContainerDetails, isJob = false, mayFinish = false):
   const asServer = !mayFinish && published.ports !== undefined && { sign: 'server' as const };
   const container = { ...details.container, ...published, ...asServer, role: null, ...(isJob && { isJob }) };
   return { container, details };
-}
-
-/** The verdict only notes a port that was never opened. A start waits for that port, so it cannot succeed without it. */
-function judgeStart(service: Parameters<typeof judgeService>[0]): ServiceJudgement {
-  const judgement = judgeService(service);
-  if (!judgement.isClosed) return judgement;
-  const text = `${judgement.remarks[0]?.text}; if it needs no port, remove its \`ports\``;
-  return { ...judgement, state: 'failing', remarks: [{ code: 'containers.not-serving', level: 'degraded', text }] };
 }
 
 const findProblem = ({ remarks }: ServiceJudgement) => remarks.find(({ level }) => level !== 'ok');
@@ -82,7 +72,7 @@ function hasFailedForGood(service: JudgedService, failingMs = 0): boolean {
   const problem = findProblem(service);
   if (problem === undefined) return false;
   if (container.state === 'exited') return true;
-  if (state !== 'failing' || (service.isClosed && (observed?.uptimeMs ?? 0) < silentStartMs)) return false;
+  if (state !== 'failing') return false;
   if (problem.code === 'containers.not-serving')
     return failingMs >= (hasKnownCause(service) ? closedPortMs.withKnownCause : closedPortMs.afterError);
   if (container.state === 'restarting') return container.restarts >= maxRestarts || failingMs > recoveryMs;
@@ -165,7 +155,7 @@ class ReadinessCheck {
     const observations = new Map(this.#observer.list().map((observed) => [observed.id, observed]));
     const judged = services
       .map((service) => ({ ...service, observed: observations.get(service.container.id) }))
-      .map((service) => ({ ...service, ...judgeStart(service) }));
+      .map((service) => ({ ...service, ...judgeService(service) }));
     const starting = judged.filter(({ state, observed }) => state === 'starting' && observed?.listeners);
     this.#startingIds = starting.map(({ container }) => container.id);
 

@@ -6,7 +6,7 @@
 import { assertUnblocked } from '../../actions/project/apply.ts';
 import { isHarmlessStart } from '../../actions/project/consent.ts';
 import { summariseChanges } from '../../actions/project/describe.ts';
-import { describeCause, diagnoseProject, lastingSummary } from '../../actions/project/diagnosis.ts';
+import { describeCause, lastingSummary, pollProject, toDiagnosis } from '../../actions/project/diagnosis.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
 import { assertChangeIsSafe, isAllowed } from '../../actions/project/guard.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
@@ -29,6 +29,7 @@ import {
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
+import { problemsOf } from '../../model/finding.ts';
 import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -183,7 +184,8 @@ function assertAnyServiceIsOn({ launch: { project }, facts, request }: PreparedC
  */
 async function assertNoLastingCause({ openDependencies }: Context, change: PreparedChange): Promise<void> {
   if (!startsWholeCluster(change) || listStartedMembers(change).length > 0) return;
-  const causes = (await diagnoseProject(change.plan.project, openDependencies))?.lastingCauses ?? [];
+  const state = await pollProject(change.plan.project, openDependencies, { inspects: true });
+  const causes = state === null ? [] : toDiagnosis(problemsOf(state.report.verdict), state).lastingCauses;
   if (causes.length > 0)
     throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
 }

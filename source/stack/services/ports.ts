@@ -33,6 +33,8 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
 };
 /** A sign of booting that is logged within this time of the container's start belongs to that start, not to a reload. */
 const firstBootMs = 10_000;
+/** How long after its start a service may listen on no port, if nothing shows that it has failed. */
+const silentStartMs = 90_000;
 /** A line that was logged longer than this before the port closed announces no restart. */
 const maxRestartNoticeMs = 10_000;
 /** A program that is this busy still compiles. A watcher that polls files usually stays below it. */
@@ -180,8 +182,9 @@ function judgeClosedPorts(input: Input, listeners: WatchedListeners): ServiceJud
   if (observed.isIdle) return { state, remarks: [] };
 
   const text = `does not listen on ${subject}${mayServeUdp ? ' over TCP; UDP is not checked' : ''}`;
-  const isClosed = listeners.open.length === 0 && !mayServeUdp;
-  return { state, remarks: [toNote('containers.port-unused', text)], ...(isClosed && { isClosed }) };
+  if (listeners.open.length > 0 || mayServeUdp) return { state, remarks: [toNote('containers.port-unused', text)] };
+  if (observed.uptimeMs < silentStartMs) return starting;
+  return toFailure(text, { fix: 'Read its log to see why. If it needs no port, remove its `ports`.' });
 }
 
 /** Returns a failure if the program listens on another port than the published one. `subject` names the latter. */

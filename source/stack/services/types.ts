@@ -35,8 +35,6 @@ export type ContainerProblem = Exclude<Container['state'], 'running'> | 'unhealt
 export type ServiceJudgement = {
   readonly state: ServiceState;
   readonly remarks: readonly ServiceRemark[];
-  /** It publishes a port, and listens on none. It may be a worker with a spare port, or a server that is not up. */
-  readonly isClosed?: true;
   /** Selects the check of the doctor that adds the details. A crash loop is `restarting`, also between two crashes. */
   readonly problem?: ContainerProblem;
 };

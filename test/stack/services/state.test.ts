@@ -127,11 +127,7 @@ test.for<[string, string, Situation]>([
   ['a dev container', 'running', { uptimeMs: 0, observed: { isIdle: true } }],
   ['a dev container whose server was ended', 'running', { observed: { isIdle: true, closedMs: 9_000 } }],
   ['a worker with a debugger and a failed job', 'running', { ports: [9229], loopback: [9229], log: crash }],
-  ['a worker with a spare port', 'running', { log: ['listening for jobs'] }],
-  ['a worker that repeats itself', 'running', { log: ['job 1 done'], quietMs: 0, uptimeMs: 120_000 }],
   ['sockets that cannot be read', 'running', { log: [ready], observed: { listeners: null } }],
-  ['a worker with a spare port and a failed job', 'running', { log: ['celery@a1 ready.', 'ValueError: no'] }],
-  ['a worker that has started', 'running', { log: ['Starting worker'] }],
   ['a debugger that waits for its client', 'running', { ports: [8000, 5678], open: [5678], loopback: [41234] }],
   ['a worker whose debugger is its only published port', 'serving', { ports: [9229], open: [3000] }],
   ["a build tool's port during a compile", 'starting', { open: [41234], log: ['Compiling...'] }],
@@ -208,7 +204,7 @@ test.for<[string, string]>([
 });
 
 test.for<[string, string, number]>([
-  ['go on', 'running', 50_000],
+  ['go on', 'starting', 50_000],
   ['end with it', 'failing', 58_000],
 ])('with a closed port and logged requests that %s, a service is %s', ([, state, unservedSince]) => {
   const lines = Array.from({ length: 60 }, (_, id) => ({ at: id * 1_000, text: `GET /orders/${id} 200` }));
@@ -306,7 +302,7 @@ test.for<[string, Situation]>([
   ['containers.starting', { log: ['Compiling...'] }],
   ['containers.not-serving', { open: [8080], log: ['listening on port 8080'] }],
   ['containers.not-serving', { log: [ready], observed: { closedMs: 20_000 } }],
-  ['containers.port-unused', { log: ['listening for jobs'] }],
+  ['containers.port-unused', { open: [8080], log: [ready], observed: { hasUdpPort: true } }],
 ])("%s tells the container's port from the published one (%#)", ([code, situation]) => {
   const container = { ports: [{ hostIp: '127.0.0.1', hostPort: 3917, port: 3000 }] };
   expect(judge({ ...situation, container }).remarks).toMatchObject([
@@ -314,6 +310,15 @@ test.for<[string, Situation]>([
   ]);
   expect(judge(situation).remarks[0]?.text).toContain('its published port 3000');
 });
+
+test.for([['listening for jobs'], ['celery@a1 ready.', 'ValueError: no'], ['Starting worker']])(
+  'a service that listens on no port fails after 90 s, whatever it logs (%#)',
+  (log) => {
+    expect(judge({ log, uptimeMs: 89_000, quietMs: 89_000 }).state).toBe('starting');
+    const { state, remarks } = judge({ log, uptimeMs: 91_000, quietMs: 91_000 });
+    expect([state, remarks[0]?.fix]).toEqual(['failing', expect.stringContaining('remove its `ports`')]);
+  },
+);
 
 test('a passing health check does not show that a closed port works', () => {
   const container = { health: 'healthy' };
