@@ -18,8 +18,8 @@ const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dan
 const formatChoiceId = (choice: string, harms: readonly Harm[]): string =>
   [choice, ...harms.map((harm) => `allow-${harm}`)].join('+');
 
-const isEmpty = ({ containers, dangers = [], doubts = [] }: StackChange): boolean =>
-  containers.length + dangers.length + doubts.length === 0;
+const isEmpty = ({ containers, dangers = [], doubts = [], movesLeader }: StackChange): boolean =>
+  !movesLeader && containers.length + dangers.length + doubts.length === 0;
 
 export const guardAction = (action: Action): Action => offerSnapshot(addGuard(action));
 
@@ -33,14 +33,17 @@ function addGuard(action: Action): Action {
     const planned = await Promise.all(choices.map(async (id) => (await changes?.(context, id)) ?? []));
     if (planned.flat().every(isEmpty)) return planned.map(() => ({ dangers: [], warnings: [] }));
 
-    const [{ guardChanges }, { readStackStorage }, containers, access] = await Promise.all([
+    const [{ guardChanges }, { readStackStorage }, { addFailoverLosses }, containers, access] = await Promise.all([
       import('../guard/guard.ts'),
       import('../guard/storage.ts'),
+      import('../guard/crash-losses.ts'),
       dependencies.containers(),
       dependencies.access(),
     ]);
     const storage = await readStackStorage(dependencies.platform, containers, access);
-    return planned.map((stackChanges) => guardChanges(stackChanges, stackState, storage));
+    const addLosses = (change: StackChange) => addFailoverLosses(change, access, async () => stackState);
+    const completed = await Promise.all(planned.map((stackChanges) => Promise.all(stackChanges.map(addLosses))));
+    return completed.map((stackChanges) => guardChanges(stackChanges, stackState, storage));
   }
 
   /** For an action that deletes a member's data on purpose, checks that the member could copy that data again. */

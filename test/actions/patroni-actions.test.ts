@@ -188,9 +188,15 @@ test('the leader is never reinitialised', () => {
 });
 
 test('a switchover offers only the candidates that Patroni would accept', async () => {
-  const patroni = await fakePatroni({});
-  const { runContext } = fakeActionDependencies(healthySnapshot(), patroni);
+  const { runContext } = fakeActionDependencies(healthySnapshot());
   const preview = await findAction('patroni.switchover').preview(runContext([clusterTarget('patroni')]));
   expect(preview.choices).toEqual([{ id: 'patroni1', label: 'to patroni1 (sync standby)' }]);
   expect(preview.effects[1]).toMatch(/sync standby.*patroni3/);
+});
+
+test('a switchover needs consent if the leader cannot be asked for its unlogged tables', async () => {
+  const { runContext } = fakeActionDependencies(healthySnapshot(), await fakePatroni({}));
+  const { choices, losses } = await findAction('patroni.switchover').preview(runContext([clusterTarget('patroni')]));
+  expect(choices.map(({ id }) => id)).toEqual(['leave', 'patroni1+allow-data-loss']);
+  expect(losses).toEqual([expect.stringMatching(/^A failover from patroni2 /)]);
 });

@@ -252,8 +252,10 @@ describe('actions', async () => {
     ];
     // Both are ordered by start-order.ts. append-only.integration.test.ts also tries the first.
     const starting = ['container.start', 'container.unpause'];
+    // It touches no container, but empties unlogged tables.
+    const moving = 'patroni.switchover';
     expect(guarded.sort()).toEqual(
-      [...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
+      [moving, ...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
     );
 
     // These replace or end what the user names, by their purpose.

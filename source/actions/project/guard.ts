@@ -1,6 +1,7 @@
 /** Asks the guard whether a plan or a removal would destroy data, and turns its answer into refusals and warnings. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { addFailoverLosses } from '../../guard/crash-losses.ts';
 import { toDoubt } from '../../guard/doubt.ts';
 import { checkReads, describeFailedRead } from '../../guard/failed-reads.ts';
 import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
@@ -117,8 +118,9 @@ async function askGuard(
   const mayLoseData = change.containers.some((planned) =>
     Object.values(storage[planned.container]?.data ?? {}).some((data) => isAtRisk(planned, data)),
   );
-  const state = mayLoseData ? await pollProject(project, openDependencies).catch(fallbackOnStackError(null)) : null;
-  return guardChanges([change], state, storage);
+  const readState = () => pollProject(project, openDependencies).catch(fallbackOnStackError(null));
+  const completed = await addFailoverLosses(change, access, readState);
+  return guardChanges([completed], mayLoseData ? await readState() : null, storage);
 }
 
 /** Whether the data may go with its container, or the next container may not load it or not find it. */

@@ -1,12 +1,11 @@
 import { storageKeyOf } from '../../base/topology.ts';
+import { causesFailover } from '../../guard/crash-losses.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
 import type { ContainerChange, CrashLoss, Danger, StackStorage } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
-import { clustersIn } from '../../stack/clusters.ts';
 import { makesMemberUnavailable, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillFacts, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
-import { systemByName } from '../../systems/systems.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 
 /** Whether the fault cuts a member off from its peers. To a failover manager, a very bad network looks the same. */
@@ -71,24 +70,17 @@ export function guardFaults(
 }
 
 /** Returns a sentence if the faults crash this member, or may make another member take over from it; else null. */
-function describeCrashLoss(
-  { container, system, name, text }: CrashLoss,
-  breaks: DrillPlan['breaks'],
-  { report }: StackState,
-): string | null {
+function describeCrashLoss(loss: CrashLoss, breaks: DrillPlan['breaks'], state: StackState): string | null {
+  const { container, system, name, text } = loss;
   const faults = breaks
     .filter(({ targets }) => targets.some((target) => storageKeyOf(target) === container))
     .map(({ fault }) => fault);
   if (faults.some(isCrash)) return `A crash of ${name} ${text}`;
 
-  const { leader, canLose, canLoseAtBest } = systemByName(system) ?? {};
-  const cluster = clustersIn(report, system).find((other) => leader?.(other.report) === name)?.report;
-  if (cluster === undefined) return null;
   const isMoved = breaks.some(
     ({ fault, targets }) =>
       findRequestFault(fault.kind)?.request.movesLeader && targets.some((target) => target.system === system),
   );
-  const canFailOver = (canLoseAtBest?.(cluster) ?? canLose?.(cluster) ?? 0) > 0;
-  const isLost = faults.some((fault) => makesMemberUnavailable(fault) || cutsOff(fault));
-  return isMoved || (canFailOver && isLost) ? `A failover from ${name} ${text}` : null;
+  const isOut = faults.some((fault) => makesMemberUnavailable(fault) || cutsOff(fault));
+  return causesFailover(loss, state, { isMoved, isOut }) ? `A failover from ${name} ${text}` : null;
 }

@@ -22,6 +22,7 @@ export const patroniSwitchoverAction: Action = {
     if (state.report.patroni?.leader == null) return 'Patroni has no leader';
     return patroniLeadership.candidates(state, []).length > 0 ? null : 'there is no failover candidate';
   },
+  changes: async () => [{ containers: [], movesLeader: true }],
   async preview({ stackState }) {
     const leader = stackState.report.patroni?.leader ?? null;
     const candidates = patroniLeadership.candidates(stackState, []);
