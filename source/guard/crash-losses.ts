@@ -22,7 +22,7 @@ export async function readCrashLosses(members: readonly MemberAccess[]): Promise
 
 /** Whether the member leads, and is replaced because it is asked to step down (`isMoved`) or is out of service. */
 export function causesFailover(
-  { system, name }: CrashLoss,
+  { system, name }: Pick<CrashLoss, 'system' | 'name'>,
   { report }: StackState,
   { isMoved, isOut }: Readonly<Record<'isMoved' | 'isOut', boolean>>,
 ): boolean {
@@ -32,7 +32,7 @@ export function causesFailover(
   return isMoved || (isOut && (canLoseAtBest?.(cluster) ?? canLose?.(cluster) ?? 0) > 0);
 }
 
-/** Adds to a change the data that its failover would discard. `readState` is called only if there is such data. */
+/** Adds to a change the data that its failover would discard. `readState` is called only if it may have one. */
 export async function addFailoverLosses(
   change: StackChange,
   access: readonly MemberAccess[],
@@ -45,13 +45,15 @@ export async function addFailoverLosses(
     access.some(
       (other) => other !== own && other.member.system === own.member.system && (switchesOverFirst || !isChanged(other)),
     );
-  const affected = access.filter((own) => !isTakeDown && (movesLeader || isChanged(own)) && hasSuccessor(own));
-  const losses = await readCrashLosses(affected);
-  if (losses.length === 0) return change;
+  const mayDiscard = ({ member }: MemberAccess): boolean =>
+    !isTakeDown && dataRulesBySystem.get(member.system)?.describeCrashLoss !== undefined;
+  const affected = access.filter((own) => mayDiscard(own) && (movesLeader || isChanged(own)) && hasSuccessor(own));
+  const state = affected.length === 0 ? null : await readState();
+  if (state === null) return change;
 
-  const state = await readState();
-  const dangers = losses
-    .filter((loss) => state === null || causesFailover(loss, state, { isMoved: movesLeader, isOut: true }))
-    .map(({ name, text }): Danger => ({ harm: 'data-loss', text: `a failover from ${name} ${text}`, hasFix: true }));
+  const leaders = affected.filter(({ member }) => causesFailover(member, state, { isMoved: movesLeader, isOut: true }));
+  const dangers = (await readCrashLosses(leaders)).map(
+    ({ name, text }): Danger => ({ harm: 'data-loss', text: `a failover from ${name} ${text}`, hasFix: true }),
+  );
   return { ...change, dangers: [...(change.dangers ?? []), ...dangers] };
 }

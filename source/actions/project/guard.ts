@@ -9,6 +9,7 @@ import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval, describeTakeDown } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { ContainerChange, Danger, DataDoubt, GuardAnswer, MemberData, StackChange } from '../../model/guard.ts';
+import type { StackState } from '../../model/view.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
@@ -118,7 +119,8 @@ async function askGuard(
   const mayLoseData = change.containers.some((planned) =>
     Object.values(storage[planned.container]?.data ?? {}).some((data) => isAtRisk(planned, data)),
   );
-  const readState = () => pollProject(project, openDependencies).catch(fallbackOnStackError(null));
+  let polled: Promise<StackState | null> | undefined;
+  const readState = () => (polled ??= pollProject(project, openDependencies).catch(fallbackOnStackError(null)));
   const completed = await addFailoverLosses(change, access, readState);
   return guardChanges([completed], mayLoseData ? await readState() : null, storage);
 }

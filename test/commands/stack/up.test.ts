@@ -242,7 +242,7 @@ test('removing members that could be leaders runs as a profile change', async ()
   const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openDependencies })).toBe(0);
-  expect(openedProjects).toEqual(['theirs']);
+  expect(openedProjects).toEqual(['theirs', 'theirs']);
   expect(fake.changed()).toEqual([removalOf('db2')]);
 });
 
