@@ -23,6 +23,12 @@ export const knownCrashCauses: readonly CrashCause[] = [
     source: 'https://github.com/redis/redis/issues/12753',
   },
   {
+    pattern: /'server [^']+' : could not resolve address '([^']+)'/,
+    cause: 'HAProxy does not start while $1 has no address, as when its container is stopped',
+    fix: 'Start that server. To let HAProxy start without it, add `default-server init-addr last,libc,none`, and `resolvers` to find it later.',
+    source: "HAProxy's configuration manual, init-addr",
+  },
+  {
     pattern: /data directory "([^"]+)" has invalid permissions/,
     cause: 'the data directory $1 has the wrong permissions; PostgreSQL requires 0700 or 0750',
     fix: 'Run `chmod 0700` on the data directory, as the user that runs PostgreSQL.',

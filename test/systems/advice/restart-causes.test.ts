@@ -7,6 +7,11 @@ type LogSample = readonly [origin: 'observed' | 'source', cause: RegExp, ...line
 const samples: readonly LogSample[] = [
   ['observed', /cannot resolve/, '*** FATAL CONFIG FILE ERROR (Redis 8.0.2) ***', "Can't resolve instance hostname."],
   ['observed', /cannot resolve/, "1:X 24 Nov 2026 00:55:27.269 # Failed to resolve hostname 'nosuchhost'"],
+  [
+    'observed',
+    /while pg2 has no address/,
+    "[ALERT]    (7) : config : [/tmp/c:5] : 'server primary/pg2' : could not resolve address 'pg2'.",
+  ],
   ['observed', /\/tmp\/pg .* 0700/, '2026-11-24 UTC [1] FATAL:  data directory "/tmp/pg" has invalid permissions'],
   [
     'source',
