@@ -68,6 +68,26 @@ testRiskyFix('redis.promoteReplica', 'the keys survive a master that saves nothi
   expect(await send('master', 'get order')).toBe('42');
 });
 
+testRiskyFix(
+  'redis.leaveMaster',
+  'nodes that follow an unknown address, or each other, keep their keys',
+  async (waitForFix) => {
+    const { send } = await startShop();
+    for (const [master, root] of [
+      ['127.0.0.1 1', '127.0.0.1:1'],
+      ['replica 6379', 'the most data'],
+    ]) {
+      await send('master', `replicaof ${master}`);
+      const { text, commands } = await waitForFix(...status);
+      expect(text).toContain(root);
+      const chosen = /this on (\w+)/.exec(text)?.[1] ?? '';
+      await send(chosen, ...commands);
+      await waitForRepair('--project', project);
+      expect(await send(chosen, 'get order', 'set next 43')).toBe('42\nOK');
+    }
+  },
+);
+
 testRiskyFix('redis.forceFailover', 'a Sentinel without a quorum promotes the replica', async (waitForFix) => {
   const { compose, send, monitor, waitForPeers } = await startShop('sentinel1');
   await monitor(2);

@@ -20,7 +20,10 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
     (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
   );
   const text = diagnosis === undefined ? finding.text : extendFirstClause(finding.text, `${separator} ${diagnosis}`);
-  return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
+  const quoted = { ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] };
+  // The facts have confirmed a risky fix, which a line of a running server's log does not refute.
+  const keepsFix = finding.risk !== undefined && explanation.exitCode === undefined;
+  return keepsFix ? quoted : withFix(quoted, adviceOf(explanation));
 }
 
 /** Finds the inspection's quote for a finding. A finding about several containers takes the quote of any of them. */

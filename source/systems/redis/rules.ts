@@ -183,7 +183,7 @@ function masterReasons(
   const { nodes, masters, master, expected } = state;
   if (isActiveActive(masters)) return activeActiveLinkReasons(state);
   if (masters.length > 1) return multipleMasterReasons(state, sentinels, snapshot);
-  if (master === null) return noMasterReasons(nodes, expected);
+  if (master === null) return noMasterReasons(nodes, expected, sentinels !== null);
   return sentinels === null ? [] : disagreementReasons(master.name, nodes, sentinels);
 }
 
@@ -215,7 +215,11 @@ function multipleMasterReasons(
 }
 
 /** Explains why no node is master: the nodes are still starting, follow a master outside the stack, or are all replicas. */
-function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): readonly Finding[] {
+function noMasterReasons(
+  nodes: readonly RedisNode[],
+  expected: string | null,
+  hasSentinels: boolean,
+): readonly Finding[] {
   const answering = nodes.filter((node) => node.presence === 'current');
   const expectedNode = nodes.find((node) => node.name === expected);
   if (expectedNode !== undefined && isKnownDown(expectedNode)) return []; // `masterDownReason` reports that
@@ -238,7 +242,20 @@ function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): 
 
   const names = formatList(answering.map(({ name }) => name));
   const predicate = answering.length > 1 ? 'are replicas' : 'is a replica';
-  return [createReason('redis.no-leader', 'down', null, `Redis has no master: ${names} ${predicate}`)];
+  const text = `Redis has no master: ${names} ${predicate}`;
+  // A node that does not answer may be the master, whose address is then unknown.
+  const isRootKnown = answering.length === nodes.length && !hasSentinels;
+  const outside = answering
+    .map(({ status }) => status?.masterAddress ?? null)
+    .find((address) => isRootKnown && address !== null && findMemberByAddress(nodes, address) === null);
+  const root =
+    outside == null ? ' of each other' : ` of ${sanitizeLine(outside)}, which is not a container in this stack`;
+  const newest = answering.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0))[0]?.name;
+  const fix = redisRiskyFixes.leaveMaster.advise({
+    replica: isRootKnown ? newest : undefined,
+    outside: outside == null ? undefined : sanitizeLine(outside),
+  });
+  return [createReason('redis.no-leader', 'down', null, isRootKnown ? text + root : text, fix)];
 }
 
 /** Reports Sentinels that send clients elsewhere than to the node that is master. */

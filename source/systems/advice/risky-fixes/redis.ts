@@ -12,6 +12,13 @@ type Promotion = Restart & {
   readonly hasSentinels: boolean;
 };
 
+/** Replicas whose chain of masters ends at no master of the stack: it is a circle, or leads to the address `outside`. */
+type Orphans = {
+  /** The replica with the most data. Undefined if a node does not answer, or if Sentinels choose the master. */
+  readonly replica: string | undefined;
+  readonly outside: string | undefined;
+};
+
 type Failover = Restart & {
   readonly masterName: string;
   /** A Sentinel that answers, while too few do to elect a leader. */
@@ -83,6 +90,19 @@ export const redisRiskyFixes = {
     cost: 'the writes that this replica lacks are lost',
     command: () => 'REPLICAOF NO ONE',
     otherwise: compareReplicas,
+  }),
+
+  /** Anyone who can connect may send REPLICAOF, and a replica erases its data to copy whatever answers at that address. */
+  leaveMaster: defineRiskyFix<Orphans>({
+    precondition: ({ replica }) => replica !== undefined,
+    advice: ({ replica, outside }) =>
+      outside === undefined
+        ? `Run this on ${replica}, which has the most data.`
+        : `Unless ${outside} is your own master, start nothing there. Run this on ${replica}, and require a password. Its log names the client that sent REPLICAOF.`,
+    cost: 'it no longer gets the writes of the server that it follows',
+    command: () => 'REPLICAOF NO ONE',
+    otherwise: () =>
+      'Check the Sentinels, and compare `master_host` and the offsets in `INFO replication` on each node.',
   }),
 
   /** For a master whose process has ended. SENTINEL FAILOVER needs no votes (redis.io, "Sentinel commands"). */
