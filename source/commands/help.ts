@@ -1,6 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { fillLines, formatTopic, listTopics, type SearchResult, searchManual } from '../manual/manual.ts';
+import { formatTopic, listTopics, type SearchResult, searchManual } from '../manual/manual.ts';
+import { wrapText } from '../text/text.ts';
 import { commandGroups, commands, findCommand, findCommandBySynonym, flagsTopic, listFlags } from './command-table.ts';
 import { type Command, type FlagTable, isSwitch, spellFlag } from './declare.ts';
 import { globalFlags, screenFlags } from './flags.ts';
@@ -98,11 +99,11 @@ export function commandHelp(name: string | null): string | null {
     // After another program's command line, a flag would be that program's.
     command.userCommand ? formatCommandUsage(name + flags, command) : formatCommandUsage(name, command) + flags,
     '',
-    ...wrap(formatCommandDescription(command), columns),
+    ...wrapText(formatCommandDescription(command), columns, 'keep'),
     '',
     ...formatFlags(command),
     'Global flags, such as --project: paws-top help flags',
-    ...wrap(`Exits: ${formatExitCodes(command.exitCodes)}, 64 wrong usage`, columns),
+    ...wrapText(`Exits: ${formatExitCodes(command.exitCodes)}, 64 wrong usage`, columns, 'keep'),
     '',
     ...command.examples.map((example) => `  ${example}`),
   ].join('\n');
@@ -115,7 +116,9 @@ function formatFlags({ flags, briefFlags = { label: '', names: [] } }: Command):
   if (names.length === 0) return table;
 
   const briefUsages = lines.filter(({ name }) => names.includes(name)).map(({ usage }) => usage);
-  return [...table, ...fillLines([`${label}:`, ...briefUsages], helpWidth())];
+  // A no-break space keeps a flag and its value on one line.
+  const brief = [`${label}:`, ...briefUsages].map((usage) => usage.replaceAll(' ', '\u00A0')).join(' ');
+  return [...table, ...wrapText(brief, helpWidth(), 'keep').map((line) => line.replaceAll('\u00A0', ' '))];
 }
 
 /** Returns the help of a command, a page of the manual, or else the pages that mention the word. */
@@ -140,7 +143,7 @@ function formatSynonym(word: string, width: number): string | null {
 
   const topics = searchManual(word).map(({ topic }) => topic);
   if (topics.length === 0) return help;
-  return [help, '', ...wrap(`Pages that mention "${word}": ${topics.join(', ')}`, width)].join('\n');
+  return [help, '', ...wrapText(`Pages that mention "${word}": ${topics.join(', ')}`, width, 'keep')].join('\n');
 }
 
 const maxHeadingsShown = 3;
@@ -157,7 +160,7 @@ function formatSearch(word: string, width: number): string | null {
     const paragraphs = [describeMatch(page)];
     if (rank < maxExcerptsShown && page.excerpt !== '') paragraphs.push(`> ${page.excerpt}`);
 
-    const wrapped = paragraphs.flatMap((text) => wrap(text, width - topicWidth - 4));
+    const wrapped = paragraphs.flatMap((text) => wrapText(text, width - topicWidth - 4, 'keep'));
     lines.push(...labelFirstLine(page.topic, topicWidth, wrapped));
   }
 
@@ -176,11 +179,9 @@ const helpWidth = (): number => Math.max(minColumns, Math.min(maxColumns, proces
 function formatFlagTable(lines: readonly FlagHelpLine[]): readonly string[] {
   const width = Math.max(0, ...lines.map(({ usage }) => usage.length));
   return lines.flatMap(({ usage, description }) =>
-    labelFirstLine(usage, width, wrap(description, helpWidth() - width - 4)),
+    labelFirstLine(usage, width, wrapText(description, helpWidth() - width - 4, 'keep')),
   );
 }
-
-const wrap = (text: string, width: number): readonly string[] => fillLines(text.split(' '), width);
 
 /** Puts the label in a column to the left of the lines. The margins take 4 more characters. */
 function labelFirstLine(label: string, labelWidth: number, lines: readonly string[]): readonly string[] {

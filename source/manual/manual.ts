@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { manualFolder } from '../base/code-table.ts';
+import { wrapText } from '../text/text.ts';
 
 const indexTopic = 'manual';
 const columnGap = '  ';
@@ -176,18 +177,7 @@ function formatBlock({ isCode, content }: Block, width: number): string {
 /** Wraps a paragraph, or a list item with a hanging indent. */
 function formatParagraph(text: string, width: number): string {
   const indent = /^(- |\d+\. )?/.exec(text)?.[0].length ?? 0;
-  return fillLines(text.split(/\s+/), width - indent).join(`\n${' '.repeat(indent)}`);
-}
-
-/** Breaks words into lines. A word that is longer than `width` gets a line of its own. */
-export function fillLines(words: readonly string[], width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of words) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + word.length >= width) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
+  return wrapText(text.replace(/\s+/g, ' '), width - indent, 'keep').join(`\n${' '.repeat(indent)}`);
 }
 
 const htmlComment = /^<!--.*-->$/gm;
@@ -211,14 +201,13 @@ function formatLink(text: string, target: string): string {
   return target.startsWith('#') ? text : `${text} (${target.replace('../../', '')})`;
 }
 
-/** The words of each cell. */
-type Row = readonly (readonly string[])[];
+type Row = readonly string[];
 
 function formatTable(markdown: string, width: number): string {
-  const rows = markdown.split('\n').map((row) => splitRow(row).map((cell) => cell.split(' ')));
+  const rows = markdown.split('\n').map(splitRow);
   const [heading = [], , ...body] = rows;
   const widths = fitColumns([heading, ...body], width);
-  const rule = widths.map((columnWidth) => ['-'.repeat(columnWidth)]);
+  const rule = widths.map((columnWidth) => '-'.repeat(columnWidth));
 
   return [heading, rule, ...body]
     .flatMap((row) => formatRow(row, widths))
@@ -230,9 +219,9 @@ function formatTable(markdown: string, width: number): string {
 function fitColumns(rows: readonly Row[], width: number): readonly number[] {
   const [heading = []] = rows;
   const columns = heading.map((_, index) => {
-    const cells = rows.map((row) => row[index] ?? []);
-    const longestWord = Math.max(...cells.flat().map(({ length }) => length));
-    const longestCell = Math.max(...cells.map((words) => words.join(' ').length));
+    const cells = rows.map((row) => row[index] ?? '');
+    const longestWord = Math.max(...cells.flatMap((cell) => cell.split(' ')).map(({ length }) => length));
+    const longestCell = Math.max(...cells.map(({ length }) => length));
     return { width: longestCell, minimum: Math.min(width / 3, longestWord) };
   });
 
@@ -247,7 +236,7 @@ function fitColumns(rows: readonly Row[], width: number): readonly number[] {
 }
 
 function formatRow(row: Row, widths: readonly number[]): readonly string[] {
-  const cells = widths.map((width, column) => fillLines(row[column] ?? [], width));
+  const cells = widths.map((width, column) => wrapText(row[column] ?? '', width, 'keep'));
   const height = Math.max(...cells.map(({ length }) => length));
   return Array.from({ length: height }, (_, line) => {
     const parts = widths.map((width, column) => (cells[column]?.[line] ?? '').padEnd(width));

@@ -3,6 +3,7 @@ import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { wrapAroundCommands } from './commands.ts';
+import { wrapText } from './text.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
 export type TextOptions = { readonly color: boolean; readonly width: number; readonly ascii?: boolean };
@@ -93,16 +94,8 @@ const minColumnWidth = 10;
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Wraps text at spaces. A word that is longer than a line is clipped. */
-export function wrapWords(text: string, columns: number): string[] {
-  const lines: string[] = [];
-  for (const word of sanitizeLine(text).split(' ')) {
-    const last = lines.at(-1);
-    if (last !== undefined && displayWidth(last) + 1 + displayWidth(word) <= columns)
-      lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(clip(word, columns));
-  }
-  return lines;
-}
+export const wrapWords = (text: string, columns: number): string[] =>
+  wrapText(sanitizeLine(text), columns, 'keep').map((line) => clip(line, columns));
 
 /** Wraps text that may suggest commands. One that does not fit gets a longer line, which the terminal wraps by itself. */
 export const wrapAdvice = (text: string, columns: number): string[] =>

@@ -1,5 +1,6 @@
 import { clip, displayWidth, sanitizeLine } from '../base/format.ts';
 import { singleWidthPattern } from '../base/single-width.ts';
+import { fitToColumns } from './cells.ts';
 
 /** Joiners are removed because terminals disagree on the width of a joined emoji, but agree on the widths of its parts. */
 const joiners = /\u200b|\u200c|\u200d|\u2060|[\ufe00-\ufe0f]/g;
@@ -81,20 +82,34 @@ export function padToWidth(text: string, columns: number, align: 'left' | 'right
   return align === 'left' ? fitted + blank : blank + fitted;
 }
 
+/** A long word is `split` on the screen, where no line may be wider. In other output, it is better to `keep` it whole. */
+type LongWords = 'split' | 'keep';
+
 /** Wraps sanitized text into lines of at most `columns`, breaking between words where possible. */
-export function wrapText(text: string, columns: number): readonly string[] {
+export function wrapText(text: string, columns: number, longWords: LongWords = 'split'): string[] {
+  if (columns <= 1 && longWords === 'split') return [text];
+
   const lines: string[] = [];
   let rest = text;
-  while (widthOf(rest) > columns && columns > 1) {
-    // Take what fits: truncate to one more column, and drop the ellipsis.
-    const fitting = truncateEnd(rest, columns + 1).slice(0, -1);
-    const lastSpace = fitting.lastIndexOf(' ');
-    // Break inside a word if breaking at the space would leave the line mostly empty.
-    const end = lastSpace > columns / 3 ? lastSpace : Math.max(1, fitting.length);
-    lines.push(rest.slice(0, end).trimEnd());
+  do {
+    const end = findLineEnd(rest, columns, longWords);
+    lines.push(end < rest.length ? rest.slice(0, end).trimEnd() : rest);
     rest = rest.slice(end).trimStart();
+  } while (rest !== '');
+  return lines;
+}
+
+function findLineEnd(text: string, columns: number, longWords: LongWords): number {
+  const { to } = fitToColumns(text, 0, columns);
+  if (to === text.length) return to;
+
+  if (longWords === 'split') {
+    // Break inside a word if breaking at the space would leave the line mostly empty.
+    const space = text.lastIndexOf(' ', to - 1);
+    return space > columns / 3 ? space : to;
   }
-  return [...lines, rest];
+  const spaces = [text.lastIndexOf(' ', to), text.indexOf(' ', to + 1)];
+  return spaces.find((space) => space > 0) ?? text.length;
 }
 
 /** Matches an escape sequence for a style, such as `ESC[1;31m`, or for a hyperlink (OSC 8). */

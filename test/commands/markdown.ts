@@ -3,7 +3,7 @@ import { commands } from '../../source/commands/command-table.ts';
 import type { Command } from '../../source/commands/declare.ts';
 import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
 import { type FlagHelpLine, formatCommandUsage, formatExitCodes, listFlagLines } from '../../source/commands/help.ts';
-import { fillLines } from '../../source/manual/manual.ts';
+import { wrapText } from '../../source/text/text.ts';
 
 const pageWidth = 140;
 
@@ -39,10 +39,7 @@ function section(name: string, command: Command, sharedFlags: readonly FlagHelpL
     '',
     `### ${name}`,
     '',
-    ...fillLines(
-      `\`${formatCommandUsage(name, command)}\`: ${command.description}.${sharedText}`.split(' '),
-      pageWidth,
-    ),
+    ...wrapText(`\`${formatCommandUsage(name, command)}\`: ${command.description}.${sharedText}`, pageWidth, 'keep'),
     ...flagRows(lines.filter((line) => !isShared(line))),
   ];
 }

@@ -51,6 +51,8 @@ describe('text', () => {
     expect(wrapText('one two three', 8)).toEqual(['one two', 'three']);
     expect(wrapText('abcdefghij', 4)).toEqual(['abcd', 'efgh', 'ij']);
     expect(wrapText('short', 80)).toEqual(['short']);
+    expect(wrapText('日本語の文', 5)).toEqual(['日本', '語の', '文']);
+    expect(wrapText('a abcdefghij b cd e', 4, 'keep')).toEqual(['a', 'abcdefghij', 'b cd', 'e']);
   });
 
   test('has escape sequences and control characters removed', () => {

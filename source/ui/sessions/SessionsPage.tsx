@@ -100,16 +100,6 @@ export const drawFacts = ({ facts }: RowDetails, columns: number): readonly Span
     const nonEmptyLines = text.match(/.+/g) ?? [];
     if (name === 'fix') return labelledLines(name.padEnd(nameColumns), nonEmptyLines, columns, 'plain', adviceSpans);
     return nonEmptyLines
-      .flatMap((line) => wrapLong(sanitizeText(line, Infinity), columns - nameColumns))
+      .flatMap((line) => wrapText(sanitizeText(line, Infinity), columns - nameColumns))
       .map((line, index) => [span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), span(line)]);
   });
-
-/** Wraps long text in chunks, because `wrapText` measures all the remaining text for each line. */
-function wrapLong(text: string, columns: number): readonly string[] {
-  const lines: string[] = [];
-  for (const [chunk] of text.matchAll(/.{1,200}/gu)) {
-    const unfinishedLine = lines.pop() ?? '';
-    lines.push(...wrapText(unfinishedLine + chunk, columns));
-  }
-  return lines;
-}
