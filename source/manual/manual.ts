@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { manualFolder } from '../base/code-table.ts';
+import { totalWidthOf } from '../text/columns.ts';
 import { wrapText } from '../text/text.ts';
 
 const indexTopic = 'manual';
@@ -206,7 +207,7 @@ type Row = readonly string[];
 function formatTable(markdown: string, width: number): string {
   const rows = markdown.split('\n').map(splitRow);
   const [heading = [], , ...body] = rows;
-  const widths = fitColumns([heading, ...body], width);
+  const widths = narrowColumns([heading, ...body], width);
   const rule = widths.map((columnWidth) => '-'.repeat(columnWidth));
 
   return [heading, rule, ...body]
@@ -215,8 +216,11 @@ function formatTable(markdown: string, width: number): string {
     .join('\n');
 }
 
-/** Narrows the columns, widest first, but not below their longest word. A long URL may overflow instead. */
-function fitColumns(rows: readonly Row[], width: number): readonly number[] {
+/**
+ * Narrows the columns, widest first, but not below their longest word. A long URL may overflow instead.
+ * Unlike `fitColumns`, it leaves no column out, because the cells of the manual wrap.
+ */
+function narrowColumns(rows: readonly Row[], width: number): readonly number[] {
   const [heading = []] = rows;
   const columns = heading.map((_, index) => {
     const cells = rows.map((row) => row[index] ?? '');
@@ -225,7 +229,7 @@ function fitColumns(rows: readonly Row[], width: number): readonly number[] {
     return { width: longestCell, minimum: Math.min(width / 3, longestWord) };
   });
 
-  const totalWidth = columns.reduce((sum, column) => sum + column.width + columnGap.length, -columnGap.length);
+  const totalWidth = totalWidthOf(columns, columnGap.length);
   for (let excess = totalWidth - width; excess > 0; excess--) {
     const flexible = columns.filter((column) => column.width > column.minimum);
     const [widest] = flexible.toSorted((a, b) => b.width - a.width);

@@ -2,6 +2,7 @@
 import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
+import { fitColumns } from './columns.ts';
 import { wrapAroundCommands } from './commands.ts';
 import { wrapText } from './text.ts';
 
@@ -41,7 +42,7 @@ export function formatHeading(
 
 /**
  * Formats an aligned table, indented by two spaces. A long first column is truncated. The last column takes the
- * remaining width and is omitted if empty. If the table is too wide, the middle columns are dropped, last first.
+ * remaining width and is omitted if empty. If the table is too wide, the middle columns that no longer fit are dropped.
  */
 export function formatTable(
   head: readonly (string | Cell)[],
@@ -53,35 +54,20 @@ export function formatTable(
   );
   // The first column is called the name, and the last one the note.
   const hasNotes = rows.some((row) => (row.at(-1)?.text ?? '') !== '');
-  const columnIndexes = titles.map((_, column) => column).filter((column) => hasNotes || column < titles.length - 1);
-  const measureColumn = (column: number) =>
-    Math.max(...[titles, ...rows].map((line) => displayWidth(line[column]?.text ?? '')));
-  const [fullNameWidth = 0, ...otherWidths] = columnIndexes.map(measureColumn);
-
-  const middleWidths = hasNotes ? otherWidths.slice(0, -1) : otherWidths;
-  /** The width left for one more column next to columns of these widths. Each column has a gap before it. */
-  const roomBeside = (used: readonly number[]) => columns - sum(used) - gap.length * (used.length + 1);
-  const minNameWidth = Math.min(fullNameWidth, minColumnWidth);
-  const minNoteWidth = hasNotes ? gap.length + minColumnWidth : 0;
-  while (middleWidths.length > 0 && roomBeside(middleWidths) < minNameWidth + minNoteWidth) middleWidths.pop();
-
-  const nameWidth = Math.min(fullNameWidth, Math.max(minColumnWidth, roomBeside(middleWidths) - minNoteWidth));
-  const widths = [nameWidth, ...middleWidths];
-  const shownColumns = columnIndexes.slice(0, widths.length);
-  if (hasNotes) {
-    const noteWidth = Math.min(otherWidths.at(-1) ?? 0, roomBeside(widths));
-    widths.push(noteWidth);
-    shownColumns.push(...columnIndexes.slice(-1));
-  }
+  const sizes = (hasNotes ? titles : titles.slice(0, -1)).map((_, index) => {
+    const maxWidth = Math.max(...[titles, ...rows].map((line) => displayWidth(line[index]?.text ?? '')));
+    const isNameOrNote = index === 0 || index === titles.length - 1;
+    const width = isNameOrNote ? Math.min(maxWidth, minColumnWidth) : maxWidth;
+    return { index, width, maxWidth, priority: isNameOrNote ? 0 : -index };
+  });
+  const shown = fitColumns(sizes, columns - gap.length, gap.length);
 
   return [titles, ...rows].map((line) => {
-    const texts = shownColumns.map((column, position) =>
-      pad(line[column]?.text ?? '', widths[position] ?? 0, line[column]?.align),
-    );
+    const texts = shown.map(({ index, width }) => pad(line[index]?.text ?? '', width, line[index]?.align));
     // Trailing blanks are removed before colouring, because they would then be hidden behind an escape code.
     const lastFilled = texts.findLastIndex((text) => text.trim() !== '');
     const cells = texts.slice(0, lastFilled + 1).map((text, position) => {
-      const colour = line[shownColumns[position] ?? 0]?.colour;
+      const colour = line[shown[position]?.index ?? 0]?.colour;
       return colourize(position === lastFilled ? text.trimEnd() : text, colour, color);
     });
     return `${gap}${cells.join(gap)}`;
@@ -91,7 +77,6 @@ export function formatTable(
 const gap = '  ';
 /** The minimum width at which a name or a note is still readable. */
 const minColumnWidth = 10;
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Wraps text at spaces. A word that is longer than a line is clipped. */
 export const wrapWords = (text: string, columns: number): string[] =>

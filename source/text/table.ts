@@ -1,4 +1,6 @@
 /** Lays out the screen's tables: chooses the columns that fit the width, sorts the rows, and renders each row as spans. */
+
+import { fitColumns, totalWidthOf } from './columns.ts';
 import { fitSpans, type Spans, span, spansWidth, type TextSpan } from './spans.ts';
 import { padToWidth, sanitizeText, widthOf } from './text.ts';
 import type { Style } from './theme.ts';
@@ -141,40 +143,31 @@ type ColumnLayout<Row> = readonly {
 
 /** A narrower table has gaps of one character instead of two. */
 const minWidthForWideGaps = 44;
+/** More than any priority, so that empty columns are placed last. */
+const emptyColumnPenalty = 1_000_000;
 
 /** Chooses the columns that fit, their widths and the gap before each. Leftover space goes before the first metric. */
 function layOutColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): ColumnLayout<Row> {
-  const widths = new Map(all.map((column) => [column, contentWidth(column, rows, width)]));
-  const totalWidth = (columns: readonly Column<Row>[], gap: number) =>
-    columns.reduce((sum, column) => sum + (widths.get(column) ?? 0), 0) + gap * (columns.length - 1);
   const gap = width >= minWidthForWideGaps ? 2 : 1;
+  const sizes = all.map((column) => {
+    const least = contentWidth(column, rows, width);
+    const maxWidth = column.grows?.by === 'room' ? column.grows.max : least;
+    return { column, width: least, maxWidth, priority: column.priority };
+  });
 
-  // Place columns by priority, empty ones last. If one does not fit, a narrower column of lower priority may still be placed.
-  let chosen: readonly Column<Row>[] = [];
-  const empty = new Set(totalWidth(all, gap) <= width ? [] : all.filter((column) => isEmpty(column, rows)));
-  const byPriority = all.toSorted((a, b) => Number(empty.has(a)) - Number(empty.has(b)) || b.priority - a.priority);
-  for (const column of byPriority) {
-    const withColumn = all.filter((other) => other === column || chosen.includes(other));
-    if (chosen.length === 0 || totalWidth(withColumn, gap) <= width) chosen = withColumn;
-  }
+  const isCrowded = totalWidthOf(sizes, gap) > width;
+  for (const size of sizes) if (isCrowded && isEmpty(size.column, rows)) size.priority -= emptyColumnPenalty;
+  const chosen = fitColumns(sizes, width, gap);
 
-  // Spare width goes first to the columns that grow, and then widens each gap by up to two.
-  let spare = Math.max(0, width - totalWidth(chosen, gap));
-  for (const column of chosen) {
-    if (column.grows?.by !== 'room') continue;
-    const least = widths.get(column) ?? column.width;
-    const growth = Math.max(0, Math.min(spare, column.grows.max - least));
-    widths.set(column, least + growth);
-    spare -= growth;
-  }
-
+  // Width that no column takes widens each gap by up to two.
+  let spare = Math.max(0, width - totalWidthOf(chosen, gap));
   const extraGap = Math.min(2, Math.floor(spare / Math.max(1, chosen.length - 1)));
   spare -= extraGap * (chosen.length - 1);
-  const firstMetricIndex = chosen.findIndex((column) => column.kind === 'figure');
+  const firstMetricIndex = chosen.findIndex(({ column }) => column.kind === 'figure');
 
-  return chosen.map((column, index) => ({
+  return chosen.map(({ column, width: room }, index) => ({
     column,
-    width: Math.min(widths.get(column) ?? column.width, width),
+    width: Math.min(room, width),
     gapBefore: (index === 0 ? 0 : gap + extraGap) + (index === firstMetricIndex ? spare : 0),
   }));
 }
