@@ -53,11 +53,12 @@ export function formatAge(ms: number | null): string {
 /** Formats a duration with up to two units: `14 s`, `2m 14s`, `3h 02m`. */
 export function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
-  const twoDigits = (value: number) => String(value).padStart(2, '0');
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${twoDigits(seconds % 60)}s`;
   return `${Math.floor(seconds / 3600)}h ${twoDigits(Math.floor((seconds % 3600) / 60))}m`;
 }
+
+const twoDigits = (value: number): string => String(value).padStart(2, '0');
 
 function formatLargestUnit(seconds: number): string {
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m`;
@@ -78,6 +79,35 @@ export function formatRate(value: number | null): string {
 
 /** Formats to a tenth of a second, such as `2 s` or `0.5 s`. */
 export const formatSeconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;
+
+/** Formats a stopwatch's reading, always with its tenths: `2.0 s`, `152.3 s`. */
+export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
+
+/** Formats a duration precisely enough for an incident or a setting: `350 ms`, `2.5 s`, `1m 30s`. */
+export function formatPreciseDuration(ms: number): string {
+  if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
+  return ms < 59_950 ? formatSeconds(ms) : formatElapsed(ms);
+}
+
+/** Formats how long a statement took: `0.4 ms`, `41 ms`, `1.2 s`. */
+export const formatMs = (ms: number): string => (ms < 999.5 ? `${formatRate(ms)} ms` : `${formatRate(ms / 1_000)} s`);
+
+/** Formats a local date as `2026-01-15`. */
+export function formatDate(at: number): string {
+  const date = new Date(at);
+  return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map(twoDigits).join('-');
+}
+
+/** Formats a local time of day as `21:03:58`, optionally with milliseconds. */
+export function formatTimeOfDay(at: number, milliseconds = false): string {
+  const date = new Date(at);
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(':');
+  return milliseconds ? `${time}.${String(date.getMilliseconds()).padStart(3, '0')}` : time;
+}
+
+/** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
+export const formatMoment = (at: number, now: number): string =>
+  formatDate(at) === formatDate(now) ? formatTimeOfDay(at) : `${formatDate(at)} ${formatTimeOfDay(at)}`;
 
 export const formatLag = (value: number | null): string => formatBytes(value);
 

@@ -1,4 +1,5 @@
-import type { LogLevel, LogLine, LogSource, LogTimestamp } from './types.ts';
+import { formatLogTimestamp } from './archive/archive-format.ts';
+import type { LogLevel, LogLine, LogSource } from './types.ts';
 
 /** A log line in the JSON Lines format of `paws-top logs --json` and of saved files. */
 export type JsonLogLine = {
@@ -24,7 +25,7 @@ export function toJsonLogLine(
   source: LogSource | null,
 ): JsonLogLine {
   return {
-    at: formatIsoTimestamp(line.at),
+    at: formatLogTimestamp(line.at),
     service: source?.service ?? null,
     ...(source?.replica === undefined ? {} : { replica: source.replica }),
     container: source?.container ?? null,
@@ -34,7 +35,3 @@ export function toJsonLogLine(
     ...(line.cut > 0 ? { cutBytes: line.cut } : {}),
   };
 }
-
-/** Formats a timestamp like `2026-11-23T21:04:11.123456789Z`. */
-export const formatIsoTimestamp = ({ ms, ns }: LogTimestamp): string =>
-  `${new Date(ms).toISOString().slice(0, -1)}${String(ns).padStart(6, '0')}Z`;

@@ -2,6 +2,7 @@ import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isEarlierTimestamp } from './follow/follow-bookmark.ts';
 import { createStackLogFollower, type StackLogFollowerOptions } from './follow/following.ts';
+import { toLogTimestamp } from './follow/following-notes.ts';
 import { withoutOwnStatements } from './own-statements.ts';
 import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
 
@@ -109,7 +110,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     follower,
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
-      const localTime = toTimestamp(now());
+      const localTime = toLogTimestamp(now());
       const at = isEarlierTimestamp(newestEntry, localTime) ? localTime : nextTimestamp(newestEntry);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
@@ -130,11 +131,6 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       cancelNextLevelSlice?.();
     },
   };
-}
-
-function toTimestamp(epochMs: number): LogTimestamp {
-  const ms = Math.floor(epochMs);
-  return { ms, ns: Math.floor((epochMs - ms) * 1_000_000) };
 }
 
 const nextTimestamp = ({ ms, ns }: LogTimestamp): LogTimestamp =>

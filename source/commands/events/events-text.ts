@@ -1,5 +1,5 @@
 import { eventAttributionSuffix, type StackEvent } from '../../base/events.ts';
-import { pad, sanitizeLine } from '../../base/format.ts';
+import { formatDate, formatTimeOfDay, pad, sanitizeLine } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import { type Colour, colourize, type TextOptions, toAsciiText } from '../../text/plain-table.ts';
@@ -53,14 +53,14 @@ const marks: Readonly<Record<StackEvent['level'], Mark>> = {
  * once closed. A date line is printed whenever the day changes, starting from the day of `now` (epoch ms).
  */
 export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
-  let day = formatDay(now);
+  let day = formatDate(now);
   const formatLine = (at: number, [symbol, asciiSymbol, colour]: Mark, origin: string, text: string) => {
-    const lineDay = formatDay(at);
+    const lineDay = formatDate(at);
     const date = lineDay === day ? '' : `${colourize(lineDay, 'bold', color)}\n`;
     day = lineDay;
     const mark = colourize(ascii ? asciiSymbol : symbol, colour, color);
     const message = ascii ? toAsciiText(text) : text;
-    const time = colourize(formatTimeOfDay(at), 'dim', color);
+    const time = colourize(formatTimeOfDay(at, true), 'dim', color);
     const source = colourize(pad(origin, 8), 'dim', color);
     return `${date}${time} ${mark} ${source} ${message}\n`;
   };
@@ -77,8 +77,3 @@ export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions
     },
   };
 }
-
-const localIso = (at: number): string => iso(at - new Date(at).getTimezoneOffset() * 60_000);
-const formatDay = (at: number): string => localIso(at).slice(0, 10);
-/** Formats the local time of day: `21:03:58.412`. */
-const formatTimeOfDay = (at: number): string => localIso(at).slice(11, 23);

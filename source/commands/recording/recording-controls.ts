@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
+import { formatDate, formatTimeOfDay } from '../../base/format.ts';
 import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
 import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 import { projectStateDir } from '../../platform/state-dir.ts';
@@ -108,7 +109,4 @@ function uniquePath(folder: string, name: string): string {
 }
 
 /** Formats local time as `2026-11-24T21-03-58`, without colons because some file systems reject them. */
-function formatFileTimestamp(at: number): string {
-  const local = new Date(at - new Date(at).getTimezoneOffset() * 60_000);
-  return local.toISOString().slice(0, 19).replaceAll(':', '-');
-}
+const formatFileTimestamp = (at: number): string => `${formatDate(at)}T${formatTimeOfDay(at).replaceAll(':', '-')}`;

@@ -3,7 +3,7 @@
  * An entry is *abandoned* if its process has left it behind, and *running* if a drill or an action still owns it.
  */
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
-import { sanitizeLine } from '../../base/format.ts';
+import { formatMoment, sanitizeLine } from '../../base/format.ts';
 import { shell } from '../../base/quoting.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { runAbandonedCleanups } from '../../journal/cleanups.ts';
@@ -186,15 +186,9 @@ async function takeWatchdogMessages({ env }: HealCommandOptions, journals: reado
   const healed = await Promise.all(journals.map(({ project }) => takeUndoRecords(env, project)));
   return healed
     .flat()
-    .map(({ at, project, text }) => `healed in "${project}" at ${formatTime(at)} by the watchdog: ${text}`);
-}
-
-/** Formats local time, with the date if it is not today. */
-function formatTime(at: number): string {
-  const time = new Date(at);
-  const isToday = time.toDateString() === new Date().toDateString();
-  const timeOfDay = time.toTimeString().slice(0, 'HH:MM'.length);
-  return isToday ? timeOfDay : `${time.toDateString()} ${timeOfDay}`;
+    .map(
+      ({ at, project, text }) => `healed in "${project}" at ${formatMoment(at, Date.now())} by the watchdog: ${text}`,
+    );
 }
 
 const formatEntryCount = (entries: number) => (entries === 1 ? '1 entry' : `${entries} entries`);

@@ -1,5 +1,5 @@
 /** Formats the output of `paws-top trace`, which never includes the values in a statement. */
-import { plural, sanitizeLine } from '../../base/format.ts';
+import { formatTimeOfDay, plural, sanitizeLine } from '../../base/format.ts';
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 
 /** Holds statements until their transaction ends, so that each is printed once, with its outcome (`fate`). */
@@ -94,8 +94,7 @@ export function formatTextLines(
 ): string {
   const memberWidth = Math.max(...members.map(({ length }) => length));
   const lines = foldRepeats(statements).map(({ first, transaction, count, durationMs, rows }, index, all) => {
-    const date = new Date(first.sentAt);
-    const time = `${date.toTimeString().slice(0, 8)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
+    const time = formatTimeOfDay(first.sentAt, true);
     const duration = `${durationMs.toFixed(1)} ms`;
     const rowCount = rows === null ? '' : plural(rows, 'row');
     // Indent the statements between a transaction's first one and its COMMIT or ROLLBACK.

@@ -1,5 +1,5 @@
 import { Box } from 'ink';
-import { formatDuration, formatList } from '../../base/format.ts';
+import { formatDuration, formatList, formatTimer } from '../../base/format.ts';
 import type {
   ActionPreview,
   ActionProgress,
@@ -120,7 +120,7 @@ export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
   const showsWholeOutput = stage === 'failed' && output.length > 0;
   const maxLines = showsWholeOutput ? lines : Math.max(8, Math.ceil(lines / 2)) - 2;
   const footer = <Outcome {...progress} now={now} />;
-  const formatTime = (at: number) => padToWidth(`+${((at - startedAt) / 1000).toFixed(1)} s`, 8, 'right');
+  const formatTime = (at: number) => padToWidth(`+${formatTimer(at - startedAt)}`, 8, 'right');
   return (
     <Dialog title={actionTitleSpans(action.label, targets)} top={top} maxLines={maxLines} footer={footer}>
       <Lines lines={steps.flatMap(({ at, text }) => labelledLines(`${formatTime(at)}  `, [text], columns))} />

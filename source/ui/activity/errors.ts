@@ -1,11 +1,10 @@
-import { formatAge, formatCount, plural } from '../../base/format.ts';
+import { formatAge, formatCount, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { StackView } from '../../model/view.ts';
 import type { Pane, ListedError as Row } from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, createTableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 import { contentWidthColumn, fillWidthColumn, numberColumn, type RowDetails } from '../sessions/tab.ts';
 import { isRecentError } from './error-list.ts';
 

@@ -1,5 +1,5 @@
 /** The busiest statements, both as a pane of the overview and as a tab of the sessions screen. */
-import { formatAge, formatElapsed, formatList, formatRate, missingValue, plural } from '../../base/format.ts';
+import { formatAge, formatElapsed, formatList, formatMs, formatRate, missingValue, plural } from '../../base/format.ts';
 import type { Pane } from '../../systems/contract/pane.ts';
 import type { SessionsState, StatementRow } from '../../systems/contract/sessions.ts';
 import { statementWindowMs } from '../../systems/contract/statements.ts';
@@ -21,8 +21,7 @@ const sourceDescriptions: Readonly<Record<StatementRow['source'], string>> = {
 
 function formatMean(ms: number | null): string {
   if (ms === null) return missingValue;
-  if (ms < 0.1) return '<0.1 ms';
-  return ms < 999.5 ? `${formatRate(ms)} ms` : `${formatRate(ms / 1_000)} s`;
+  return ms < 0.1 ? '<0.1 ms' : formatMs(ms);
 }
 
 function formatCalls({ callsPerSecond, source }: StatementRow): string {

@@ -1,4 +1,12 @@
-import { formatBytes, formatCount, formatPercent, formatRate, missingValue, plural } from '../../base/format.ts';
+import {
+  formatBytes,
+  formatCount,
+  formatPercent,
+  formatRate,
+  formatTimeOfDay,
+  missingValue,
+  plural,
+} from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { StackView, GraphSpan as TimeSpan } from '../../model/view.ts';
 import { metricRowKeyOf, readMetricValues, trackedMetrics } from '../../monitor/tracked-metrics.ts';
@@ -7,7 +15,6 @@ import type { TextFilter } from '../../text/filter.ts';
 import { type Plot, plotGraph } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 
 const spanNames: Readonly<Record<TimeSpan, string>> = { '10m': '10 minutes', '2h': '2 hours', '24h': '24 hours' };
 const spanMs: Readonly<Record<TimeSpan, number>> = { '10m': 600_000, '2h': 7_200_000, '24h': 86_400_000 };

@@ -1,6 +1,13 @@
-import { formatAge, formatCount, formatElapsed, formatLsn, missingValue, roleDisplayName } from '../../base/format.ts';
+import {
+  formatAge,
+  formatCount,
+  formatLsn,
+  formatMoment,
+  formatPreciseDuration,
+  missingValue,
+  roleDisplayName,
+} from '../../base/format.ts';
 import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
-import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import { formatMetricValue } from './detail-graphs.ts';
 import { describeField, type FieldUnit } from './fields.ts';
 
@@ -86,7 +93,7 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
 
   switch (unit) {
     case 'moment':
-      return value > minTimestampMs ? `${dateAndTime(value, now)} (${formatAge(now - value)} ago)` : String(value);
+      return value > minTimestampMs ? `${formatMoment(value, now)} (${formatAge(now - value)} ago)` : String(value);
     case 'time':
       return formatPreciseDuration(value);
     case 'seconds':
@@ -100,15 +107,4 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
     default:
       return formatMetricValue(value, unit);
   }
-}
-
-/** Formats a duration precisely enough to show a configured value: `350 ms`, `2.5 s`, `1m 30s`. */
-function formatPreciseDuration(ms: number): string {
-  if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
-  return ms < 60_000 ? `${Math.round(ms / 100) / 10} s` : formatElapsed(ms);
-}
-
-/** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
-function dateAndTime(at: number, now: number): string {
-  return formatDate(at) === formatDate(now) ? formatTimeOfDay(at) : `${formatDate(at)} ${formatTimeOfDay(at)}`;
 }

@@ -1,4 +1,4 @@
-import { plural } from '../../base/format.ts';
+import { formatTimer, plural } from '../../base/format.ts';
 import { selectDrillTopology } from '../../drills/observe/topology-history.ts';
 import { formatFaultOffset } from '../../drills/report/result-view.ts';
 import { withSystemTitle } from '../../drills/report/summary-view.ts';
@@ -17,7 +17,7 @@ import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { drawLiveLanes, drawResultLanes } from './drill-lanes.ts';
 import { drawDrillPhaseTable, drillRowsFromProgress, slowRecoveryWarnings } from './drill-phases.ts';
 import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
-import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts';
+import { drillStageLabels, summarizeFaults } from './drill-text.ts';
 
 /** The lines of one part of the screen. */
 type Section = readonly Spans[];

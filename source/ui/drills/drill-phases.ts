@@ -1,3 +1,4 @@
+import { formatTimer } from '../../base/format.ts';
 import { measuredSystems } from '../../ledger/measured-systems.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
 import type { MeasuredSystem, WriteCounts, WriteHistogram } from '../../model/drills/ledger.ts';
@@ -6,7 +7,6 @@ import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
-import { formatTimer } from './drill-text.ts';
 
 /** The measurements of one system in a running drill. */
 export type DrillSystemRow = {

@@ -15,9 +15,6 @@ import type { DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/co
 import { systemByName, systemTitle } from '../../systems/systems.ts';
 import { type Spans, titleSpans } from '../../text/spans.ts';
 
-/** Formats a running timer in tenths of a second: `12.3 s`. */
-export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
-
 export const drillStageLabels: Readonly<Record<DrillStage, string>> = {
   preparing: 'preparing',
   writing: 'starting test writes',

@@ -1,4 +1,5 @@
 import { sortEventsByTime } from '../../base/events.ts';
+import { formatTimeOfDay } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import type { Finding } from '../../model/finding.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
@@ -14,14 +15,7 @@ import { listVerdictReasons, reasonMarkSpans } from '../frame/Header.tsx';
 import { linkToIncidentGraphs, linkToReasonGraphs } from '../frame/links.ts';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { incidentRowKey, selectedEventKey } from '../layers.ts';
-import {
-  eventLines,
-  eventSearchText,
-  eventSpans,
-  explainEventMarks,
-  formatTimeOfDay,
-  incidentPrefix,
-} from '../overview/timeline.ts';
+import { eventLines, eventSearchText, eventSpans, explainEventMarks, incidentPrefix } from '../overview/timeline.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
 export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & ModelPart<'now' | 'doctor'>) {

@@ -1,7 +1,6 @@
-import { formatBytes, formatDuration, formatElapsed } from '../../base/format.ts';
+import { formatBytes, formatDate, formatDuration, formatElapsed, formatTimeOfDay } from '../../base/format.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import type { PlaybackState } from './screen.ts';
 
 /** The displayed time and the recording state, as shown in the header. */

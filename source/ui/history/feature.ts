@@ -1,5 +1,6 @@
 import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
+import { formatTimeOfDay } from '../../base/format.ts';
 import type { HistoryIntent, KeyIntent } from '../../keys/types.ts';
 import { eventObservedAt } from '../../monitor/time-steps.ts';
 import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/types.ts';
@@ -16,7 +17,6 @@ import {
   type UiState,
 } from '../layers.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 import { blockedIntentReason, canControlPlayback, isHistoryLayerOnTop, withDisplayedTime } from './state-history.ts';
 
 const withoutMessages = (state: UiState): UiState => withoutStatusMessage(withoutLogMessage(state));

@@ -1,7 +1,7 @@
+import { formatTimeOfDay } from '../../base/format.ts';
 import { isStackChangingIntent } from '../../keys/resolve.ts';
 import type { KeyIntent } from '../../keys/types.ts';
 import type { Layer, UiState } from '../layers.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 
 /** The layers (pages and dialogs) that can show a past state. `undefined` is the overview, with no layer open. */
 const historyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events']);

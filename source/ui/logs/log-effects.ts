@@ -1,6 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import { logIgnoredError } from '../../base/debug.ts';
-import { formatBytes, formatCount, plural } from '../../base/format.ts';
+import { formatBytes, formatCount, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { KeyIntent } from '../../keys/types.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
@@ -8,7 +8,6 @@ import type { LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { ListedError } from '../../systems/contract/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 import { createLogsModel } from './LogView.tsx';
 import { fitToClipboard, setClipboard } from './log-clipboard.ts';
 import { defaultLogFilePath, describeSaveError, resolveTypedPath, saveLogLines, snapshotLogLines } from './log-save.ts';

@@ -1,11 +1,12 @@
 import { accessSync, constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { dirname, extname, isAbsolute, join } from 'node:path';
-import { formatIsoTimestamp, toJsonLogLine } from '../../logs/json-line.ts';
+import { formatDate, formatTimeOfDay } from '../../base/format.ts';
+import { formatLogTimestamp } from '../../logs/archive/archive-format.ts';
+import { toJsonLogLine } from '../../logs/json-line.ts';
 import { maskBytes } from '../../logs/mask.ts';
 import { formatLogSourceName } from '../../logs/source-names.ts';
 import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
-import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 
 /** The maximum time for which saving may block the event loop before it yields. */
 const sliceMs = 4;
@@ -134,7 +135,7 @@ const newline = Buffer.from('\n');
 
 /** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`. */
 function formatPlainLine({ at, cut }: LineCopy, text: Buffer, source: LogSource | null): Buffer {
-  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : formatLogSourceName(source)} | `;
+  const before = `${formatLogTimestamp(at)} ${source === null ? '-' : formatLogSourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes truncated\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }

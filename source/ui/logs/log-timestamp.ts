@@ -1,6 +1,5 @@
-import { formatDuration } from '../../base/format.ts';
+import { formatDate, formatDuration, formatTimeOfDay } from '../../base/format.ts';
 import type { LogBuffer } from '../../logs/types.ts';
-import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import type { TimestampStyle } from './log-types.ts';
 
 /** Formats the timestamp before each line and gives its width in columns. */

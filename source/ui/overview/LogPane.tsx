@@ -1,6 +1,6 @@
 /** The last lines of all services, or of the selected one. */
 
-import { formatList, plural } from '../../base/format.ts';
+import { formatList, formatTimeOfDay, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { Container } from '../../base/topology.ts';
 import type { LogExcerpt, LogFeed } from '../../evidence/services/types.ts';
@@ -14,7 +14,6 @@ import { Frame, useFrameInside } from '../components/Frame.tsx';
 import type { UiState } from '../layers.ts';
 import { levelLetters } from '../logs/level-letters.ts';
 import { type FoldedLine, readFoldedLines } from './folded-log.ts';
-import { formatTimeOfDay } from './timeline.ts';
 
 export type LogPaneProps = {
   /** Null for all services. */

@@ -1,5 +1,5 @@
 import { eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../../base/events.ts';
-import { formatElapsed, plural } from '../../base/format.ts';
+import { formatPreciseDuration, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import type { StackView } from '../../model/view.ts';
 import type { Pane } from '../../systems/contract/pane.ts';
@@ -90,17 +90,13 @@ function durationSpans({ id }: StackEvent, incidents: readonly Incident[]): Span
   const incident = incidents.find((incident) => incident.id === id);
   return incident?.to == null || incident.hasGap
     ? []
-    : [span(` · resolved after ${formatIncidentDuration(incident.to - incident.from)}`, 'strong')];
+    : [span(` · resolved after ${formatPreciseDuration(incident.to - incident.from)}`, 'strong')];
 }
 
 function initiatorSpans(event: StackEvent): Spans {
   const initiator = eventAttributionSuffix(event);
   return initiator === '' ? [] : [span(sanitizeText(initiator), 'faint')];
 }
-
-/** Formats an incident's duration, to a tenth of a second if it is under a minute. */
-const formatIncidentDuration = (ms: number): string =>
-  ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : formatElapsed(ms);
 
 /** Returns the bar that marks an event as part of an incident, highlighted while the incident is open. */
 function drawIncidentBar({ id }: StackEvent, incidents: readonly Incident[]): Spans {
@@ -117,21 +113,6 @@ export const incidentPrefix = ({ from, to, system }: Incident, columns: number):
   to === null ? marks.bad : marks.good,
   ...sourceSpans(system, columns),
 ];
-
-const twoDigits = (value: number): string => String(value).padStart(2, '0');
-
-/** Formats a local date as `2026-01-15`. */
-export function formatDate(at: number): string {
-  const date = new Date(at);
-  return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map(twoDigits).join('-');
-}
-
-/** Formats a local time of day as `21:03:58`, optionally with milliseconds. */
-export function formatTimeOfDay(at: number, milliseconds = false): string {
-  const date = new Date(at);
-  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(':');
-  return milliseconds ? `${time}.${String(date.getMilliseconds()).padStart(3, '0')}` : time;
-}
 
 /** Builds the events table. It has no sortable columns, because events are always in time order. */
 function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): TableSection {

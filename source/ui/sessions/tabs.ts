@@ -5,7 +5,8 @@ import {
   formatCount,
   formatElapsed,
   formatList,
-  formatRate,
+  formatMs,
+  formatTimeOfDay,
   plural,
 } from '../../base/format.ts';
 import {
@@ -22,7 +23,6 @@ import {
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { statementsTab } from '../activity/statements.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 import type { SessionListLayer } from './session-types.ts';
 import {
   clientColumn,
@@ -35,7 +35,7 @@ import {
 } from './tab.ts';
 
 const applicationSuffix = (application: string): string => (application === '' ? '' : `, application "${application}"`);
-const formatMs = (ms: number): string => `${formatRate(ms)} ms`;
+
 const formatState = ({ state, waits }: BlockingTreeSession): string => waits ?? state.replace('idle in', 'in');
 
 /** Indents a blocked session under the session that blocks it. */

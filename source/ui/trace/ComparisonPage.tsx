@@ -1,7 +1,7 @@
 /**
  * Shows a request's normal (clean) run beside a run whose connection was cut, below the differences in their writes.
  */
-import { formatSeconds } from '../../base/format.ts';
+import { formatMs, formatSeconds } from '../../base/format.ts';
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
@@ -11,7 +11,7 @@ import type { CutExperiment } from './experiment.ts';
 import type { CutFinding } from './findings.ts';
 import { retryWaitMs } from './requests.ts';
 import { buildTraceRows } from './rows.ts';
-import { cutLabels, drawStatement, formatMs, formatStatement } from './text.ts';
+import { cutLabels, drawStatement, formatStatement } from './text.ts';
 import type { TraceRow } from './types.ts';
 
 const maxRowsPerSide = 200;

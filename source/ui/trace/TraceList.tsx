@@ -1,17 +1,16 @@
 /** Draws the list of statements, and the details of one. */
 
-import { formatCount } from '../../base/format.ts';
+import { formatCount, formatMs, formatTimeOfDay } from '../../base/format.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Frame, filterSpans, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { toLayerTarget } from '../components/MouseArea.tsx';
 import { clampIndex } from '../layers.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
 import { FactsView } from '../sessions/SessionsPage.tsx';
 import type { RowDetails } from '../sessions/tab.ts';
 import type { TraceSession } from './session.ts';
-import { describeResult, drawStatement, formatMs, sumRuns } from './text.ts';
+import { describeResult, drawStatement, sumRuns } from './text.ts';
 import type { TraceDetailLayer, TraceListLayer, TraceRow } from './types.ts';
 
 /** The column widths. Each includes the gap to its neighbour, and is 0 for a hidden column. */

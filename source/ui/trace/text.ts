@@ -1,5 +1,5 @@
 /** Formats traced statements for the trace list and the comparison page. */
-import { formatCount, formatRate } from '../../base/format.ts';
+import { formatCount } from '../../base/format.ts';
 import type { CutKind } from '../../model/drills/rehearsal.ts';
 import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import { maxStatementLength } from '../../systems/contract/relay/messages.ts';
@@ -25,8 +25,6 @@ export function formatFullText({ sql, text }: LiveStatement): string {
     .map((line) => sanitizeText(line, Infinity))
     .join('\n');
 }
-
-export const formatMs = (ms: number): string => (ms < 999.5 ? `${formatRate(ms)} ms` : `${formatRate(ms / 1_000)} s`);
 
 /** Returns '' for a statement that went well. Its `fate` says whether its transaction was committed. */
 export function describeResult({ cut, error, fate, role }: LiveStatement): string {
