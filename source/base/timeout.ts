@@ -2,39 +2,31 @@ import { ignoreError } from './debug.ts';
 import { StackError } from './errors.ts';
 import { formatSeconds } from './format.ts';
 import { timeoutMultiplier } from './timeout-multiplier.ts';
-import { startCountdown, withTimeout } from './wait.ts';
+import { withTimeout } from './wait.ts';
 
 /**
  * Waits for `work`. Rejects with a `timeout` error after `timeoutMs` (longer on an overloaded machine), or a `closed` error
  * on abort. The work is not cancelled, so the caller must drop its connection. `subject` names the member in messages.
  */
-export function withMemberTimeout<T>(
+export async function withMemberTimeout<T>(
   work: Promise<T>,
   timeoutMs: number,
   subject: string,
   signal?: AbortSignal,
 ): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const waitMs = timeoutMs * timeoutMultiplier();
-    const stopCountdown = startCountdown(waitMs, () =>
-      settle(() => reject(new StackError('timeout', `${subject} did not answer within ${formatSeconds(waitMs)}`))),
-    );
-    const onAbort = () => settle(() => reject(new StackError('closed', `the request to ${subject} was cancelled`)));
+  const cancelled = Promise.withResolvers<never>();
+  const onAbort = (): void => cancelled.reject(new StackError('closed', `the request to ${subject} was cancelled`));
+  if (signal?.aborted) onAbort();
+  signal?.addEventListener('abort', onAbort);
 
-    const settle = (finish: () => void) => {
-      stopCountdown();
-      signal?.removeEventListener('abort', onAbort);
-      finish();
-    };
-
-    // This comes first, so that a rejection is handled even if the signal has already aborted.
-    work.then(
-      (value) => settle(() => resolve(value)),
-      (error) => settle(() => reject(error)),
-    );
-    if (signal?.aborted) return onAbort();
-    signal?.addEventListener('abort', onAbort);
-  });
+  const waitMs = timeoutMs * timeoutMultiplier();
+  try {
+    return await withTimeout(Promise.race([cancelled.promise, work]), waitMs, () => {
+      throw new StackError('timeout', `${subject} did not answer within ${formatSeconds(waitMs)}`);
+    });
+  } finally {
+    signal?.removeEventListener('abort', onAbort);
+  }
 }
 
 /** Every request has a far shorter timeout of its own, so work that takes this long is assumed never to end. */
