@@ -1,3 +1,4 @@
+import { createListeners } from '../base/listeners.ts';
 /** A mouse event at a cell (0-based row and column). `wheelSteps` is negative for scrolling up, and 0 for a click. */
 export type TerminalMouseEvent = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 
@@ -29,15 +30,12 @@ export type MouseEmitter = {
 };
 
 export function createMouseEmitter(): MouseEmitter {
-  const listeners = new Set<(event: TerminalMouseEvent) => void>();
+  const listeners = createListeners<[TerminalMouseEvent]>();
   return {
     handleReport(report, times) {
       const event = parseMouseAction(report, times);
-      if (event !== null) for (const listener of listeners) listener(event);
+      if (event !== null) listeners.notify(event);
     },
-    subscribe(listener) {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
-    },
+    subscribe: listeners.subscribe,
   };
 }

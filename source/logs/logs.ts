@@ -1,3 +1,4 @@
+import { createListeners } from '../base/listeners.ts';
 import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isEarlierTimestamp } from './follow/follow-bookmark.ts';
@@ -23,7 +24,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   const { connect, project, bounds = defaultLogBufferBounds, now, after, follow } = options;
   const buffer = createLogBuffer(bounds);
   const finder = createLogFinder(buffer);
-  const listeners = new Set<() => void>();
+  const listeners = createListeners();
 
   /** There is an update of which the listeners have not been told, and which no `settle` has picked up. */
   let needsNotification = false;
@@ -40,7 +41,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     if (!needsNotification) return;
     needsNotification = false;
     notifiedAt = now();
-    for (const listener of [...listeners]) listener();
+    listeners.notify();
   };
 
   // Always defers the notification, because this runs in a stream's event handler for every line.
@@ -118,10 +119,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
     },
     settle,
-    subscribe(listener) {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
-    },
+    subscribe: listeners.subscribe,
     close() {
       for (const unsubscribe of unsubscribers) unsubscribe();
       follower.stop();

@@ -1,19 +1,17 @@
 import { containError } from '../base/internal-errors.ts';
+import { createListeners } from '../base/listeners.ts';
 import type { StackView } from '../model/view.ts';
 
 /** Holds the latest value, or null if there is none, and notifies listeners when a new one is published. */
 export function createStore<T = StackView>() {
-  const listeners = new Set<() => void>();
+  const listeners = createListeners();
   let current: T | null = null;
   return {
     get: () => current,
-    subscribe(listener: () => void) {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
-    },
+    subscribe: (listener: () => void) => listeners.subscribe(() => containError('pass on an update', listener)),
     publish(next: T | null): void {
       current = next;
-      for (const listener of listeners) containError('pass on an update', listener);
+      listeners.notify();
     },
   };
 }

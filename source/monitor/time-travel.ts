@@ -1,4 +1,5 @@
 import type { StackEvent } from '../base/events.ts';
+import { createListeners } from '../base/listeners.ts';
 import type { Incident } from '../model/incident.ts';
 import type { StackView } from '../model/view.ts';
 import { assessSnapshot } from '../stack/assess.ts';
@@ -8,14 +9,10 @@ import type { Monitor, TimeTravel } from './types.ts';
 
 /** Navigates a running monitor's history. While the past is shown, new snapshots do not notify the listeners. */
 export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'>): TimeTravel {
-  const listeners = new Set<() => void>();
+  const listeners = createListeners();
   /** The past view being shown; null when live. */
   let pastView: { readonly at: number; readonly view: StackView } | null = null;
   let unsubscribe = (): void => {};
-
-  const notifyListeners = (): void => {
-    for (const listener of listeners) listener();
-  };
 
   /** Moves to a past time, clamped to the range of the retained snapshots. */
   function seek(to: number): void {
@@ -30,24 +27,24 @@ export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'
     const incidents = incidentsUntil(at, latest.incidents, events);
     const history = latest.history.until(at);
     pastView = { at, view: { snapshot, report: assessSnapshot(snapshot), events, incidents, history } };
-    notifyListeners();
+    listeners.notify();
   }
 
   function toNow(): void {
     if (pastView === null) return;
     pastView = null;
-    notifyListeners();
+    listeners.notify();
   }
 
   return {
     store: {
       get: () => pastView?.view ?? store.get(),
       subscribe(listener) {
-        if (listeners.size === 0) unsubscribe = store.subscribe(() => pastView === null && notifyListeners());
-        listeners.add(listener);
+        if (listeners.isEmpty()) unsubscribe = store.subscribe(() => pastView === null && listeners.notify());
+        const remove = listeners.subscribe(listener);
         return () => {
-          listeners.delete(listener);
-          if (listeners.size === 0) unsubscribe();
+          remove();
+          if (listeners.isEmpty()) unsubscribe();
         };
       },
     },

@@ -3,6 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { formatDate, formatTimeOfDay } from '../../base/format.ts';
+import { createListeners } from '../../base/listeners.ts';
 import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
 import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 import { projectStateDir } from '../../platform/state-dir.ts';
@@ -23,13 +24,9 @@ export type RecordingControlsOptions = {
  */
 export function createRecordingControls(options: RecordingControlsOptions): RecordingControls {
   const { env, store, project, version, now } = options;
-  const listeners = new Set<(errorMessage: string | null) => void>();
+  const listeners = createListeners<[errorMessage: string | null]>();
   let current: { path: string; recorder: SessionRecorder; failed: () => StackError | null } | null = null;
   let isStarting = false;
-
-  const notifyListeners = (errorMessage: string | null): void => {
-    for (const listener of listeners) listener(errorMessage);
-  };
 
   async function begin(): Promise<string> {
     const at = now();
@@ -51,12 +48,12 @@ export function createRecordingControls(options: RecordingControlsOptions): Reco
       failure = error;
       if (current?.path !== path) return;
       current = null;
-      notifyListeners(error.message);
+      listeners.notify(error.message);
     };
 
     const recorder = startRecorder({ path, store, now, version, drillReports, onEnd });
     current = { path, recorder, failed: () => failure };
-    notifyListeners(null);
+    listeners.notify(null);
     return path;
   }
 
@@ -74,7 +71,7 @@ export function createRecordingControls(options: RecordingControlsOptions): Reco
       current = null;
       if (ending === null) return;
 
-      notifyListeners(null);
+      listeners.notify(null);
       await ending.recorder.stop();
       // The final flush may have failed.
       const failure = ending.failed();
@@ -82,10 +79,7 @@ export function createRecordingControls(options: RecordingControlsOptions): Reco
     },
     state: () =>
       current === null ? null : { path: current.path, since: current.recorder.since, bytes: current.recorder.bytes },
-    subscribe(listener) {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
-    },
+    subscribe: listeners.subscribe,
   };
 }
 

@@ -1,3 +1,4 @@
+import { createListeners } from '../../base/listeners.ts';
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
 import {
   type MatchRanges,
@@ -46,7 +47,7 @@ class WorkerLogFinder implements LogFinder {
   readonly #queue = createSlotQueue();
   readonly #highlights = createMatchRangeCache();
   readonly #matchResults: SlotMatchResults;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = createListeners();
   /** Scratch arrays: all slots in sort order, and the slots of the current job. */
   readonly #allSlots: Int32Array;
   readonly #jobSlots = new Int32Array(maxLinesPerJob);
@@ -112,8 +113,7 @@ class WorkerLogFinder implements LogFinder {
   }
 
   subscribe(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#listeners.subscribe(listener);
   }
 
   close(): void {
@@ -124,7 +124,7 @@ class WorkerLogFinder implements LogFinder {
 
   #notifyListeners(): void {
     this.#notifiedAt = performance.now();
-    for (const listener of [...this.#listeners]) listener();
+    this.#listeners.notify();
   }
 
   #queueAll(): void {

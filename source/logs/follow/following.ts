@@ -1,6 +1,7 @@
 import { logIgnoredError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import { reportIfBug, restartOnError } from '../../base/internal-errors.ts';
+import { createListeners } from '../../base/listeners.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../platform/container.ts';
@@ -68,7 +69,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   readonly #masker = createLogMasker();
   readonly #sink: LogSink;
   readonly #stopping = new AbortController();
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = createListeners();
   /** The readers by container name. They are never removed, so that a source keeps its index. */
   readonly #readers = new Map<string, LogSourceReader>();
   /** The current or most recent read loop of each reader. */
@@ -126,10 +127,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     this.#notifyListeners();
   };
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  };
+  readonly subscribe = this.#listeners.subscribe;
 
   readonly stop = (): void => {
     this.#stopping.abort();
@@ -145,7 +143,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
   #notifyListeners(): void {
     this.#sources = null;
-    for (const listener of [...this.#listeners]) listener();
+    this.#listeners.notify();
   }
 
   #isSelected({ source }: LogSourceReader): boolean {

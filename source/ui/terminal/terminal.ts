@@ -2,6 +2,7 @@
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
 import { areInternalErrorsFatal, reportUncaughtError } from '../../base/internal-errors.ts';
+import { createListeners } from '../../base/listeners.ts';
 import type { MouseEmitter } from '../../keys/mouse.ts';
 import {
   createTerminalHandover,
@@ -91,7 +92,7 @@ class ExitHandler implements TerminalExitHandler {
   readonly #handover: TerminalHandover;
   readonly #stopWatching: () => void;
   readonly #exitStatus = Promise.withResolvers<number>();
-  readonly #exitPendingListeners = new Set<() => void>();
+  readonly #exitPendingListeners = createListeners();
   #app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
   #hasExited = false;
   #isWaitingForHealing = false;
@@ -106,10 +107,7 @@ class ExitHandler implements TerminalExitHandler {
   readonly job: JobControl;
   readonly exitPending: ExitPendingStore = {
     get: () => this.#isWaitingForHealing,
-    subscribe: (listener) => {
-      this.#exitPendingListeners.add(listener);
-      return () => this.#exitPendingListeners.delete(listener);
-    },
+    subscribe: this.#exitPendingListeners.subscribe,
   };
 
   constructor(options: ExitHandlerOptions) {
@@ -175,7 +173,7 @@ class ExitHandler implements TerminalExitHandler {
     }
 
     this.#isWaitingForHealing = true;
-    for (const listener of this.#exitPendingListeners) listener();
+    this.#exitPendingListeners.notify();
 
     const continueExit = (): void => {
       cancelTimeout();
