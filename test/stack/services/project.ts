@@ -22,7 +22,7 @@ export const mixedServices = {
   spare: node(listen('::'), { ports: ['127.0.0.1::3000', '127.0.0.1::5173'], depends_on: ['store', 'seed'] }),
   workspace: { ...server, ...published, command: 'bash', tty: true },
   worker: { ...server, command: ['sh', '-c', 'echo worked; sleep 2'], restart: 'always' },
-  crawler: node(`console.log('GET /feed 200'); ${keepRunning}`, published),
+  crawler: node(`console.log('GET /feed 200'); ${keepRunning}`),
   ended: node(
     `const http = require('http');
     const server = http.createServer((_, response) => { console.log('GET /feed 200'); response.end(); server.close(); });
