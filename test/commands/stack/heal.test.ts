@@ -179,7 +179,7 @@ test('at startup, a fault that the watchdog has undone is reported once', async 
   });
   await atStart({ heal: false });
   await atStart({ heal: false });
-  expect(stderrLines).toEqual([expect.stringMatching(/"shop" at Fri Oct 23 2020 21:04 .*watchdog: etcd1 started$/)]);
+  expect(stderrLines).toEqual([expect.stringMatching(/"shop" at 2020-10-23 21:04:30 .*watchdog: etcd1 started$/)]);
 });
 
 test('with --read-only, heal changes nothing and explains why', async () => {
