@@ -1,4 +1,4 @@
-import { createListeners } from '../base/listeners.ts';
+import { createListeners } from '../monitor/store.ts';
 /** A mouse event at a cell (0-based row and column). `wheelSteps` is negative for scrolling up, and 0 for a click. */
 export type TerminalMouseEvent = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 

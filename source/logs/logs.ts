@@ -1,4 +1,4 @@
-import { createListeners } from '../base/listeners.ts';
+import { createListeners } from '../monitor/store.ts';
 import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isEarlierTimestamp } from './follow/follow-bookmark.ts';

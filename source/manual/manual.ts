@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { manualFolder } from '../base/code-table.ts';
-import { totalWidthOf } from '../text/columns.ts';
+import { totalWidthOf } from '../text/table.ts';
 import { wrapText } from '../text/text.ts';
 
 const indexTopic = 'manual';

@@ -1,9 +1,9 @@
 import type { StackEvent } from '../base/events.ts';
-import { createListeners } from '../base/listeners.ts';
 import type { Incident } from '../model/incident.ts';
 import type { StackView } from '../model/view.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { deriveIncidents } from '../stack/incidents.ts';
+import { createListeners } from './store.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { Monitor, TimeTravel } from './types.ts';
 

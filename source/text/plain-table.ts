@@ -2,8 +2,8 @@
 import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
-import { fitColumns } from './columns.ts';
 import { wrapAroundCommands } from './commands.ts';
+import { fitColumns } from './table.ts';
 import { wrapText } from './text.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */

@@ -1,6 +1,8 @@
-/** Lays out the screen's tables: chooses the columns that fit the width, sorts the rows, and renders each row as spans. */
+/**
+ * Lays out the screen's tables: chooses the columns that fit the width, sorts the rows, and renders each row as spans.
+ * The tables that commands print choose their columns with the same `fitColumns`.
+ */
 
-import { fitColumns, totalWidthOf } from './columns.ts';
 import { fitSpans, type Spans, span, spansWidth, type TextSpan } from './spans.ts';
 import { padToWidth, sanitizeText, widthOf } from './text.ts';
 import type { Style } from './theme.ts';
@@ -133,6 +135,29 @@ function chooseStyle(style: Style, isDimmed: boolean, hasProblem: boolean): Styl
 }
 
 const alignOf = (column: Column<never>): 'left' | 'right' => (column.kind === 'identity' ? 'left' : 'right');
+
+/** A column gets at least `width` or is left out. Those with a higher `priority` are placed first. */
+type ColumnSize = { readonly width: number; readonly maxWidth: number; readonly priority: number };
+
+export const totalWidthOf = (columns: readonly Pick<ColumnSize, 'width'>[], gap: number): number =>
+  columns.reduce((sum, { width }) => sum + width + gap, -gap);
+
+/** Returns the columns that fit in `room`, in their own order. They share the spare width from left to right. */
+export function fitColumns<Column extends ColumnSize>(all: readonly Column[], room: number, gap: number): Column[] {
+  // If one does not fit, a narrower column of lower priority may still be placed.
+  let chosen: readonly Column[] = [];
+  for (const column of all.toSorted((a, b) => b.priority - a.priority)) {
+    const withColumn = all.filter((other) => other === column || chosen.includes(other));
+    if (chosen.length === 0 || totalWidthOf(withColumn, gap) <= room) chosen = withColumn;
+  }
+
+  let spare = room - totalWidthOf(chosen, gap);
+  return chosen.map((column) => {
+    const growth = Math.max(0, Math.min(spare, column.maxWidth - column.width));
+    spare -= growth;
+    return { ...column, width: column.width + growth };
+  });
+}
 
 /** The columns that are shown at one width of the table, each with its own width and the gap before it. */
 type ColumnLayout<Row> = readonly {

@@ -7,8 +7,7 @@ import { parseLogLevel } from '../../source/logs/levels.ts';
 import { parseLogLine } from '../../source/logs/parse-line.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../source/logs/sanitize.ts';
 import { logLevels } from '../../source/logs/types.ts';
-import { codePointsWidth } from '../../source/text/cells.ts';
-import { widthOf } from '../../source/text/text.ts';
+import { codePointsWidth, widthOf } from '../../source/text/text.ts';
 import { createTerminalEmulator } from '../helpers/emulator.ts';
 
 const sequences = [

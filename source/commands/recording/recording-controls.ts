@@ -3,8 +3,8 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { formatDate, formatTimeOfDay } from '../../base/format.ts';
-import { createListeners } from '../../base/listeners.ts';
 import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
+import { createListeners } from '../../monitor/store.ts';
 import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 import { projectStateDir } from '../../platform/state-dir.ts';
 

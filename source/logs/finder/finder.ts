@@ -1,4 +1,4 @@
-import { createListeners } from '../../base/listeners.ts';
+import { createListeners } from '../../monitor/store.ts';
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
 import {
   type MatchRanges,

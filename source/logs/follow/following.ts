@@ -1,9 +1,9 @@
 import { logIgnoredError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import { reportIfBug, restartOnError } from '../../base/internal-errors.ts';
-import { createListeners } from '../../base/listeners.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
+import { createListeners } from '../../monitor/store.ts';
 import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../platform/container.ts';
 import { listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -3,9 +3,15 @@ import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogSource } from '../../logs/types.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/contract/pane.ts';
-import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, shortenSimilarNames, widthOf } from '../../text/text.ts';
+import {
+  codePointsWidth,
+  fitToColumns,
+  padToWidth,
+  sanitizeText,
+  shortenSimilarNames,
+  widthOf,
+} from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import { levelLetters } from './level-letters.ts';
 import type { LogPainter } from './log-painter.ts';

@@ -1,5 +1,5 @@
 import { formatCount } from '../../base/format.ts';
-import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
+import { codePointsWidth, fitToColumns } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 
 /** A styled range of text. `codes` holds the SGR parameters from the log line's own escape sequences. */

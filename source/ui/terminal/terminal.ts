@@ -2,8 +2,8 @@
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
 import { areInternalErrorsFatal, reportUncaughtError } from '../../base/internal-errors.ts';
-import { createListeners } from '../../base/listeners.ts';
 import type { MouseEmitter } from '../../keys/mouse.ts';
+import { createListeners } from '../../monitor/store.ts';
 import {
   createTerminalHandover,
   defaultTerminalModes,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createListeners } from '../../source/base/listeners.ts';
+import { createListeners } from '../../source/monitor/store.ts';
 
 test('a notification skips the listeners that are added or removed while it is passed on', () => {
   const listeners = createListeners<[string]>();
