@@ -110,7 +110,7 @@ function judgeCleanExit(input: ServiceInput): ServiceJudgement {
     return toProblem('failing', text, loggedError ? { loggedError } : { fix });
   }
 
-  const run = { exitCode: 0, wasStopped: exit.wasRequested, ranMs };
+  const run = { exitCode: 0, wasStopped: hasEndedByItself ? false : exit.wasRequested, ranMs };
   const kind = classifyService({ sign, run, hasDependents: dependents.length > 0 });
   if (kind !== 'server') return { state: kind === 'job' ? 'finished' : 'stopped', remarks: [] };
   if (isProjectStopped) return toProblem('stopped', 'is stopped (exit 0)');

@@ -116,7 +116,7 @@ test.each<[string, Partial<ServiceObservation>, string]>([
 
 test.each<[ServiceExit, Partial<ServiceInput>, string]>([
   [exit(0, 9_999, null), { dependents: ['web'] }, 'failing not-running:degraded'],
-  [exit(0, 9_999, null), {}, 'stopped'],
+  [exit(0, 9_999, null), {}, 'finished'],
   [exit(0, 300, false), {}, 'finished'],
   [exit(0, 10_000, null), {}, 'stopped stopped:ok'],
   [exit(0, 5_000, true), {}, 'stopped stopped:ok'],
