@@ -22,7 +22,7 @@ function readLoadedSources(path: string): readonly string[] {
   return urls.flatMap((url) => Object.keys(outputs[`dist/bundle/${basename(url)}`]?.inputs ?? {}));
 }
 
-const relayCode = /\/(attach|relay|rehearsal|rehearse|trace)\//;
+const relayCode = /\/(attach|relay|rehearsal|rehearse|trace)\/(?!declaration)/;
 const otherSystemsCode =
   /systems\/(etcd|patroni|redis|haproxy|pgbouncer)\/(.+\/)?(actions|operations|drills|predict|topology|probes?)\b/;
 const otherLibraries = /node_modules\/(yaml|ioredis|etcd3|dockerode|zod|execa)\//;

@@ -89,7 +89,16 @@ test.each([
     expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - maxLogLineBytes)), 0]);
     // First resume after the unterminated line, then read again from the beginning.
     await container.start();
-    await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);
+    const lengths = [...kept, 'no end', ...kept, 'no end'].map(({ length }) => length).join();
+    await eventually(
+      () =>
+        expect(
+          texts()
+            .map(({ length }) => length)
+            .join(),
+        ).toBe(lengths),
+      timeoutMs,
+    );
     expect(texts()).toEqual([...kept, 'no end', ...kept, 'no end']);
     const secondFollower = followService(name);
     await eventually(() => expect(secondFollower.texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);

@@ -139,7 +139,12 @@ describe.each([2, 3] as const)('Redis with RESP%i', (protocol) => {
   afterAll(() => Promise.all([relay?.close(), replica?.kill(), master?.kill()]));
 
   async function connect(port: number): Promise<Redis> {
-    const client = new Redis(port, '127.0.0.1', { protocol, retryStrategy: null, disableClientInfo: true });
+    const client = new Redis(port, '127.0.0.1', {
+      protocol,
+      retryStrategy: null,
+      disableClientInfo: true,
+      maintNotifications: 'disabled',
+    });
     onTestFinished(() => client.disconnect());
     await client.ping();
     return client;
