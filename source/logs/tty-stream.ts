@@ -7,16 +7,17 @@ const maxTimestampLength = 40;
 /** Offset of the last fractional digit in a timestamp; engines write nine digits. */
 const lastFractionDigit = 28;
 const lineFeed = 10;
+const letterZ = 90;
+/** A timestamp that is further in the future is the program's own, such as an expiry. */
+const maxSkewMs = 60_000;
 
 /**
  * Splits the log stream of a container with a TTY into the engine's messages, each a timestamp and some text. The
  * stream has no frames, so a message ends in one of three ways:
  * - At a newline.
  * - After 16 KiB of a long line, where a new timestamp follows.
- * - Directly before the next timestamp, if the process died or Podman sent a partial line. Engines usually send one
- *   message per chunk, so this is recognized by a timestamp at the start of a chunk. Under load, a chunk may instead
- *   start at a timestamp that the program itself logged. The engine's timestamp is told apart by having nine fractional
- *   digits, and being no older than the previous one.
+ * - Directly before the next timestamp, if the process died or Podman sent a partial line. The engine's timestamp is told
+ *   from one that the program has logged by having nine fractional digits, and being no older than the previous one.
  */
 export function createTtyStreamReader(onMessage: LogMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
   /** `stamp.read` leaves the time in `stamp`, and returns the offset of the text after it; -1 without a timestamp. */
@@ -89,7 +90,22 @@ export function createTtyStreamReader(onMessage: LogMessageCallback): { push(chu
     return end;
   }
 
+  /** Node.js joins the HTTP chunks that arrive together, so this cuts them apart before each timestamp inside a line. */
   function push(chunk: Uint8Array): void {
+    let from = 0;
+    const latestMs = Date.now() + maxSkewMs;
+    for (let zone = chunk.indexOf(letterZ); zone >= 0; zone = chunk.indexOf(letterZ, zone + 1)) {
+      const start = zone - lastFractionDigit - 1;
+      if (start <= from || chunk[start - 1] === lineFeed) continue;
+      if (stamp.read(chunk, start, Math.min(chunk.length, start + maxTimestampLength)) < 0 || stamp.ms > latestMs)
+        continue;
+      pushPiece(chunk.subarray(from, start));
+      from = start;
+    }
+    pushPiece(chunk.subarray(from));
+  }
+
+  function pushPiece(chunk: Uint8Array): void {
     if (carryLength > 0 && startsNewMessage(chunk)) flush();
 
     let at = 0;

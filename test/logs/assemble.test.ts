@@ -116,6 +116,12 @@ test.each([true, false])('unterminated output of a process that died becomes a l
     framed ? buildLogFrame('out', stamped(nano, text)) : stamped(nano, text);
   const chunks = [pack('no end', 1), pack('new\n', 2), pack('$ ', 3)];
   expect(read(chunks, { framed }).map(({ text }) => text.toString())).toEqual(['no end', 'new', '$ ']);
+  expect(read([Buffer.concat(chunks)], { framed })).toEqual(read(chunks, { framed }));
+});
+
+test('a time in the future stays text', () => {
+  const text = 'valid until 2999-01-01T00:00:00.000000000Z or later';
+  expect(read([stamped(1, `${text}\n`)], { framed: false }).map((line) => `${line.text}`)).toEqual([text]);
 });
 
 test('a partial line cut off by a lost engine connection is not emitted, because it will be read again', () => {
