@@ -20,6 +20,7 @@ export const bundledPackages = [
   'react',
   'socks-proxy-agent',
   'string-width',
+  'tar-stream',
   'ws',
   'yaml',
   'zod',

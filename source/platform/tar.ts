@@ -1,64 +1,69 @@
-/** Writes tar archives (POSIX ustar). */
-
-export const tarBlockBytes = 512;
-
-export type TarField = { readonly offset: number; readonly length: number };
-
-/** The layout of an entry's header. */
-export const tarFields = {
-  name: { offset: 0, length: 100 },
-  mode: { offset: 100, length: 8 },
-  uid: { offset: 108, length: 8 },
-  gid: { offset: 116, length: 8 },
-  size: { offset: 124, length: 12 },
-  modifiedAt: { offset: 136, length: 12 },
-  checksum: { offset: 148, length: 8 },
-  type: { offset: 156, length: 1 },
-  linkTarget: { offset: 157, length: 100 },
-  magicAndVersion: { offset: 257, length: 8 },
-};
-
-export const tarTypes = { file: '0', legacyFile: '\0', hardLink: '1', symbolicLink: '2', folder: '5' };
+/** Reads and writes tar archives. The library is loaded on first use, because most runs read no archive. */
+import type { Header } from 'tar-stream';
+import { StackError } from '../base/errors.ts';
 
 export type TarHeader = {
+  /** A `link` is a symbolic link. Hard links, devices and pipes count as files. */
   readonly kind: 'file' | 'folder' | 'link';
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
 };
 
-/** `name` has at most 100 bytes. */
+export type TarEntry = Readonly<Pick<Header, 'name' | 'type' | 'linkname' | 'size'>> & {
+  readonly header: TarHeader & { readonly modifiedAt: number };
+  /** Shorter than `size` if the archive is truncated. */
+  readonly content: Buffer;
+};
+
 export type NewTarEntry = TarHeader & { readonly name: string; readonly content?: Buffer };
 
-export function createTarArchive(entries: readonly NewTarEntry[]): Buffer {
-  const parts: Buffer[] = [];
-  for (const entry of entries) {
-    const { content = Buffer.alloc(0) } = entry;
-    const paddedLength = Math.ceil(content.length / tarBlockBytes) * tarBlockBytes;
-    parts.push(createHeader(entry, content.length), content, Buffer.alloc(paddedLength - content.length));
-  }
-  // Two blocks of zeros mark the end of the archive.
-  return Buffer.concat([...parts, Buffer.alloc(2 * tarBlockBytes)]);
+const headerBytes = 512;
+/** The library neither writes a larger id by itself, nor applies the PAX header that holds one. */
+const maxPlainId = 0o777777;
+
+/** Reads an archive, or the beginning of one. @throws StackError `garbage` */
+export async function readTarEntries(archive: Buffer): Promise<readonly TarEntry[]> {
+  const { extract } = await import('tar-stream');
+  const entries: TarEntry[] = [];
+  const reader = extract();
+  reader.on('entry', (header, source, next) => {
+    // The stream of a truncated entry may fail before it has passed on its data.
+    entries.push(toEntry(header, archive.subarray(source.offset + headerBytes)));
+    source.on('end', next).resume();
+  });
+
+  const cause = await new Promise<Error | undefined>((resolve) => {
+    reader.on('error', resolve).on('finish', () => resolve(undefined));
+    reader.end(archive);
+  });
+  if (cause === undefined || cause.message === 'Unexpected end of data') return entries;
+  throw new StackError('garbage', `the engine sent an invalid archive: ${cause.message}`, { cause });
 }
 
-function createHeader({ kind, name, mode, uid, gid }: NewTarEntry, size: number): Buffer {
-  const header = Buffer.alloc(tarBlockBytes);
-  const writeText = ({ offset, length }: TarField, text: string): number => header.write(text, offset, length);
-  const writeOctal = ({ offset, length }: TarField, value: number): number =>
-    header.write(value.toString(8).padStart(length - 1, '0'), offset);
+function toEntry({ name, type, linkname, size, mode, mtime, ...header }: Header, rest: Buffer): TarEntry {
+  const { uid = header.uid, gid = header.gid } = (header.pax ?? {}) as Readonly<Record<string, string>>;
+  const kind = type === 'directory' ? 'folder' : type === 'symlink' ? 'link' : 'file';
+  return {
+    name,
+    type,
+    linkname,
+    size,
+    header: { kind, mode, uid: Number(uid), gid: Number(gid), modifiedAt: mtime.getTime() },
+    content: rest.subarray(0, size),
+  };
+}
 
-  writeText(tarFields.name, name);
-  writeOctal(tarFields.mode, mode & 0o7777);
-  writeOctal(tarFields.uid, uid);
-  writeOctal(tarFields.gid, gid);
-  writeOctal(tarFields.size, size);
-  writeOctal(tarFields.modifiedAt, Math.floor(Date.now() / 1_000));
-  writeText(tarFields.type, kind === 'folder' ? tarTypes.folder : tarTypes.file);
-  writeText(tarFields.magicAndVersion, 'ustar\u000000');
+export async function createTarArchive(entries: readonly NewTarEntry[]): Promise<Buffer> {
+  const { pack } = await import('tar-stream');
+  const archive = pack();
+  for (const { kind, name, mode, uid, gid, content = '' } of entries) {
+    const pax = Math.max(uid, gid) > maxPlainId ? { uid, gid } : null;
+    archive.entry({ name, mode, uid, gid, pax, type: kind === 'folder' ? 'directory' : 'file' }, content);
+  }
+  archive.finalize();
 
-  // The checksum counts its own field as spaces.
-  writeText(tarFields.checksum, ' '.repeat(tarFields.checksum.length));
-  const checksum = header.reduce((sum, byte) => sum + byte, 0);
-  writeText(tarFields.checksum, `${checksum.toString(8).padStart(6, '0')}\0`);
-  return header;
+  const chunks: Buffer[] = [];
+  for await (const chunk of archive as AsyncIterable<Buffer>) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }

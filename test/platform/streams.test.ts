@@ -13,7 +13,6 @@ import {
   parseEngineEvent,
   readStreamLines,
 } from '../../source/platform/docker/events.ts';
-import { firstTarEntry } from '../../source/platform/docker/tar.ts';
 import { joinStreams } from '../helpers/duplex.ts';
 
 const frame = (stream: number, payload: string) => {
@@ -54,22 +53,6 @@ test('a connection that ends within a frame is an error, and not the end of the 
   const read = text(demuxExecStream(connection));
   connection.end(Buffer.from([1, 0, 0, 0, 0, 0, 0, 9, 65]));
   await expect(read).rejects.toMatchObject({ kind: 'closed' });
-});
-
-test('files and links are read from a real tar archive, including those with long names', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tar-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const long = `${'n'.repeat(150)}.conf`;
-  writeFileSync(join(folder, long), 'port 26379\n');
-  symlinkSync('/etc/other.conf', join(folder, 'link'));
-  const archive = (name: string) => execFileSync('tar', ['-C', folder, '-c', '-f', '-', name]);
-  const entry = firstTarEntry(archive(long));
-  expect(entry).toMatchObject({ kind: 'file', size: 11 });
-  expect(entry?.kind === 'file' && entry.content.toString()).toBe('port 26379\n');
-  expect(firstTarEntry(archive('link'))).toEqual({ kind: 'link', target: '/etc/other.conf' });
-  expect(firstTarEntry(archive('.'))).toMatchObject({ kind: 'file' });
-  expect(firstTarEntry(Buffer.alloc(1024))).toBe(null);
-  expect(firstTarEntry(Buffer.from('short'))).toBe(null);
 });
 
 async function* chunks(...parts: Buffer[]) {

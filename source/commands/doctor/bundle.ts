@@ -60,7 +60,7 @@ export async function writeBundle(
     { name: 'recording.paws', description: 'the state of the stack, for paws-top replay', content: recording.content },
     { name: 'debug.log', description: 'the decisions and requests of this run', content: readDebugLog() },
   ];
-  writeArchive(path, files);
+  await writeArchive(path, files);
   stderr.write(formatContents(path, files));
   return true;
 }
@@ -109,11 +109,12 @@ function describeOutcome(outcome: DoctorOutcome): object {
 
 const toJson = (value: object): Buffer => Buffer.from(`${JSON.stringify(value, null, 2)}\n`);
 
-function writeArchive(path: string, files: readonly BundleFile[]): void {
+async function writeArchive(path: string, files: readonly BundleFile[]): Promise<void> {
   const owner = { kind: 'file', mode: 0o600, uid: 0, gid: 0 } as const;
   const entries = files.map(({ name, content }) => ({ ...owner, name: `paws-top-bundle/${name}`, content }));
+  const archive = await createTarArchive(entries);
   try {
-    writeFileSync(path, gzipSync(createTarArchive(entries)), { flag: 'wx', mode: 0o600 });
+    writeFileSync(path, gzipSync(archive), { flag: 'wx', mode: 0o600 });
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST') throw fileExistsError(path);

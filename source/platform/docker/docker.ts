@@ -28,6 +28,7 @@ import {
   readProcessTree,
   readTcpSocketTables,
 } from '../processes.ts';
+import { readTarEntries } from '../tar.ts';
 import { closeTunnels } from '../tunnel.ts';
 import type { ConfigurationResponse } from './configuration.ts';
 import { asNotRunning, createContainerControl, readExecExitCode } from './control.ts';
@@ -37,7 +38,6 @@ import { createExecGate, type StartedExec } from './exec-gate.ts';
 import { openContainerLog } from './logs.ts';
 import { createPublishedPortCheck } from './port-check.ts';
 import { getBytes, getJson, getStream, withEngineTimeout } from './request.ts';
-import { firstTarEntry, listFilesInTarFolder } from './tar.ts';
 import { createUsageSampler, hasCgroup2, unsupportedUsageSampler } from './usage.ts';
 
 const timeoutMs = 5000;
@@ -256,15 +256,15 @@ async function readArchivedFile(docker: Docker, id: string, path: string): Promi
   for (let lookups = 0; lookups < maxSymlinkLookups; lookups++) {
     const call = { operation: 'read file', path: `/containers/${id}/archive`, query: { path: currentPath }, timeoutMs };
     const archive = await getBytes(docker, call, fileLimit + tarOverheadBytes);
-    const entry = firstTarEntry(archive);
-    if (entry === null) throw new StackError('rejected.not-a-file', `${path} in the container is not a file`);
-    if (entry.kind === 'file') {
+    const entry = (await readTarEntries(archive)).find(({ type }) => type === 'file' || type === 'symlink');
+    if (entry === undefined) throw new StackError('rejected.not-a-file', `${path} in the container is not a file`);
+    if (entry.type === 'file') {
       if (entry.size > fileLimit) throw tooLargeError(path);
       return entry.content.toString();
     }
 
     // The entry is a symbolic link, whose target may be relative.
-    currentPath = posix.resolve('/', posix.dirname(currentPath), entry.target);
+    currentPath = posix.resolve('/', posix.dirname(currentPath), entry.linkname);
   }
   throw new StackError('rejected.symlink-loop', `too many levels of symbolic links at ${path} in the container`);
 }
@@ -275,7 +275,9 @@ async function listFolder(docker: Docker, id: string, path: string): Promise<rea
   const call = { operation: 'list folder', path: `/containers/${id}/archive`, query, timeoutMs };
   const archive = await getBytes(docker, call, fileLimit);
   if (archive.length >= fileLimit) throw tooLargeError(path);
-  return listFilesInTarFolder(archive);
+  const files = (await readTarEntries(archive)).filter(({ type }) => ['file', 'link', 'symlink'].includes(type));
+  // What is directly inside the folder is named FOLDER/NAME.
+  return files.flatMap(({ name }) => /^[^/]+\/([^/]+)$/.exec(name)?.[1] ?? []);
 }
 
 async function readSystemTime(docker: Docker): Promise<number> {

@@ -3,10 +3,10 @@ import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
 import type { FileEntry, FileInspector, HelperImage, StoredFile } from '../files.ts';
+import { readTarEntries } from '../tar.ts';
 import { createdAtLabel, removeHelper, removeOrphanedHelpers } from './control.ts';
 import { helperContainerLabel } from './details.ts';
 import { getJson, sendMutatingRequest } from './request.ts';
-import { firstTarEntry, readTarHeaders } from './tar.ts';
 import { headBytes, isVolumeInMemory, readArchiveHead } from './volumes.ts';
 
 const timeoutMs = 10_000;
@@ -44,16 +44,15 @@ async function readEntry(
   if (archive === null) return null;
 
   const isWhole = archive.length < maxBytes;
-  const [header, child] = readTarHeaders(archive);
-  if (header?.kind === 'folder')
-    return { ...header, isWhole, size: 0, head: Buffer.alloc(0), isEmpty: child === undefined };
+  const [entry, child] = await readTarEntries(archive);
+  if (entry?.type === 'directory')
+    return { ...entry.header, isWhole, size: 0, head: Buffer.alloc(0), isEmpty: child === undefined };
 
-  const entry = firstTarEntry(archive);
-  if (entry?.kind === 'link' && linksLeft > 0)
-    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.target), maxBytes, linksLeft - 1);
-  if (header === undefined || entry?.kind !== 'file')
+  if (entry?.type === 'symlink' && linksLeft > 0)
+    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.linkname), maxBytes, linksLeft - 1);
+  if (entry?.type !== 'file')
     throw new StackError('rejected.not-a-file', `${path} in the container is neither a file nor a folder`);
-  return { ...header, isWhole, size: entry.size, head: entry.content, isEmpty: entry.size === 0 };
+  return { ...entry.header, isWhole, size: entry.size, head: entry.content, isEmpty: entry.size === 0 };
 }
 
 async function findInImage(docker: Docker, imageId: string, paths: readonly string[]): Promise<readonly string[]> {

@@ -3,9 +3,8 @@ import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
 import { isNotFoundError } from '../platform.ts';
-import { createTarArchive } from '../tar.ts';
+import { createTarArchive, readTarEntries, type TarHeader } from '../tar.ts';
 import { getBytes, getJson, withEngineTimeout } from './request.ts';
-import { readTarHeaders } from './tar.ts';
 
 const timeoutMs = 5_000;
 /** Deleting a large database takes a while. */
@@ -36,9 +35,9 @@ export async function readArchiveHead(
 }
 
 /** Returns the path's own entry and the first of those below it; none if it is missing. */
-async function readFirstEntries(docker: Docker, id: string, path: string): Promise<ReturnType<typeof readTarHeaders>> {
+async function readFirstEntries(docker: Docker, id: string, path: string): Promise<readonly TarHeader[]> {
   const archive = await readArchiveHead(docker, id, path);
-  return archive === null ? [] : readTarHeaders(archive);
+  return archive === null ? [] : (await readTarEntries(archive)).map(({ header }) => header);
 }
 
 /** Whether a folder has no files. Subfolders and links do not count, because a new volume may get them from its image. */
@@ -46,9 +45,9 @@ export async function isFolderEmpty(docker: Docker, id: string, path: string): P
   const archive = await readArchiveHead(docker, id, path);
   if (archive === null) return true;
 
-  const [root, ...contents] = readTarHeaders(archive);
+  const [root, ...contents] = await readTarEntries(archive);
   const isWholeArchive = archive.length < headBytes;
-  return isWholeArchive && root?.kind === 'folder' && contents.every(({ kind }) => kind !== 'file');
+  return isWholeArchive && root?.header.kind === 'folder' && contents.every(({ header }) => header.kind !== 'file');
 }
 
 /**
@@ -62,7 +61,7 @@ export async function emptyFolder(docker: Docker, id: string, path: string): Pro
     throw new StackError('precondition.not-emptied', `cannot empty ${path}: it is a symbolic link; empty it yourself`);
 
   for (const kind of ['file', 'folder'] as const) {
-    const archive = createTarArchive([{ ...folder, kind, name: posix.basename(path) }]);
+    const archive = await createTarArchive([{ ...folder, kind, name: posix.basename(path) }]);
     await withEngineTimeout(`empty ${path}`, deleteTimeoutMs, () =>
       docker.getContainer(id).putArchive(archive, { path: posix.dirname(path) }),
     );
