@@ -18,13 +18,16 @@ export type TarEntry = Readonly<Pick<Header, 'name' | 'type' | 'linkname' | 'siz
 
 export type NewTarEntry = TarHeader & { readonly name: string; readonly content?: Buffer };
 
+/** In the bundle, a CommonJS package has only its default export. */
+const loadLibrary = async () => (await import('tar-stream')).default;
+
 const headerBytes = 512;
 /** The library neither writes a larger id by itself, nor applies the PAX header that holds one. */
 const maxPlainId = 0o777777;
 
 /** Reads an archive, or the beginning of one. @throws StackError `garbage` */
 export async function readTarEntries(archive: Buffer): Promise<readonly TarEntry[]> {
-  const { extract } = await import('tar-stream');
+  const { extract } = await loadLibrary();
   const entries: TarEntry[] = [];
   const reader = extract();
   reader.on('entry', (header, source, next) => {
@@ -55,7 +58,7 @@ function toEntry({ name, type, linkname, size, mode, mtime, ...header }: Header,
 }
 
 export async function createTarArchive(entries: readonly NewTarEntry[]): Promise<Buffer> {
-  const { pack } = await import('tar-stream');
+  const { pack } = await loadLibrary();
   const archive = pack();
   for (const { kind, name, mode, uid, gid, content = '' } of entries) {
     const pax = Math.max(uid, gid) > maxPlainId ? { uid, gid } : null;
