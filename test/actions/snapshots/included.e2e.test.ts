@@ -1,24 +1,18 @@
-import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureStack, okReport, project, projectArgs } from '../../helpers/stack.ts';
 import { removeSnapshots } from '../project/own-project.ts';
 
-async function paws(line: string): Promise<string> {
-  const { code, stdout, stderr } = await runCli([...line.split(' '), ...projectArgs], { timeoutMs: 300_000 });
+async function paws(line: string, ...more: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli([...projectArgs, ...line.split(' '), ...more], { timeoutMs: 300_000 });
   expect(code, stderr).toBe(0);
-  return stdout;
+  return stdout.trim();
 }
 
 /** Runs a statement and a Redis command on the leaders. */
 async function ask(statement: string, command: string): Promise<readonly string[]> {
-  const { patroni, redis } = await okReport();
-  const exec = async (member: string | null | undefined, ...argv: string[]) =>
-    (await execa('docker', ['exec', `${project}-${member}-1`, ...argv])).stdout;
-  return [
-    await exec(patroni?.leader, 'psql', '-U', 'postgres', '-Atqc', statement),
-    await exec(redis?.master, 'redis-cli', ...command.split(' ')),
-  ];
+  await okReport();
+  return [await paws('psql -Atqc', statement), await paws(`redis-cli ${command}`)];
 }
 const write = (value: string) =>
   ask(`drop table if exists saved; create table saved as select '${value}'`, `set saved ${value}`);
