@@ -156,7 +156,7 @@ async function checkPlan(
     ...plan.blockers,
     ...dataInUse.blockers,
     ...findTakenAddresses(start),
-    ...(await findTakenPorts(engine, plan, services, all, removed)),
+    ...(await findTakenPorts(engine, plan, services, all, { removed, orphans: launch.orphans })),
     ...leaving.blockers,
   ];
   const commands = plan.calls.flatMap((step) => formatStep(step, inputs));

@@ -49,7 +49,7 @@ export async function findTakenPorts(
   { changes }: ProjectPlan,
   services: readonly ResolvedLaunchService[],
   containers: readonly ContainerDetails[],
-  removed: readonly ContainerDetails[],
+  { removed, orphans }: Readonly<Record<'removed' | 'orphans', readonly ContainerDetails[]>>,
 ): Promise<readonly Blocker[]> {
   // One at a time, because two tests of one port would take it from each other.
   const conflicts: Blocker[] = [];
@@ -62,6 +62,12 @@ export async function findTakenPorts(
     const unfreed = listNeededBindings(service, changes).filter(
       ({ hostPort }) => findContainerPublishingPort(removed, hostPort) === null,
     );
+    // The project's other containers may free their ports in this change, but an orphan stays.
+    for (const { hostPort } of unfreed) {
+      const orphan = findContainerPublishingPort(orphans, hostPort);
+      const message = `port ${hostPort} (${declared.name}) is in use by ${orphan}, which the files no longer define; remove it with --remove-orphans`;
+      if (orphan !== null) conflicts.push({ code: 'precondition.port-in-use', message });
+    }
     const ports = unfreed.map((binding) => ({
       ...binding,
       variable: declared.ports.find(({ port }) => port === binding.port)?.variable ?? null,

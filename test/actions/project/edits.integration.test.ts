@@ -22,6 +22,14 @@ test('a renamed database gets the port and the data of its orphan only with --re
   expect(await sql(project, 'TABLE orders')).toBe('42');
 });
 
+test('nothing is replaced while an orphan has a port that its successor needs', async () => {
+  const mail = { ...server, ports: [`127.0.0.1:${(await reserveAddresses()).firstPort}:1025`] };
+  const project = projectOf({ 'compose.yaml': { services: { web: server, mailhog: mail } } });
+  await project.compose('up -d');
+  project.write('compose.yaml', { services: { web: { ...server, depends_on: ['mailpit'] }, mailpit: mail } });
+  expect(await expectChange(project, 'up . --yes', {}, 1)).toMatch(/mailhog.*no longer define.*--remove-orphans/s);
+});
+
 test('an orphan whose data would go with it is not removed', async () => {
   const project = projectOf({
     'compose.yaml': { services: { web: server, db: { ...(await database()), volumes: [] } } },
