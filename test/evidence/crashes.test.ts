@@ -23,6 +23,8 @@ test.each([
   ['a session', [`[1] ${hangUp}`, '[1] DETAIL:  Failed process was running: select 1', reset], ['process']],
   ['a killed process', ['[1] LOG:  server process (PID 8) was terminated by signal 9: Killed', reset], ['process']],
   ['a killed container', [unclean], ['server']],
+  ['an immediate shutdown', ['[1] LOG:  database system is shut down', unclean], ['server']],
+  ['a restored snapshot', ['[9] LOG:  shutting down', '[1] LOG:  database system is shut down', unclean], []],
   [
     'a clean restart',
     ['[1] LOG:  background worker "logical replication launcher" (PID 8) exited with exit code 1'],

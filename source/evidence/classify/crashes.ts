@@ -13,7 +13,8 @@ export type Crash = {
   readonly isStandby: boolean;
 };
 
-const mayMatter = /\(PID \d|reinitializing|not properly shut down|ready to accept|Failed process was/;
+const mayMatter =
+  /\(PID \d|reinitializing|not properly shut down|ready to accept|shut(?:ting)? down|Failed process was/;
 /** Only the first level counts, because a statement may quote any text. */
 const messagePattern = /^(?!\s)(.*?)\b([A-Z]{3,9}): {2}(?:\w{5}: )?(.*)/;
 const deathPattern = /^[\w "-]{1,80} \(PID \d+\) (?:was terminated by signal|exited with exit code) \d+(?:: [\w ]+)?/;
@@ -29,6 +30,9 @@ export class CrashReader {
   /** The crash from which the server is recovering now. */
   #recovering: Pick<Crash, 'at' | 'message' | 'kind'> | null = null;
 
+  /** How far the last run's orderly shutdown has come. An immediate one never logs "shutting down". */
+  #shutdown: 'none' | 'begun' | 'done' = 'none';
+
   /** Returns whether the line completes a recovery. */
   read({ at, text }: TimedLine): boolean {
     if (!mayMatter.test(text)) return false;
@@ -39,9 +43,12 @@ export class CrashReader {
     if (level !== 'LOG') return false;
 
     if (message.startsWith('database system is ready')) return this.#complete(at, message);
-    if (message.startsWith('all server processes terminated'))
+    if (message === 'shutting down') this.#shutdown = 'begun';
+    else if (message === 'database system is shut down' && this.#shutdown === 'begun') this.#shutdown = 'done';
+    else if (message.startsWith('all server processes terminated'))
       this.#recovering ??= this.#death ?? { at, message, kind: 'process' };
-    else if (message.startsWith('database system was not properly'))
+    // A recovery after an orderly shutdown is that of other files, such as a restored snapshot's.
+    else if (message.startsWith('database system was not properly') && this.#shutdown !== 'done')
       this.#recovering ??= { at, message, kind: 'server' };
     else this.#noteDeath(at, prefix, message);
     return false;
@@ -61,6 +68,7 @@ export class CrashReader {
     const crash = this.#recovering;
     this.#death = null;
     this.#recovering = null;
+    this.#shutdown = 'none';
     if (crash === null) return false;
 
     this.crashes.push({ ...crash, recoveredAt, isStandby: /read.only/.test(message) });
