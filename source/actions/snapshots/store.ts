@@ -140,7 +140,7 @@ export function findSnapshot(snapshots: readonly SavedSnapshot[], name: string, 
   const found = snapshots.find((snapshot) => snapshot.name === name);
   if (found !== undefined) return found;
   const names = snapshots.slice(0, 10).map((snapshot) => snapshot.name);
-  const known = names.length === 0 ? 'it has none' : `its newest are ${formatFullList(names)}`;
+  const known = names.length === 0 ? 'it has none' : `the newest: ${formatFullList(names)}`;
   throw new StackError('usage.unknown-snapshot', sanitizeLine(`"${project}" has no snapshot "${name}"; ${known}`));
 }
 

@@ -50,7 +50,7 @@ async function findLeader(context: CommandDependencies, { platform, all, project
   if (only === undefined)
     throw new StackError(
       'precondition.not-a-database',
-      `the stack has no server for ${program}; \`paws-top up\` starts it`,
+      `the stack has no server for ${program}; if its files define one, start it with \`paws-top up\``,
     );
   if (servers.length === 1 && cluster === undefined) return { server: only, access };
 
