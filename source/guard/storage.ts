@@ -27,6 +27,7 @@ import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 import { describeStoredMember } from './start-order.ts';
+import { withStopSignal } from './stop-signal.ts';
 
 /**
  * Reads the storage of one stack's `containers`. What cannot be read is reported as unknown or as `failedRead`. Members
@@ -93,7 +94,7 @@ async function readContainerData(
     if (!runsSystem) continue;
 
     const member = { platform, details, access: container.state === 'running' ? access : null };
-    data[system] = await readMemberData(rules, member, storage);
+    data[system] = await withStopSignal(await readMemberData(rules, member, storage), member, storage);
   }
   // A proxy or a Sentinel keeps nothing that it cannot learn again.
   const isOtherProgram = members.length === 0 && (role === null || role === 'backend');

@@ -244,3 +244,19 @@ test('an old snapshot with a new modification time does not outrank the append-o
   setAppendOnly(project, 'yes');
   await expectQuietStart(project, '43');
 });
+
+test('a Redis below a shell is stopped only with consent, because it would not save', async () => {
+  const project = await startWithKey({ image, command: ['sh', '-c', 'redis-server; echo ended'] });
+  for (const line of ['stop --yes', 'restart store --yes', 'down --yes'])
+    expect(await project.paws(line)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/below a shell.*`exec`/s),
+    });
+
+  await send(project, 'save');
+  project.edit('compose.yaml', 'redis-server', 'exec redis-server');
+  expect(await project.paws('up --yes --allow-data-loss')).toMatchObject({ code: 0 });
+  await send(project, 'incr', 'order');
+  expect(await project.paws('restart store --yes')).toMatchObject({ code: 0 });
+  expect(await send(project, 'get', 'order')).toBe('43');
+});

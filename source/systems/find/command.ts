@@ -28,7 +28,7 @@ const wrappers: Readonly<Record<string, readonly string[]>> = {
   time: [],
 };
 const wrappersWithUserArgument = new Set(['gosu', 'su-exec']);
-const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
+export const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
 const interpreters = /^(python[\d.]*|perl|ruby)$/;
 /** A shell's `-c`, alone or among other options, as in `-ec`. */
 const scriptOption = /^-[a-z]*c[a-z]*$/;
