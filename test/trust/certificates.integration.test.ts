@@ -241,7 +241,7 @@ test('the screen asks before it opens, and refuses a certificate that changes af
   https.server.setSecureContext(keyPair('other'));
   await screen.waitFor(/cannot be verified/);
   const refused = await observe(https, () =>
-    once(https.server, 'secureConnection').then(() => once(https.server, 'secureConnection')),
+    once(https.server, 'connection').then(() => once(https.server, 'connection')),
   );
   expect(refused.isSent).toBe(false);
 

@@ -29,9 +29,11 @@ export function memberTlsOptions(client: TlsSetting, { host, ssl, needsTrust }: 
   const sni = isIP(servername) === 0 && !omitsSni ? { servername } : {};
 
   const options = { ...keyPair(certificate), ...omitNullish({ minVersion, maxVersion, crl: crl?.slice() }) };
-  // `needsTrust` defers the check to `checkMemberCertificate`. Such a member is given by address, and has no `options`.
-  if (needsTrust && ssl?.ca === undefined)
-    return { ...sni, secureContext: getSystemContext(process.env), ...deferredCheckOptions };
+  // `needsTrust` defers the check to `checkMemberCertificate`.
+  if (needsTrust && ssl?.ca === undefined) {
+    const secureContext = certificate === null ? getSystemContext(process.env) : getSecureContext(systemCa, options);
+    return { ...sni, secureContext, ...deferredCheckOptions };
+  }
   if (ssl?.ca === undefined) return { ...sni, ...options, rejectUnauthorized: false };
 
   return {
@@ -56,6 +58,8 @@ export async function previewMemberCertificate(
   if (!endpoint?.needsTrust || findTerminal(process.env) === null) return;
   await previewCertificate(endpoint, memberTlsOptions(client, endpoint), mayAsk);
 }
+
+const systemCa = ['system'];
 
 const keyPair = (certificate: ClientCertificate | null) =>
   certificate === null ? {} : { cert: certificate.cert, key: certificate.key };
