@@ -70,7 +70,11 @@ test('a restart or a start without a plan needs consent', async () => {
     expect(
       choices.map((choice) => choice.id),
       id,
-    ).toEqual(['leave', expect.stringContaining('+allow-data-loss')]);
+    ).toEqual([
+      'leave',
+      expect.stringMatching(/\+allow-data-loss$/),
+      expect.stringContaining('+allow-data-loss+after-snapshot'),
+    ]);
   }
 
   setAppendOnly(project, 'yes');
@@ -246,7 +250,7 @@ test('an old snapshot with a new modification time does not outrank the append-o
 });
 
 test('a Redis below a shell is stopped only with consent, because it would not save', async () => {
-  const project = await startWithKey({ image, command: ['sh', '-c', 'redis-server; echo ended'] });
+  const project = await startWithKey({ image, command: ['sh', '-c', 'redis-server --protected-mode no; echo ended'] });
   for (const line of ['stop --yes', 'restart store --yes', 'down --yes'])
     expect(await project.paws(line)).toMatchObject({
       code: 1,
