@@ -53,7 +53,11 @@ export class Reference {
       await this.#run(request);
     } finally {
       this.#lastSeen = await inspectProject(this.#twin.name);
+      // As in Compose, naming a service switches on no profile. The next command does, if it finds the container.
+      const named = request.kind === 'up' ? request.service?.name : undefined;
+      const isOn = named === undefined || this.#profiles.has(named);
       this.#remember(this.#lastSeen);
+      if (!isOn) this.#profiles.delete(named);
     }
   }
 
