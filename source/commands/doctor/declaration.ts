@@ -11,7 +11,7 @@ export type DoctorFlags = FlagValues<typeof doctorFlags>;
 export const doctor = declareCommand({
   description: 'check the machine and the stack for problems, and suggest fixes',
   flags: doctorFlags,
-  details: 'Each finding says how the problem was detected and why it matters. This command changes nothing.',
+  details: 'Each finding says how the problem was detected and why it matters. The checks change nothing.',
   exitCodes: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
   examples: ['paws-top doctor', 'paws-top doctor --bundle report.tar.gz'],
 });
