@@ -180,7 +180,9 @@ export function formatMirrorScript(from: Folder, to: Folder, unchanged: Readonly
     !unchanged.has(path) && !isSharedFolder(path) && isSharedFolder(parentOf(path));
 
   // GNU's cp lets a new folder inherit the set-group-ID bit.
-  const passesOnGroup = [...wanted.values()].some((entry) => isFolder(entry) && (entry.mode & 0o2000) !== 0);
+  const passesOnGroup = [...wanted.values(), ...present.values()].some(
+    (entry) => isFolder(entry) && (entry.mode & 0o2000) !== 0,
+  );
   const mayDiffer = (path: string, { mode }: Entry): boolean =>
     isSharedFolder(path) || (passesOnGroup && (mode & 0o2000) === 0);
   const folderChanges = [...wanted]

@@ -128,7 +128,7 @@ describe.each([
         expect(await describeTree(folders.saved)).toBe(await describeTree(folders.live));
       }
     });
-    await fc.assert(property, { numRuns: 15 });
+    await fc.assert(property, { numRuns: 15, seed: Number(process.env.PAWS_TEST_SEED ?? -1769480612) });
   });
 
   test('a second write to a page of a mapped file is not missed', async () => {
