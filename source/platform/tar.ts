@@ -18,8 +18,7 @@ export type TarEntry = Readonly<Pick<Header, 'name' | 'type' | 'linkname' | 'siz
 
 export type NewTarEntry = TarHeader & { readonly name: string; readonly content?: Buffer };
 
-/** In the bundle, a CommonJS package has only its default export. */
-const loadLibrary = async () => (await import('tar-stream')).default;
+const loadLibrary = () => import('./tar-library.ts');
 
 const headerBytes = 512;
 /** The library neither writes a larger id by itself, nor applies the PAX header that holds one. */
