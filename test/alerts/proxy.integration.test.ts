@@ -64,7 +64,7 @@ test('the built command sends an alert to an https receiver through a tunnel tha
   const url = `https://localhost:${tlsPort}/tunnelled`;
   const proxied = { https_proxy: `http://ann:hush@${address}` };
   expect(await send(url, proxied)).toMatchObject({
-    message: expect.stringContaining('UNABLE_TO_VERIFY_LEAF_SIGNATURE'),
+    message: expect.stringContaining('UNABLE_TO_GET_ISSUER_CERT_LOCALLY'),
   });
 
   writeFileSync(join(folder, 'ca.pem'), certificates['ca.pem'] ?? '');

@@ -272,8 +272,12 @@ function forwardUpgrade(incoming: IncomingMessage, client: Duplex, head: Buffer,
   engine.on('error', () => client.destroy());
   client.once('close', () => engine.destroy());
   engine.write(`${line} HTTP/1.1\r\n${headers.join('')}\r\n`);
-  engine.write(head);
-  client.pipe(engine);
+  // Node.js 26 passes the body of an upgrade through the request, and only what follows it through the socket.
+  incoming.pipe(engine, { end: false });
+  incoming.once('end', () => {
+    engine.write(head);
+    client.pipe(engine);
+  });
 
   const closeOnEnd = (): void => void client.destroy();
   engine.once('end', closeOnEnd);
