@@ -251,8 +251,10 @@ function noMasterReasons(
   const root =
     outside == null ? ' of each other' : ` of ${sanitizeLine(outside)}, which is not a container in this stack`;
   const newest = answering.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0))[0]?.name;
+  // Offsets can be compared only within one replication history.
+  const hasOneHistory = new Set(answering.map(({ status }) => status?.replicationIds[0])).size === 1;
   const fix = redisRiskyFixes.leaveMaster.advise({
-    replica: isRootKnown ? newest : undefined,
+    replica: isRootKnown && hasOneHistory ? newest : undefined,
     outside: outside == null ? undefined : sanitizeLine(outside),
   });
   return [createReason('redis.no-leader', 'down', null, isRootKnown ? text + root : text, fix)];

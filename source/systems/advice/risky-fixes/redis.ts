@@ -14,7 +14,7 @@ type Promotion = Restart & {
 
 /** Replicas whose chain of masters ends at no master of the stack: it is a circle, or leads to the address `outside`. */
 type Orphans = {
-  /** The replica with the most data. Undefined if a node does not answer, or if Sentinels choose the master. */
+  /** The replica with the most data. Undefined if that is unknown, or if Sentinels choose the master. */
   readonly replica: string | undefined;
   readonly outside: string | undefined;
 };
