@@ -48,10 +48,13 @@ export async function addFailoverLosses(
   const mayDiscard = ({ member }: MemberAccess): boolean =>
     !isTakeDown && dataRulesBySystem.get(member.system)?.describeCrashLoss !== undefined;
   const affected = access.filter((own) => mayDiscard(own) && (movesLeader || isChanged(own)) && hasSuccessor(own));
-  const state = affected.length === 0 ? null : await readState();
-  if (state === null) return change;
+  if (affected.length === 0) return change;
 
-  const leaders = affected.filter(({ member }) => causesFailover(member, state, { isMoved: movesLeader, isOut: true }));
+  // Without a state, any of them may be the leader.
+  const state = await readState();
+  const leaders = affected.filter(
+    ({ member }) => state === null || causesFailover(member, state, { isMoved: movesLeader, isOut: true }),
+  );
   const dangers = (await readCrashLosses(leaders)).map(
     ({ name, text }): Danger => ({ harm: 'data-loss', text: `a failover from ${name} ${text}`, hasFix: true }),
   );

@@ -121,7 +121,8 @@ async function askGuard(
   );
   let polled: Promise<StackState | null> | undefined;
   const readState = () => (polled ??= pollProject(project, openDependencies).catch(fallbackOnStackError(null)));
-  const completed = await addFailoverLosses(change, access, readState);
+  const running = access.filter(({ member }) => storage[member.container]?.isRunning !== false);
+  const completed = await addFailoverLosses(change, running, readState);
   return guardChanges([completed], mayLoseData ? await readState() : null, storage);
 }
 

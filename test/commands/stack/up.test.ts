@@ -246,9 +246,16 @@ test('removing members that could be leaders runs as a profile change', async ()
   expect(fake.changed()).toEqual([removalOf('db2')]);
 });
 
-test('if the switchover fails, no member is removed and the reason is reported', async () => {
+test('a member that may lead is not removed while neither the stack nor its unlogged tables can be read', async () => {
   const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   expect(await upWith(fake)).toBe(1);
+  expect(fake.changed()).toEqual([]);
+  expect(stderr).toMatch(/a failover from db2 may discard data.*--allow-data-loss/);
+});
+
+test('if the switchover fails, no member is removed and the reason is reported', async () => {
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
+  expect(await upWith(fake, { allowDataLoss: true })).toBe(1);
   expect(fake.changed()).toEqual([]);
   expect(stderr).toContain('no failover candidate');
 });
