@@ -248,7 +248,7 @@ test('the screen and up import the code that watches files only on use', () => {
   expect([...loadedWith(...first).seen].filter((file) => top(file) === 'compose-watch')).toEqual([]);
 });
 
-test('the first frame loads 275 files at most', () => {
+test('the first frame loads 290 files at most', () => {
   const first = [
     'cli.ts',
     'commands/hosts.ts',
@@ -261,7 +261,7 @@ test('the first frame loads 275 files at most', () => {
     'doctor/doctor.ts',
     'sessions/sessions.ts',
   ];
-  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(275);
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(290);
 });
 
 test('what the screen loads for every stack has no client of Redis, etcd or Docker, and no schema or process library', () => {

@@ -6,9 +6,11 @@ import { drillFileSchema } from '../source/drills/file/schema.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
 import {
   checksMarkdown,
+  doctorCodesMarkdown,
   drillsMarkdown,
   keyBindingsMarkdown,
   keysOfSchemaMarkdown,
+  reasonsMarkdown,
   versionsMarkdown,
 } from './manual/tables.ts';
 
@@ -21,6 +23,7 @@ test.each<[string, Record<string, () => string>]>([
   ['drills', { drills: drillsMarkdown }],
   ['commands', { commands: commandsMarkdown }],
   ['checks', { checks: checksMarkdown }],
+  ['codes', { reasons: reasonsMarkdown, 'doctor-codes': doctorCodesMarkdown }],
   ['support', { versions: versionsMarkdown }],
   [
     'configuration',

@@ -1,8 +1,6 @@
+import type { FindingCode } from './codes/codes.ts';
 import type { Level } from './levels.ts';
 import type { SystemName } from './topology.ts';
-
-/** A stable identifier such as `patroni.no-leader`. Its row in manual/codes.md says what it means and what to do. */
-export type FindingCode = `${Finding['system'] | 'machine'}.${string}`;
 
 /** One thing that is wrong or, with the level `ok`, a note. It is stored in recordings, so it holds no secrets. */
 export type Finding = {

@@ -1,11 +1,12 @@
 /** The doctor's check of servers that are given by address: can paws-top connect and log in, and if not, what helps. */
+
 import type { Problem, ProblemKind } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import type { ProbedMember } from '../model/by-system.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
+import { hasTrait } from '../model/finding.ts';
 import { addMemberAvailability, diagnoseMember } from '../model/presence.ts';
-import { restatesFailedPoll } from '../stack/causes/kinds.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
 import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
@@ -31,7 +32,9 @@ function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[
 
   const problems: CheckFinding[] = [];
   for (const system of systemNames) {
-    const outages = report.verdict.reasons.filter((reason) => reason.system === system && restatesFailedPoll(reason));
+    const outages = report.verdict.reasons.filter(
+      (reason) => reason.system === system && hasTrait(reason, 'failed-poll'),
+    );
     for (const member of addMemberAvailability<ProbedMember<unknown>>(snapshot[system] ?? [], snapshot)) {
       const readings = listProbeKeys(system).map(({ key }): Reading<unknown> => Reflect.get(member, key));
       const problem = readings.find((reading) => reading.status !== 'ok' && reading.problem !== null)?.problem;

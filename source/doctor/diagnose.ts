@@ -7,10 +7,9 @@
  */
 
 import type { ProbedMember } from '../model/by-system.ts';
-import { conditionOf, describeCode, type Finding, fixOf, idOf } from '../model/finding.ts';
+import { conditionOf, describeCode, type Finding, fixOf, idOf, kindOf } from '../model/finding.ts';
 import { findExplanation, isLoggedAbout, listContext } from '../stack/causes/explanations.ts';
 import { groupByCause } from '../stack/causes/groups.ts';
-import { kindOf } from '../stack/causes/kinds.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';

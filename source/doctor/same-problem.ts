@@ -1,8 +1,7 @@
 /** Matches a doctor check's findings with those of the verdict (what `status` reports), to list a problem once. */
 
-import { conditionOf, type Finding } from '../model/finding.ts';
+import { conditionOf, type Finding, kindOf } from '../model/finding.ts';
 import type { Report } from '../model/report.ts';
-import { kindOf } from '../stack/causes/kinds.ts';
 import type { CheckFinding } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { listSubjectNames } from './doctor-hints.ts';

@@ -1,5 +1,6 @@
 /** Reports what discovery has found about containers' networks: to the doctor, for a service, and as a member's cause. */
 
+import { type Condition, isFindingCode } from '../base/codes/codes.ts';
 import type { Container, NetworkLoss, SystemName } from '../base/topology.ts';
 import type { Finding } from '../model/finding.ts';
 import { describeNetworkLoss } from '../model/presence.ts';
@@ -28,7 +29,7 @@ export const adviseIfDetached = ({ networkLoss }: Pick<Container, 'networkLoss'>
   networkLoss?.kind === 'network' ? networkLoss.fix : null;
 
 /** The findings that a lost DNS name can explain. Each code is prefixed with the system's name. */
-const symptoms = [
+const symptoms: readonly Condition[] = [
   'member-unreachable',
   'member-unresponsive',
   'member-refusing',
@@ -43,7 +44,7 @@ const retryWindowMs = 30_000;
 /** Finds a member that has lost only its DNS name. The verdict already reports a lost network or address. */
 export const createNetworkSearch = (system: SystemName): CauseSearch => ({
   what: 'whether a member has lost its network',
-  explains: symptoms.map((symptom) => `${system}.${symptom}` as const),
+  explains: symptoms.map((symptom) => `${system}.${symptom}`).filter(isFindingCode),
   async find(context) {
     // The search applies only to an engine that the docker or podman CLI can reach.
     if (context.platform.clientEnvironment === undefined) return [];

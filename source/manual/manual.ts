@@ -1,9 +1,11 @@
 /** Searches the manual's Markdown pages, and formats them as plain text for `paws-top help`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { manualFolder } from '../base/code-table.ts';
 import { totalWidthOf } from '../text/table.ts';
 import { wrapText } from '../text/text.ts';
+
+/** This path is the same from here and from dist/bundle/. */
+const manualFolder = new URL('../../source/manual/', import.meta.url);
 
 const indexTopic = 'manual';
 const columnGap = '  ';

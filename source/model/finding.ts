@@ -1,9 +1,18 @@
 /** Filters findings, and reads and replaces their fixes. */
-import { type CodeDescription, readCodeTable } from '../base/code-table.ts';
-import type { Finding, FindingCode, FindingId } from '../base/finding.ts';
+import { conditionOf, describeCode, hasTrait } from '../base/codes/codes.ts';
+import type { Finding, FindingId } from '../base/finding.ts';
 
-// The type is declared in base/, because platforms report findings too.
-export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
+// These are declared in base/, because platforms report findings too.
+export {
+  type CodeOf,
+  type Condition,
+  conditionOf,
+  describeCode,
+  type FindingCode,
+  hasTrait,
+  kindOf,
+} from '../base/codes/codes.ts';
+export type { Finding, FindingId } from '../base/finding.ts';
 
 /** Returns a verdict's findings without the notes, which have the level `ok`. */
 export const problemsOf = ({ reasons }: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
@@ -19,8 +28,7 @@ export const isExplainedNote = ({ code, level, needsAttention }: Finding): boole
 
 /** Whether a note is about a service that may be failing. */
 export const isFailureNote = ({ code, level }: Pick<Finding, 'code' | 'level'>): boolean =>
-  level === 'ok' &&
-  ['containers.last-failure', 'containers.logging-errors', 'containers.outcome-unknown'].includes(code);
+  level === 'ok' && hasTrait({ code }, 'failure-note');
 
 export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
   code,
@@ -32,47 +40,20 @@ export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
 export const isSettledOk = (verdict: { readonly reasons: readonly Finding[] } | undefined): boolean =>
   verdict !== undefined && problemsOf(verdict).every(({ isLastKnown }) => isLastKnown);
 
-/** With the level unknown, these say that a client may be failing. Only its developer can tell that it is not. */
-export const clientDoubtCodes: readonly string[] = ['containers.outcome-unknown', 'containers.requests-waiting'];
-
-const clientFailureCodes: readonly string[] = [
-  ...clientDoubtCodes,
-  'containers.backlog-unread',
-  'containers.link-ambiguous',
-  'containers.link-failed',
-  'containers.client-errors',
-  'containers.client-waiting',
-  'containers.requests-failing',
-  'containers.not-serving',
-  'containers.link-idle-timeout',
-  'containers.proxy-failed',
-  'containers.port-misrouted',
-];
-
 /** Returns the problems without clients' own failures and their effects, which must not hold up work on the servers. */
 export const serverProblemsOf = (verdict: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   problemsOf(verdict).filter(({ system, code, cause }) => {
     const isOnClientSide = system === 'containers' || conditionOf(code) === 'entry-point-failed';
-    const isEffectOfClient = isOnClientSide && clientFailureCodes.includes(cause?.code ?? '');
-    return !clientFailureCodes.includes(code) && !isEffectOfClient;
+    const isEffectOfClient = isOnClientSide && cause !== undefined && hasTrait(cause, 'client-failure');
+    return !hasTrait({ code }, 'client-failure') && !isEffectOfClient;
   });
 
 /** Like `serverProblemsOf`, but also ignores stopped or missing containers without members, which no drill needs. */
 export const drillProblemsOf = (verdict: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   serverProblemsOf(verdict).filter(({ code }) => code !== 'containers.not-running');
 
-/** Returns the part of a code that follows the system's name. */
-export const conditionOf = (code: string): string => code.slice(code.indexOf('.') + 1);
-
-/** Says what a code means and what to do. A recording from a later version may have a code that the manual lacks. */
-export function describeCode(code: FindingCode): Omit<CodeDescription, 'levels'> {
-  const table = readCodeTable();
-  const unknown = { meaning: 'The stack is not healthy.', fix: 'Read the logs: paws-top logs' };
-  return table.get(code) ?? table.get(`SYSTEM.${conditionOf(code)}`) ?? unknown;
-}
-
 /** Returns what to do about a problem: its own fix, or else that of its code. */
-export const fixOf = ({ code, fix }: Finding): string => fix ?? describeCode(code).fix;
+export const fixOf = ({ code, fix }: Finding): string => fix ?? describeCode(code).fix ?? '';
 
 /** Returns a finding as `status --json` prints it, where the fix is called `mend`. */
 export const toJsonFinding = ({ fix, ...finding }: Finding): Omit<Finding, 'fix'> & { readonly mend?: string } =>

@@ -8,13 +8,13 @@ import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
-import { describeCode } from './finding.ts';
+import { describeCode, hasTrait } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';
 import type { Snapshot } from './snapshot.ts';
 
 type AnyMember = MemberWithAvailability<ProbedMember<unknown>>;
 
-/** Creates a finding. Pass `fix` if more can be said than the code's row in manual/codes.md does. */
+/** Creates a finding. Pass `fix` if more can be said than the code's row in base/codes/ does. */
 export function createReason(code: FindingCode, level: Level, member: string | null, text: string, fix?: Fix): Finding {
   const system = code.split('.', 1)[0] as Finding['system'];
   const finding = { system, ...(member === null ? {} : { member }), level, code, text };
@@ -186,10 +186,8 @@ export function noCandidateReasons(
   return [createReason(`${system}.failover-obstacle`, 'degraded', null, text, fix)];
 }
 
-const obstacleCodes = ['failover-obstacle', 'certificate-expired', 'recurring-error'];
-
 /** Whether the last inspection found a failover obstacle, an expired certificate or a recurring error in a member. */
 export const hasFailoverObstacle = ({ evidence }: Snapshot, system: SystemName, name: string): boolean =>
   evidence?.reasons.some(
-    ({ code, member }) => member === name && obstacleCodes.some((suffix) => code === `${system}.${suffix}`),
+    (reason) => reason.system === system && reason.member === name && hasTrait(reason, 'obstacle'),
   ) ?? false;

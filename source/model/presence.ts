@@ -116,7 +116,10 @@ export function isNotUpYet(presence: MemberAvailability, { problem, value }: Rea
 }
 
 /** The last part of a reason code (`down` in `etcd.member-down`), and the text that follows the member's name. */
-type MemberProblem = readonly [code: string, text: string];
+type MemberProblem = readonly [
+  code: 'down' | 'refusing' | 'unresponsive' | 'unreachable' | 'unauthorized' | 'error' | 'unhealthy',
+  text: string,
+];
 
 /** Returns the problem of a member that has been polled; null if the member is healthy. */
 export function diagnoseMember(member: MemberWithAvailability<ProbedMember<unknown>>): MemberProblem | null {

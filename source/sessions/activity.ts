@@ -1,9 +1,10 @@
 /** Polls a member's statements and clients for the overview. It skips a member that is down or short of connections. */
+
 import { isIP } from 'node:net';
 import { toProblem } from '../base/errors.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { ErrorRow } from '../model/errors.ts';
-import { conditionOf } from '../model/finding.ts';
+import { hasTrait } from '../model/finding.ts';
 import type { Report } from '../model/report.ts';
 import { membersIn } from '../stack/clusters.ts';
 import type { OpenProbe, Probe } from '../systems/clients/connection.ts';
@@ -22,8 +23,6 @@ const timeoutMs = 3_000;
 const retryMs = { first: 3_000, max: 300_000 };
 /** How often clients are named. Naming a new local client is costly, as it reads the sockets of all processes. */
 const namingIntervalMs = 3_000;
-/** The problems during which a member cannot spare a connection for this view. */
-const conditionsWithoutRoom: readonly string[] = ['connections-high', 'connections-exhausted', 'shutting-down'];
 
 export class ActivitySource implements SessionSource {
   readonly #access: MemberAccess;
@@ -139,8 +138,6 @@ function canSpareConnection({ system, member }: Origin, report: Report | null): 
   if (report === null) return true;
 
   const reading = membersIn(report, system).find(({ name }) => name === member)?.reading;
-  const lacksRoom = report.verdict.reasons.some(
-    (finding) => finding.member === member && conditionsWithoutRoom.includes(conditionOf(finding.code)),
-  );
+  const lacksRoom = report.verdict.reasons.some((finding) => finding.member === member && hasTrait(finding, 'full'));
   return reading !== 'failed' && reading !== 'absent' && !lacksRoom;
 }

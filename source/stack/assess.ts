@@ -2,12 +2,14 @@
  * Turns a snapshot into a report, in three steps: it assesses each cluster of each system, adds the findings about the
  * engine, the containers and the project, and then explains the findings with their causes and evidence.
  */
+
 import { toErrorFields } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ProbedMember, ReportsBySystem } from '../model/by-system.ts';
 import type { Finding } from '../model/finding.ts';
+import { conditionOf } from '../model/finding.ts';
 import { createReason, isSameFinding } from '../model/member-reasons.ts';
 import { tunnelFailedCode } from '../model/presence.ts';
 import type { ClusterReport, Report } from '../model/report.ts';
@@ -138,7 +140,7 @@ function withTunnelFindings(assessment: SystemAssessment): SystemAssessment {
 
   function reinterpret(finding: Finding): Finding {
     const row = affected.find(({ name }) => name === finding.member);
-    if (row === undefined || !finding.code.endsWith('.member-unreachable')) return finding;
+    if (row === undefined || conditionOf(finding.code) !== 'member-unreachable') return finding;
     const text = sanitizeLine(`${row.name} cannot be checked: ${row.error}`);
     return createReason(finding.code, 'unknown', row.name, text, tunnelFix);
   }

@@ -7,7 +7,7 @@ import { findWorstLevel } from '../base/levels.ts';
 import { hostOfAddress } from '../base/members.ts';
 import { type Container, isCutOff, type NetworkLoss, type SystemName } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
-import { adviceOf, type Finding, idOf, withFix } from '../model/finding.ts';
+import { adviceOf, conditionOf, type Finding, idOf, kindOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import { describeNetworkLoss } from '../model/presence.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -74,14 +74,14 @@ function addNetworkFinding(
 ): readonly Finding[] {
   const code = `${system}.network-lost` as const;
   const cause = createReason(code, 'degraded', member, `${member} ${describeNetworkLoss(loss)}`, loss.fix);
-  const outage = reasons.find((reason) => reason.member === member && /\.(?:member|leader)-down$/.test(reason.code));
+  const outage = reasons.find((reason) => reason.member === member && kindOf(reason) === 'stopped');
   // A pause is a fault of its own, with another fix.
   if (outage === undefined || isPaused) return [cause, ...reasons];
 
   const others = reasons.filter((reason) => reason !== outage);
   // A `member-down` finding becomes the one about the network. If it has a fix of its own, the member's return would do
   // harm, so that fix wins.
-  if (outage.code.endsWith('.member-down'))
+  if (conditionOf(outage.code) === 'member-down')
     return [withFix({ ...outage, code }, adviceOf(outage) ?? loss.fix), ...others];
   // The loss of a leader stays a finding of its own, with the network as its cause.
   return [{ ...cause, level: outage.level }, { ...outage, cause: idOf(cause) }, ...others];

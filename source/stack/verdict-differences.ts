@@ -5,8 +5,10 @@
  * Each event states a `fact`: a topic such as `verdict.etcd`, with the new level as its value. The event log drops an
  * event whose topic already has that value, unless the event is marked `isRepeatable`.
  */
+
 import type { ChangeEvent, StackComponent, StackEvent } from '../base/events.ts';
 import { findWorstLevel, type Level } from '../base/levels.ts';
+import { conditionOf, type FindingCode, hasTrait, kindOf } from '../model/finding.ts';
 import type { Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
@@ -106,7 +108,7 @@ export function restateVerdict(report: Report, component: StackComponent): Chang
 }
 
 /** Whether a finding's code says that a member is down, or has lost its network. */
-const isLoss = (code: string): boolean => /\.(?:member-down|leader-down|network-lost)$/.test(code);
+const isLoss = (code: FindingCode): boolean => kindOf({ code }) === 'stopped' || kindOf({ code }) === 'disconnected';
 
 /** Whether the displayed data is stale: the assessment has failed, or the unreachable engine is the only reason given. */
 const isStaleReport = ({ verdict, engine }: Report): boolean =>
@@ -134,18 +136,14 @@ function sumTolerance(report: Report, component: StackComponent): number {
   return clusters.reduce((sum, cluster) => sum + (systemByName(component)?.canLose?.(cluster.report as never) ?? 0), 0);
 }
 
-/** The codes of reasons that take a member out of service. */
-const redundancyCodes =
-  /\.(member-|network-lost|no-sync-standby|not-streaming|stream-dropped|link-down|replica-lagging)/;
-
 /** Says what has improved when a database becomes ok; null if no known problem has ended and its tolerance is no higher. */
 function describeRecovery(previous: Report, next: Report, component: StackComponent): string | null {
   const ended = previous.verdict.reasons.find(({ system, level }) => system === component && level !== 'ok');
   const tolerance = sumTolerance(next, component);
-  const isMemberBack = tolerance > 0 && redundancyCodes.test(ended?.code ?? '');
+  const isMemberBack = tolerance > 0 && ended !== undefined && hasTrait(ended, 'out-of-service');
   if (isMemberBack || tolerance > sumTolerance(previous, component)) return 'redundancy restored';
   if (ended === undefined || ended.level === 'unknown') return null;
-  return ended.code.endsWith('.lock-wait') ? 'the lock wait ended' : `resolved: ${ended.text}`;
+  return conditionOf(ended.code) === 'lock-wait' ? 'the lock wait ended' : `resolved: ${ended.text}`;
 }
 
 function componentChange(

@@ -5,7 +5,7 @@ import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import { shell } from '../base/quoting.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
-import { adviceOf, clientDoubtCodes, idOf, withFix } from '../model/finding.ts';
+import { adviceOf, hasTrait, idOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
@@ -82,7 +82,7 @@ function isExplainedBy(finding: Finding, { explains, system, cluster, member, me
 /** Turns the findings that the project file accepts into notes. Of the unknown ones, only a client's can be. */
 export const acceptFindings = (findings: readonly Finding[], { accepted = [] }: Snapshot): readonly Finding[] =>
   findings.map((finding) =>
-    (finding.level === 'degraded' || (finding.level === 'unknown' && clientDoubtCodes.includes(finding.code))) &&
+    (finding.level === 'degraded' || (finding.level === 'unknown' && hasTrait(finding, 'client-doubt'))) &&
     accepted.includes(finding.code)
       ? { ...finding, level: 'ok', text: `accepted: ${finding.text}`, isAccepted: true }
       : finding,

@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
-import { readCodeTable } from '../../source/base/code-table.ts';
+import { rowsByCode } from '../../source/base/codes/codes.ts';
 
 const commands = [
   /pg_(?:terminate_backend|cancel_backend|drop_replication_slot|wal_replay_resume|promote)\(/,
@@ -96,7 +96,7 @@ test('no string outside the tables advises a destructive step', () => {
 });
 
 test("no code's general fix is destructive, because it is printed without a precondition", () => {
-  expect([...readCodeTable()].filter(([, { fix }]) => fix.search(destructive) >= 0)).toEqual([]);
+  expect([...rowsByCode].filter(([, { fix = '' }]) => fix.search(destructive) >= 0)).toEqual([]);
 });
 
 test.each([

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readCodeTable } from '../../source/base/code-table.ts';
+import { describeCode, rowsByCode } from '../../source/base/codes/codes.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
@@ -43,15 +43,15 @@ const withEvidence = (accepted: readonly string[], ...reasons: ReturnType<typeof
     evidence: { at: h.now, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons },
   });
 
-test('the manual has a fix for every code that is not only a note', () => {
-  const problems = [...readCodeTable()].filter(([, { levels }]) => levels !== 'ok');
+test('the table has a fix for every code that is not only a note', () => {
+  const problems = [...rowsByCode].filter(([, { levels }]) => levels.some((level) => level !== 'ok'));
   expect(problems.length).toBeGreaterThan(100);
-  expect(problems.filter(([, { fix }]) => fix === '').map(([code]) => code)).toEqual([]);
+  expect(problems.filter(([, { fix }]) => !fix).map(([code]) => code)).toEqual([]);
 });
 
 test('a problem that only the verdict sees is a finding, with the fix of its code', () => {
   const { findings } = diagnose(h.withChanges(h.healthySnapshot(), h.refusing('etcd3')));
-  const mend = readCodeTable().get('SYSTEM.member-refusing')?.fix;
+  const mend = describeCode('etcd.member-refusing').fix;
   expect(findings).toMatchObject([
     { check: 'etcd.inspection', codes: ['etcd.member-refusing'], subject: 'etcd3', mend },
   ]);

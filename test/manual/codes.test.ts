@@ -1,11 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { acceptableCheckIds, unacceptableCheckIds } from '../../source/base/codes/check-ids.ts';
+import { rowsByCode } from '../../source/base/codes/codes.ts';
 import { problemKinds } from '../../source/base/errors.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'source');
 const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  .filter((name) => /\.tsx?$/.test(name))
+  .filter((name) => /\.tsx?$/.test(name) && !name.startsWith(join('base', 'codes')))
   .map((name) => readFileSync(join(folder, name), 'utf8'))
   .join('\n');
 const page = readFileSync(join(folder, 'manual', 'codes.md'), 'utf8');
@@ -34,6 +37,11 @@ test('the manual lists no code that the source lacks', () => {
   // Searching the whole source once for each code would take ten times as long.
   const endsOfStrings = [...new Set(source.match(/(?<![\w.'-])[\w.'-]+['`]/g))].join('\n');
   expect(codes.filter((code) => !new RegExp(`['.-]${caseOf(code)}(-cleared)?['\`]`).test(endsOfStrings))).toEqual([]);
+});
+
+test("the project file can name each of the doctor's checks, and no check that does not exist", () => {
+  const otherIds = doctorChecks.map(({ id }) => id).filter((id) => !rowsByCode.has(id));
+  expect([...acceptableCheckIds, ...unacceptableCheckIds].sort()).toEqual(otherIds.sort());
 });
 
 test('the manual lists every class of error', () => {

@@ -1,5 +1,8 @@
 /** Generates the manual's reference tables from the code that they describe. */
+
 import * as z from 'zod';
+import { codeTable } from '../../source/base/codes/codes.ts';
+import type { CodeRow } from '../../source/base/codes/row.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { drillCatalogue } from '../../source/drills/plan/catalogue.ts';
 import { formatKeysAsMarkdown } from '../../source/keys/key-reference.ts';
@@ -38,6 +41,29 @@ export function checksMarkdown(): string {
   ]);
   return table(['check', 'expects', 'why it matters'], rows);
 }
+
+const codeRows = Object.entries<CodeRow>(codeTable).map(([key, row]) => ({
+  ...row,
+  codes: [key, ...(row.also ?? [])].map((code) => `\`${code}\``).join(', '),
+  meaning: row.see === undefined ? row.meaning : `${row.meaning} [Details](${row.see})`,
+  acceptable: row.traits?.includes('acceptable') ? 'yes' : '',
+}));
+
+export const reasonsMarkdown = (): string =>
+  table(
+    ['code', 'level', 'acceptable', 'meaning', 'what to do'],
+    codeRows
+      .filter(({ levels }) => levels.length > 0)
+      .map(({ codes, levels, acceptable, meaning, fix = '' }) => [codes, levels.join(', '), acceptable, meaning, fix]),
+  );
+
+export const doctorCodesMarkdown = (): string =>
+  table(
+    ['code', 'acceptable', 'meaning'],
+    codeRows
+      .filter(({ levels }) => levels.length === 0)
+      .map(({ codes, acceptable, meaning }) => [codes, acceptable, meaning]),
+  );
 
 /** Turns the table of `paws-top keys --markdown` into one table for each context. */
 export function keyBindingsMarkdown(): string {

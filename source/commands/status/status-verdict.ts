@@ -3,13 +3,13 @@
  * of *facts* are printed with a cause: its own evidence, and the group's *context*, such as related log lines. The limits
  * on lines keep the fix near the top of the output.
  */
+
 import { clip } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
-import { type Finding, fixOf } from '../../model/finding.ts';
+import { type Finding, fixOf, kindOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { type CauseGroup, groupByCause } from '../../stack/causes/groups.ts';
-import { kindOf } from '../../stack/causes/kinds.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';

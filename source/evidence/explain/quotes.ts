@@ -2,24 +2,17 @@
  * Chooses up to three log messages to quote for a finding, from those that rank.ts has scored. A message that may be
  * the cause becomes the finding's explanation, and any other is shown as a mere fact. All quotes are redacted here.
  */
+
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
 import type { Explanation, Fact } from '../../model/evidence.ts';
-import { idOf } from '../../model/finding.ts';
+import { hasTrait, idOf, kindOf } from '../../model/finding.ts';
 import { listProjectSecrets } from '../../platform/container-secrets.ts';
-import { kindOf } from '../../stack/causes/kinds.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
 import { groupMessages, type MessageLog, type ReadMessages } from './messages.ts';
 import { burstMs, isNoise, minScore, type RankedMessage, rankOngoing, reportsFailure } from './rank.ts';
-import {
-  type ExplainInput,
-  isElectionPending,
-  isRunning,
-  mayBeExplainedByLog,
-  type Scope,
-  type Source,
-} from './scope.ts';
+import { type ExplainInput, isRunning, mayBeExplainedByLog, type Scope, type Source } from './scope.ts';
 
 /** `explanation` has the quotes that are taken for the cause, and `facts` has the others. */
 export type Quotes = { readonly explanation: Explanation | null; readonly facts: readonly Fact[] };
@@ -30,8 +23,6 @@ export type QuoteInput = ExplainInput & {
   readonly healthyAt: number;
 };
 
-/** The findings that a login which the member itself rejects may explain. Only its log has the DETAIL. */
-const loginFindingPattern = /\.(?:entry-point-failed|connections-exhausted|member-unauthorized|postgres-unavailable)$/;
 const maxQuotes = 3;
 const maxQuoteLength = 400;
 /** A message far below the best one would only distract from it. */
@@ -55,11 +46,11 @@ export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quo
   // Returns the last time without the problem, by the log's clock. For an overdue election that is `lostAt`, when the
   // last member stopped. For both `lostAt` and `healthyAt`, 0 means that no such time is known.
   const findHealthyAt = ({ skewMs }: MessageLog): number => lostAt || (input.healthyAt && input.healthyAt + skewMs);
-  const countsLogins = loginFindingPattern.test(finding.code);
+  const countsLogins = hasTrait(finding, 'login');
   const rankOwn = (log: MessageLog) => rankOngoing(log, { healthyAt: findHealthyAt(log), healthyLogs, countsLogins });
 
   // While an election is overdue, a Sentinel's log counts like the member's own, because it says why.
-  const isElector = ({ rules }: MessageLog) => rules.decidesFailovers && isElectionPending(finding);
+  const isElector = ({ rules }: MessageLog) => rules.decidesFailovers && hasTrait(finding, 'election');
   const ranked = [
     ...ownLogs.flatMap(rankOwn),
     ...otherLogs.flatMap((log) =>

@@ -1,9 +1,9 @@
 /** Decides which findings need an explanation, and which containers may hold it. */
+
 import type { SystemName } from '../../base/topology.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
-import { conditionOf, type Finding, problemsOf } from '../../model/finding.ts';
+import { conditionOf, type Finding, hasTrait, kindOf, problemsOf } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { kindOf } from '../../stack/causes/kinds.ts';
 import { clusterAround, serversBehind } from '../../stack/causes/place.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
@@ -56,19 +56,9 @@ export const startupMs = 10_000;
 /** Bounds the logs and settings that are read for one finding. */
 const maxSources = 6;
 
-/** These findings already name the session, the file or the command that is responsible. */
-const selfExplainingPattern =
-  /^(?:lock-wait|old-transaction|clock-skew|certificate-expired|program-missing|limit-near|slot-unused|maintenance|member-not-polled|network-lost)$/;
-/** These findings about a container do not mean that its program has failed. */
-const errorlessPattern = /^(?:starting|port-misrouted|backlog-unread|link-.*|client-errors|fenced|pending)$/;
-
-/** The findings whose state a cluster should end by itself, by choosing a leader. */
-export const isElectionPending = ({ code }: Finding): boolean =>
-  /\.(?:no-leader|no-primary|leader-down|leader-unknown|in-recovery|dcs-unreachable)$/.test(code);
-
 /** Whether a finding is a mere symptom, so that a current error in the log is taken for its cause. */
 export const mayBeExplainedByLog = (finding: Finding): boolean =>
-  isElectionPending(finding) || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
+  hasTrait(finding, 'election') || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
 
 /** A member that is cut off from its network (`absent`) counts as stopped, because its errors only follow from that. */
 export const isRunning = ({ details, member }: Source): boolean =>
@@ -76,7 +66,7 @@ export const isRunning = ({ details, member }: Source): boolean =>
 
 /** Returns where to look, in order: at the finding's own member, and at those that should have replaced a leader. */
 export function listScopes(finding: Finding, input: ExplainInput): readonly Scope[] {
-  if (selfExplainingPattern.test(conditionOf(finding.code))) return [];
+  if (hasTrait(finding, 'self-explaining')) return [];
   const scopes =
     finding.system === 'containers'
       ? [findContainerScope(finding, input)]
@@ -91,7 +81,7 @@ function findContainerScope(finding: Finding, { report, snapshot, containers }: 
   const row = report.containers.find((container) => formatContainerLabel(container) === name);
   const details = containers.find(({ container }) => container.id === row?.id);
   // A container that waits for another has no log yet.
-  if (errorlessPattern.test(conditionOf(finding.code)) || !row || !details || row.waitsFor !== undefined) return null;
+  if (!row || !details || row.waitsFor !== undefined) return null;
 
   const subject = { name: formatContainerLabel(row), system: null, member: null, details };
   if (isRunning(subject) && finding.cause !== undefined) return null;
@@ -135,7 +125,7 @@ function findClusterScope(finding: Finding, input: ExplainInput): Scope | null {
   const system = systemNames.find((name) => name === finding.system);
   if (system === undefined) return null;
 
-  if (!isElectionPending(finding)) {
+  if (!hasTrait(finding, 'election')) {
     const isAboutOneMember = snapshot[system]?.some(({ name }) => name === finding.member);
     return isAboutOneMember || finding.cause !== undefined ? null : scope;
   }

@@ -2,6 +2,7 @@
 
 import { isUnknownRecord } from '../../base/fields.ts';
 import { formatBytes } from '../../base/format.ts';
+import { hasTrait } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readCurrentConfig } from '../../systems/clients/read-prerequisites.ts';
 import type { MemberConfig } from '../../systems/find/discovery-types.ts';
@@ -49,7 +50,7 @@ async function readSettings(source: Source, input: ExplainInput): Promise<Member
 
   // A server that is silent or full would only keep us waiting, or log one more rejected login.
   const isUnavailable = report.verdict.reasons.some(
-    (reason) => reason.member === name && /\.(?:postgres-|connections-|member-unauthorized)/.test(reason.code),
+    (reason) => reason.member === name && (hasTrait(reason, 'unqueryable') || hasTrait(reason, 'full')),
   );
   const ask =
     member?.reading.status === 'ok' && !isUnavailable ? inspections.get(system)?.readMemberSettings : undefined;

@@ -1,8 +1,9 @@
 /** Quotes the error of a container that has a finding, and adds the cause and the fix that the facts show. */
+
 import { sanitizeLine } from '../../base/format.ts';
 import { findErrorChain } from '../../logs/last-error.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { type Finding, idOf, problemsOf } from '../../model/finding.ts';
+import { conditionOf, type Finding, idOf, problemsOf } from '../../model/finding.ts';
 import { adviseOnFailure } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findContainer } from '../../stack/causes/place.ts';
@@ -99,7 +100,8 @@ async function findDiagnosis(
   return null;
 }
 
-const isAboutHealthCheck = ({ code }: Finding): boolean => code.endsWith('unhealthy');
+const isAboutHealthCheck = ({ code }: Finding): boolean =>
+  code === 'containers.unhealthy' || conditionOf(code) === 'member-unhealthy';
 
 function needsDiagnosis(finding: Finding, source: Source, logExplanation: Explanation | null): boolean {
   const isMember = source.system !== null;

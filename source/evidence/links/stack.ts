@@ -1,11 +1,12 @@
 /** The two ends of links: the containers that may be clients, and the members that serve them. */
+
 import type { Finding } from '../../base/finding.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { type ClientProtocol, defaultPorts } from '../../config/clients/settings.ts';
+import { kindOf } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
-import { kindOf } from '../../stack/causes/kinds.ts';
 import { discountCutOffMembers, listCutOffMembers } from '../../stack/cut-off-members.ts';
 import type { ExaminedMember } from '../../systems/clients/connection.ts';
 import type { ProxyRoute } from '../../systems/clients/connection-strings.ts';

@@ -2,10 +2,9 @@
 
 import { formatDuration } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { adviceOf, conditionOf, type Finding, withFix } from '../../model/finding.ts';
+import { adviceOf, conditionOf, type Finding, kindOf, withFix } from '../../model/finding.ts';
 import { adviseOnFailure, isSameFinding } from '../../model/member-reasons.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { kindOf } from './kinds.ts';
 import { findContainer } from './place.ts';
 
 /** Adds the log line that an inspection has quoted for this finding. Returns the same object if there is none. */

@@ -1,22 +1,11 @@
 /** Tells the problems that only a person can end from those that pass by themselves, such as a start or an election. */
 
 import type { ContainerState } from '../../base/topology.ts';
-import { conditionOf, type Finding } from '../../model/finding.ts';
+import { conditionOf, type Finding, hasTrait, kindOf } from '../../model/finding.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { hasEvidence } from './explanations.ts';
 import { groupByCause } from './groups.ts';
-import { kindOf } from './kinds.ts';
 import { findContainer } from './place.ts';
-
-/** States that an operator has chosen, and conflicts in stored data or configuration, which no member resolves. */
-const lastingCodes: readonly string[] = `
-  patroni.maintenance patroni.data-missing patroni.candidates-empty patroni.duplicate-name patroni.etcd-v2-off
-  etcd.not-a-member etcd.clusters etcd.duplicate-id etcd.no-space etcd.corrupt
-  postgres.split-brain postgres.replay-paused redis.choice-needed sentinel.duplicate-id
-  haproxy.server-drained haproxy.server-in-maintenance
-  pgbouncer.paused pgbouncer.database-paused pgbouncer.database-disabled`
-  .trim()
-  .split(/\s+/);
 
 /** A container that its restart policy will start again is `restarting`, and one that Compose has yet to start is `created`. */
 const abandonedStates: readonly ContainerState[] = ['exited', 'paused', 'dead', 'missing'];
@@ -34,7 +23,7 @@ function isLeftDown(finding: Finding, snapshot: Snapshot): boolean {
 
   // A fix with a `risk` means that the quoted error can be repaired only by replacing data, so no restart will help.
   if (container.state === 'restarting')
-    return finding.code.endsWith('.member-down') && hasEvidence(finding) && finding.risk !== undefined;
+    return conditionOf(finding.code) === 'member-down' && hasEvidence(finding) && finding.risk !== undefined;
   return container.hasController !== true && abandonedStates.includes(container.state);
 }
 
@@ -49,13 +38,13 @@ export function listLastingCauses(
 ): readonly Finding[] {
   // A lasting code counts only once every member of its system has answered, because the answer of one that is still
   // starting may change what the cluster's state means.
-  const unanswered = problems.filter(({ code }) =>
-    ['member-starting', 'member-not-polled'].includes(conditionOf(code)),
+  const unanswered = problems.filter(
+    ({ code }) => conditionOf(code) === 'member-starting' || conditionOf(code) === 'member-not-polled',
   );
   const haveAllAnswered = ({ system }: Finding): boolean => !unanswered.some((other) => other.system === system);
   const isLasting = (finding: Finding): boolean =>
     (supervision === 'none' && isLeftDown(finding, snapshot)) ||
-    ((finding.isLasting === true || lastingCodes.includes(finding.code)) && haveAllAnswered(finding));
+    ((finding.isLasting === true || hasTrait(finding, 'lasting')) && haveAllAnswered(finding));
 
   return groupByCause(problems)
     .filter(({ roots, consequences }) => [...roots, ...consequences].some(isLasting))

@@ -1,17 +1,17 @@
 /** Links each finding to the one that explains it, along the dependencies between containers, members and systems. */
 
-import { conditionOf, type Finding, idOf, withoutFix } from '../../model/finding.ts';
+import type { Kind } from '../../base/codes/row.ts';
+import { type Condition, conditionOf, type Finding, hasTrait, idOf, withoutFix } from '../../model/finding.ts';
 import type { LinkStep } from '../../model/link.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
 import type { Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { hasFailed } from '../project-rules.ts';
 import { findExplanation, isLoggedAbout, withExplanation } from './explanations.ts';
-import type { Kind } from './kinds.ts';
 import type { Member } from './place.ts';
 import { type PlacedFinding, placeFinding } from './place.ts';
 
-// Each finding gets a kind from its code (see kinds.ts), and a place in the stack (see place.ts). `possibleCauses`
+// Each finding gets a kind from its code (see base/codes/), and a place in the stack (see place.ts). `possibleCauses`
 // lists rules for each kind, and the first other finding that satisfies one becomes the cause. For example, a stopped
 // primary explains a replica that does not stream (`detached`), which in turn explains that replica's lag.
 
@@ -62,7 +62,8 @@ const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && 
 /** The effect is a failing or waiting service, such as a gateway, that depends on the cause or quotes its URL. */
 const upstreamIsOut: Explains = (cause, effect) => {
   const service = cause.container?.service;
-  if (!/requests-failing|client-waiting/.test(effect.finding.code) || service == null) return false;
+  const { code } = effect.finding;
+  if ((code !== 'containers.requests-failing' && code !== 'containers.client-waiting') || service == null) return false;
   if (!['closed', 'absent', 'failing'].includes(cause.kind ?? '') || isSameContainer(cause, effect)) return false;
   const isNamed = effect.finding.evidence?.some((line) => line.includes(`//${service}:`));
   return isNamed === true || effect.container?.dependencies?.includes(service) === true;
@@ -73,11 +74,7 @@ const requestsPredateClosedPort: Explains = (cause, effect) =>
   effect.finding.code === 'containers.requests-failing' && serviceIsClosed(cause, effect);
 
 /** What makes clients fail or wait, although their server is only degraded. A risk, such as a skewed clock, does not. */
-const hindersClients = (placed: PlacedFinding): boolean =>
-  isOut(placed) ||
-  /\.(?:entry-point-failed|limit-reached|connections-\w+|lock-wait|pool-exhausted|clients-waiting|no-server|writes-[\w-]+|stale-\w+|database-disabled|all-servers-disabled|no-leader-connection|certificate-expired|member-error|link-down)$/.test(
-    placed.finding.code,
-  );
+const hindersClients = (placed: PlacedFinding): boolean => isOut(placed) || hasTrait(placed.finding, 'hinders-clients');
 /** A failing client's `dependsOn` has the systems that could cause its failure, and the member that it uses, if known. */
 const dependencyIsDown: Explains = ({ finding: cause }, { finding: { dependsOn } }) =>
   cause.level === 'down' &&
@@ -214,7 +211,7 @@ function withoutOwnFix(finding: Finding, problems: readonly Finding[]): Finding 
 }
 
 /** For each step at which a client's connection can fail: the codes that mean that paws-top's own fails there too. */
-const conditionsByStep: Readonly<Partial<Record<LinkStep, readonly string[]>>> = {
+const conditionsByStep: Readonly<Partial<Record<LinkStep, readonly Condition[]>>> = {
   listener: ['member-refusing', 'member-error', 'leader-down', 'state-unknown', 'entry-point-failed'],
   pg_hba: ['member-unauthorized', 'state-unknown', 'entry-point-failed'],
   login: ['member-unauthorized', 'state-unknown', 'entry-point-failed'],

@@ -1,17 +1,18 @@
 /** Finds what a finding is about: its member, container and cluster, and what those depend on. */
 
+import type { Kind } from '../../base/codes/row.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { Container, SystemName } from '../../base/topology.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { Finding } from '../../model/finding.ts';
+import { conditionOf, kindOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import { type Snapshot, unreachableHostsOf } from '../../model/snapshot.ts';
 import { splitIntoClusters, systemNames } from '../../systems/by-system.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { clustersIn } from '../clusters.ts';
 import { coordinatorsOf } from '../components.ts';
-import { type Kind, kindOf } from './kinds.ts';
 
 export type Member = ProbedMember<unknown>;
 
@@ -103,7 +104,7 @@ function listAwaitedServices(finding: Finding, snapshot: Snapshot): ReadonlySet<
 }
 
 function isAboutLeader({ code, system, member }: Finding, report: Report): boolean {
-  if (code.endsWith('.leader-down')) return true;
+  if (conditionOf(code) === 'leader-down') return true;
 
   const name = systemNames.find((candidate) => candidate === system);
   if (name === undefined) return false;

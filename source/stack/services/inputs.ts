@@ -1,6 +1,6 @@
 import { displayName } from '../../base/replicas.ts';
 import type { Container } from '../../base/topology.ts';
-import { clientDoubtCodes } from '../../model/finding.ts';
+import { hasTrait } from '../../model/finding.ts';
 import type { ServiceObservation } from '../../model/service.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -20,7 +20,7 @@ export function listServiceInputs(snapshot: Snapshot): readonly PolledService[] 
   const observations = new Map(evidence?.services?.map((observed) => [observed.id, observed]));
   const isProjectStopped = describeProject(snapshot)?.state === 'stopped';
   const problems = acceptFindings(evidence?.reasons ?? [], snapshot).filter(
-    ({ system, code, level }) => system === 'containers' && level !== 'ok' && !clientDoubtCodes.includes(code),
+    ({ system, code, level }) => system === 'containers' && level !== 'ok' && !hasTrait({ code }, 'client-doubt'),
   );
 
   const answers = new Map<string, boolean>();

@@ -1,6 +1,8 @@
 /** Builds the graph that the topology diagram draws: each database cluster with its clients, proxies and coordinators. */
+
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
+import { conditionOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { Topology, TopologyCluster, TopologyGroup, TopologyLink } from '../../model/topology.ts';
 import type { StackState } from '../../model/view.ts';
@@ -94,7 +96,7 @@ function judgeWrites(
   const { report, reasons, members, isReadOnly } = database;
   const leaders = members.filter(({ node }) => node.isLeader).map(({ node }) => node.name);
 
-  if (reasons.some(({ code }) => code.endsWith('.split-brain')))
+  if (reasons.some(({ code }) => conditionOf(code) === 'split-brain'))
     return { level: 'down', text: `SPLIT BRAIN: ${formatList(leaders)} accept writes` };
   if (report.verdict === 'down')
     return { level: 'down', text: leaders.length === 0 ? 'writes fail: no primary' : 'writes fail' };

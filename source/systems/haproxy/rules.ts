@@ -1,9 +1,10 @@
 /** Judges HAProxy: reports backends without a server, writes that miss the leader, and servers that an operator disabled. */
+
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { CodeOf, Finding } from '../../model/finding.ts';
 import { createReason, proxyProblemReasons } from '../../model/member-reasons.ts';
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
@@ -165,7 +166,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Finding[] {
   if (leader === null || route.wants !== 'writes') return [];
 
   const backend = sanitizeLine(route.name);
-  const misrouted = (code: `haproxy.${string}`, text: string) => [
+  const misrouted = (code: CodeOf<'haproxy'>, text: string) => [
     createReason(code, 'degraded', name, `${name} ${text}, but the leader is ${leader}`),
   ];
 

@@ -2,9 +2,10 @@
  * Answers two questions from the members' reports: which member holds the leader key (`determineLeaderKeyState`), and
  * whether that member accepts writes (`assessWritability`). It also defines `PatroniNode`, the input of Patroni's rules.
  */
+
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import type { Fix } from '../../model/finding.ts';
+import type { CodeOf, Fix } from '../../model/finding.ts';
 import {
   addMemberAvailability,
   classifyAvailability,
@@ -171,7 +172,7 @@ export type Writability = {
 
 /** A verdict reason about one member. `text` is worded to follow the member's name. */
 export type PatroniMemberProblem = {
-  readonly code: `patroni.${string}`;
+  readonly code: CodeOf<'patroni'>;
   readonly text: string;
   readonly fix?: Fix;
   /** The replication slot that the problem is about. */

@@ -1,10 +1,11 @@
 /** Judges PgBouncer: reports pauses, pools that are stuck or have waiting clients, and poolers that miss the leader. */
+
 import { formatDuration, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { Finding, FindingId } from '../../model/finding.ts';
-import { type Fix, prefixFix } from '../../model/finding.ts';
+import { type CodeOf, type Fix, prefixFix } from '../../model/finding.ts';
 import { createReason, proxyProblemReasons } from '../../model/member-reasons.ts';
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
@@ -69,7 +70,7 @@ function poolReasons(node: PgbouncerNode, snapshot: Snapshot): readonly Finding[
   const status = currentStatusOf(node);
   if (status === null) return [];
 
-  const reason = (code: `pgbouncer.${string}`, level: Level, text: string) =>
+  const reason = (code: CodeOf<'pgbouncer'>, level: Level, text: string) =>
     createReason(code, level, node.name, `${node.name} ${text}`);
   if (status.paused) return [reason('pgbouncer.paused', 'down', 'is paused: its clients wait until it is resumed')];
 

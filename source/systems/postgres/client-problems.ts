@@ -6,7 +6,7 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { quoteLiteral, shell } from '../../base/quoting.ts';
 import type { Fix } from '../../model/finding.ts';
-import { conditionOf } from '../../model/finding.ts';
+import { type Condition, conditionOf, type FindingCode } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
 import type {
   Blockage,
@@ -20,8 +20,8 @@ import type {
 } from './types.ts';
 
 /** A problem of one server. `code` lacks the system's prefix, and `text` is worded to follow the server's name. */
-export type ServerProblem = {
-  readonly code: string;
+export type ServerProblem<Code = Condition<'postgres'> & Condition<'patroni'>> = {
+  readonly code: Code;
   readonly text: string;
   readonly fix?: Fix;
   readonly slot?: string;
@@ -243,8 +243,8 @@ function shouldOfferToCancel(head: QueueHead, blockerKind: SessionKind): boolean
 }
 
 /** Returns the pid of the session that a problem's fix says to end, or null if the fix ends no session. */
-export function findSessionToEnd(code: string, server: PostgresProbeResult | null | undefined): string | null {
-  const blockers: Readonly<Record<string, BlockingSession | null | undefined>> = {
+export function findSessionToEnd(code: FindingCode, server: PostgresProbeResult | null | undefined): string | null {
+  const blockers: Readonly<Partial<Record<Condition, BlockingSession | null | undefined>>> = {
     'lock-wait': server?.held?.locks?.by,
     'replication-blocked': server?.held?.replication?.by,
     'old-transaction': server?.held?.old,

@@ -2,10 +2,12 @@
  * Builds each server's row of the report, and answers the questions about one server that `rules.ts` needs for the
  * verdict: whether it streams, which of its slots are unused, and what could not be checked.
  */
+
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Container } from '../../base/topology.ts';
+import type { Condition } from '../../model/finding.ts';
 import { commonRowFields, isKnownDown, type MemberWithAvailability } from '../../model/presence.ts';
 import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
 import { joinHostPort } from '../find/ports.ts';
@@ -18,7 +20,7 @@ import type { PostgresProbeResult, PostgresReport, PostgresRow } from './types.t
  * never answered. `status` is the same result while it is recent enough to be trusted, and null otherwise.
  */
 export type PostgresNode = MemberWithAvailability<PostgresMember>;
-export type Problem = ServerProblem & { readonly level: Level };
+export type Problem = ServerProblem<Condition<'postgres'>> & { readonly level: Level };
 type Stream = PostgresProbeResult['replication'][number];
 
 /** Finds a standby among the streams of its upstream: by address, or else by application name. */
@@ -136,7 +138,7 @@ export function findInactiveSlots(
   const mayBeOfMember = nodes.some(({ reading }) => reading.value === null);
 
   return slots.map(({ name, isActive, wasUsed }): Problem => {
-    const about = { code: 'slot-inactive', slot: name };
+    const about = { code: 'slot-inactive', slot: name } as const;
     if (!wasUsed) return { ...about, level: 'ok', text: `has a replication slot ${name} that no standby has used yet` };
 
     const text = `has no standby on its replication slot ${name}, which retains WAL`;
@@ -167,7 +169,7 @@ export function listUncheckedNotes(node: PostgresNode, nodes: readonly PostgresN
   // nothing is known of the manager but its name (`isUnread`), the note appears only once, on the primary.
   const takesManagerNote = manager?.isUnread ? !inRecovery : inRecovery;
   const notes: Problem[] = [];
-  const add = (code: string, text: string) => notes.push({ code, level: 'ok', text });
+  const add = (code: Problem['code'], text: string) => notes.push({ code, level: 'ok', text });
 
   if (provider !== undefined)
     add('managed', `is managed by ${provider}, whose standbys and failover paws-top cannot see`);

@@ -448,7 +448,7 @@ const walSegmentBytes = 16 * 2 ** 20;
 function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[], lagBytes: number): readonly Problem[] {
   const { upstream, applyDelay, isReplayPaused, manager } = node.status ?? {};
 
-  const problem = (code: string, level: Level, text: string, fix?: string): Problem => ({
+  const problem = (code: Problem['code'], level: Level, text: string, fix?: string): Problem => ({
     code,
     level,
     text,

@@ -1,6 +1,7 @@
 /** Finds the paws-top command that carries out a finding's fix. An action still opens its usual dialog first. */
+
 import type { KeyIntent } from '../../keys/types.ts';
-import { conditionOf, type Finding } from '../../model/finding.ts';
+import { conditionOf, describeCode, type Finding } from '../../model/finding.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -15,30 +16,8 @@ import { findPublishedService } from './repeat-request.ts';
 export type FixOffer = { readonly label: string; readonly intent: KeyIntent };
 
 const startAll = 'stack.up';
+/** A container that does not run may also be paused or missing. The first available action is offered. */
 const startActions = ['member.unpause', 'container.unpause', 'container.start', startAll];
-
-/** The actions that fix a finding, by its code or the code's last part. The first available one is offered. */
-const actionsByCode: Readonly<Record<string, readonly string[]>> = {
-  'member-down': startActions,
-  'leader-down': startActions,
-  'all-down': startActions,
-  'containers.not-running': startActions,
-  'containers.project-stopped': [startAll],
-  'containers.watch-failed': ['container.rebuild'],
-  'containers.watch-ended': ['stack.watch'],
-  'network-lost': [startAll],
-  'etcd.no-space': ['etcd.free-space'],
-  'etcd.corrupt': ['etcd.rejoin'],
-  'etcd.not-a-member': ['etcd.rejoin'],
-  'etcd.alarm': ['etcd.disarm'],
-  'patroni.maintenance': ['patroni.resume'],
-  'sentinel.stale-peers': ['sentinel.reset'],
-  'haproxy.all-servers-disabled': ['haproxy.ready'],
-  'haproxy.server-drained': ['haproxy.ready'],
-  'haproxy.server-in-maintenance': ['haproxy.ready'],
-  'pgbouncer.paused': ['pgbouncer.resume'],
-  'pgbouncer.database-paused': ['pgbouncer.resume'],
-};
 
 /** Returns what Enter does on the finding's page. Null if there is nothing, or if this view does not allow it. */
 export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'drills'>): FixOffer | null {
@@ -78,7 +57,8 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
 
   // The ID of the database session that the fix ends, or '' if the fix is another action.
   const session = systemByName(finding.system)?.sessionToEnd?.(finding, view.snapshot) ?? '';
-  const idsForCode = actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [];
+  const actionId = describeCode(finding.code).action;
+  const idsForCode = actionId === 'container.start' ? startActions : [actionId];
   const ids = session === '' ? idsForCode : [`${finding.system}.end-session`];
   const subjects = listSubjects(finding, view);
   const isStart = ids === startActions;

@@ -4,7 +4,7 @@
  */
 
 import type { Container } from '../../base/topology.ts';
-import { conditionOf, type Finding, problemsOf } from '../../model/finding.ts';
+import { type Condition, conditionOf, type Finding, hasTrait, problemsOf } from '../../model/finding.ts';
 import type { ContainerRow, Report } from '../../model/report.ts';
 import { orderByCause } from '../../stack/causes/groups.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
@@ -14,39 +14,8 @@ import type { ModelPart, OwnStart } from './screen.ts';
 const startAllId = 'stack.up';
 const startIds: readonly string[] = [startAllId, 'container.up', 'container.start'];
 
-/** The problems that are normal while servers start. Any other problem is a failure, even during a start. */
-const serverStartConditions: ReadonlySet<string> = new Set([
-  'all-down',
-  'etcd-no-quorum',
-  'failover-obstacle',
-  'in-recovery',
-  'leader-down',
-  'leader-unknown',
-  'link-down',
-  'loading',
-  'member-down',
-  'member-no-leader',
-  'member-not-polled',
-  'member-refusing',
-  'member-starting',
-  'no-leader',
-  'no-primary',
-  'no-quorum',
-  'no-server',
-  'no-sync-standby',
-  'not-streaming',
-  'postgres-not-running',
-  'postgres-refused',
-  'postgres-unavailable',
-  'quorum-check-failed',
-  'replica-lagging',
-  'state-unknown',
-  'undiscovered-peer',
-  'undiscovered-replica',
-]);
-
 /** Normal for a server without a health check until it first answers, but only while the problem's level is unknown. */
-const unansweredConditions: ReadonlySet<string> = new Set(['member-unreachable', 'member-unresponsive']);
+const unansweredConditions: ReadonlySet<Condition> = new Set(['member-unreachable', 'member-unresponsive']);
 
 const isAboutNothingRunning = ({ code }: Finding): boolean =>
   code === 'engine.nothing-to-watch' || code === 'containers.project-stopped';
@@ -124,7 +93,6 @@ function isPartOfStart(problem: Finding, awaited: readonly ContainerRow[], { con
   // A system's problem is part of the start only if all its servers are starting. Otherwise the problem is real.
   const servers = containers.filter(({ role, isNotStarted }) => role === system && !isNotStarted);
   const isComingUp = servers.length > 0 && servers.every((row) => awaited.includes(row));
-  const condition = conditionOf(code);
-  const isUnanswered = level === 'unknown' && unansweredConditions.has(condition);
-  return isComingUp && (serverStartConditions.has(condition) || isUnanswered);
+  const isUnanswered = level === 'unknown' && unansweredConditions.has(conditionOf(code));
+  return isComingUp && (hasTrait(problem, 'normal-at-start') || isUnanswered);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Finding } from '../../../source/model/finding.ts';
+import type { Finding, FindingCode } from '../../../source/model/finding.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { StackView } from '../../../source/model/view.ts';
 import type { ActionProgress } from '../../../source/systems/contract/actions/types.ts';
@@ -80,7 +80,7 @@ test.each([
   { system: 'patroni', code: 'patroni.member-unauthorized', member: 'patroni1' },
   { system: 'redis', code: 'redis.no-leader', isLasting: true },
   { system: 'containers', code: 'containers.link-failed', member: 'backend' },
-  { system: 'etcd', code: 'etcd.a-future-code' },
+  { system: 'etcd', code: 'etcd.a-future-code' as FindingCode },
 ] as const)('a start does not explain $code', (problem) => {
   expect(listWaits(allStopped, withProblem(allStarting, problem))).toBeNull();
 });

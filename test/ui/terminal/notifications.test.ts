@@ -117,7 +117,7 @@ test('closing removes the listener and the timer', () => {
 
 test('control characters in untrusted text never reach the terminal', () => {
   const reasons = [
-    { system: 'redis', code: 'redis.no-master', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' },
+    { system: 'redis', code: 'redis.no-leader', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' },
   ] as const;
   const nasty = { ...ok, report: { ...ok.report, stack: 'p\x1bq', verdict: { level: 'down' as const, reasons } } };
   const text = notificationText(nasty);

@@ -1,5 +1,6 @@
 /** The problems that Kubernetes objects show by themselves, without asking a member. */
 
+import type { Condition } from '../../../base/codes/codes.ts';
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
 import { shell } from '../../../base/quoting.ts';
 import type { OrchestratorProblem } from '../../orchestrator.ts';
@@ -20,7 +21,7 @@ const recentKillMs = 300_000;
 /** The kubelet resets its back-off when a container has run for this long (kubernetes.io, "Pod Lifecycle"). */
 const backOffResetMs = 600_000;
 
-const degraded = (code: string, text: string): OrchestratorProblem => ({
+const degraded = (code: Condition<'containers'>, text: string): OrchestratorProblem => ({
   code: `containers.${code}`,
   level: 'degraded',
   text,
