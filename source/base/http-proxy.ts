@@ -1,6 +1,6 @@
 /** Chooses an HTTP proxy from the variables that curl reads (curl(1), "Environment"). */
 
-import type { Agent } from 'node:http';
+import type { Agent, ClientRequest } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 
@@ -34,11 +34,30 @@ export async function createProxyAgent(
 ): Promise<Agent> {
   if (target.protocol === 'https:') {
     const { HttpsProxyAgent } = await import('https-proxy-agent');
-    return new HttpsProxyAgent(proxy, options);
+    return allowEarlyHandshake(new HttpsProxyAgent(proxy, options));
   }
 
   const { HttpProxyAgent } = await import('http-proxy-agent');
   return new HttpProxyAgent(proxy, options);
+}
+
+type TunnelAgent = { connect(request: ClientRequest, options: never): Promise<object> };
+
+/**
+ * Node.js 26 fails a request whose socket is connected and has unread bytes, which it takes for a stray response
+ * (lib/internal/http/agent.js, hasPendingRead). A new tunnel is connected and has already sent its TLS greeting, so the
+ * server's quick answer would fail the request. This hides that check until the first request has the socket.
+ */
+export function allowEarlyHandshake<Tunnels extends TunnelAgent>(agent: Tunnels): Tunnels {
+  const connect = agent.connect.bind(agent);
+  agent.connect = async (request, options) => {
+    const socket = await connect(request, options);
+    const handle: object = Reflect.get(socket, '_handle') ?? {};
+    Object.defineProperty(handle, 'hasPendingRead', { value: undefined, configurable: true });
+    request.once('socket', () => Reflect.deleteProperty(handle, 'hasPendingRead'));
+    return socket;
+  };
+  return agent;
 }
 
 const isUsable = ({ protocol, username, password }: URL): boolean =>

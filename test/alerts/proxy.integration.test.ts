@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer as createHttpsServer } from 'node:https';
+import { createServer as createHttpsServer, get } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,10 +9,12 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
+import { createProxyAgent } from '../../source/base/http-proxy.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { stopped } from '../helpers/snapshots.ts';
+import { stopProcess } from '../helpers/stop-process.ts';
 import { startWebhookReceiver } from './receiver.ts';
 import { simulateAlertMessages } from './scenario.ts';
 
@@ -60,7 +62,7 @@ test('the built command sends an alert to an https receiver through a tunnel tha
     response.end(`${bodies.push(await text(request))}`),
   );
   await once(server.listen(tlsPort, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
+  onTestFinished(async () => void (await once(server.close(), 'close')));
   const url = `https://localhost:${tlsPort}/tunnelled`;
   const proxied = { https_proxy: `http://ann:hush@${address}` };
   expect(await send(url, proxied)).toMatchObject({
@@ -77,6 +79,28 @@ test('the built command sends an alert to an https receiver through a tunnel tha
   await expect.poll(() => bodies, longPollTimeout).toEqual([expect.stringContaining('cache')]);
   expect(log().match(/Request .*CONNECT localhost/g)).toHaveLength(2);
   expect(log()).not.toContain('tunnelled');
+});
+
+test("the server's answer to the TLS greeting may arrive before the request has its tunnel", async () => {
+  writeFileSync(join(folder, 'node.pem'), `${certificates['node.pem']}${certificates['node.key']}`);
+  const tls = ['-cert', join(folder, 'node.pem'), '-www'];
+  const server = spawn('openssl', ['s_server', '-accept', `127.0.0.1:${tlsPort}`, ...tls]);
+  onTestFinished(() => stopProcess(server));
+  await expect.poll(() => String(server.stdout.read())).toContain('ACCEPT');
+
+  const url = new URL(`https://localhost:${tlsPort}/`);
+  const agent = await createProxyAgent(url, new URL(`http://ann:hush@${address}`), { signal: AbortSignal.any([]) });
+  // Keeps this process busy between the greeting and the handover, until the answer waits in the kernel.
+  const { createConnection } = agent;
+  agent.createConnection = (...args) => {
+    const socket = createConnection.apply(agent, args);
+    const handle = Reflect.get(socket ?? {}, '_handle');
+    const deadline = performance.now() + 30_000;
+    while (!Object.getPrototypeOf(handle).hasPendingRead.call(handle)) expect(performance.now()).toBeLessThan(deadline);
+    return socket;
+  };
+  const [response] = await once(get(url, { agent, ca: certificates['ca.pem'] }), 'response');
+  expect(response.resume().statusCode).toBe(200);
 });
 
 test('a rejection by the proxy is not mistaken for one by Slack, and the message stays queued', async () => {

@@ -2,7 +2,7 @@
 import { type Agent, type ClientRequest, Agent as HttpAgent, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import type { SecureContextOptions } from 'node:tls';
-import { findHttpProxy, isValidPercentEncoding } from '../../../base/http-proxy.ts';
+import { allowEarlyHandshake, findHttpProxy, isValidPercentEncoding } from '../../../base/http-proxy.ts';
 import { readSystemCas } from '../../../base/system-cas.ts';
 import { type Env, invalidKubeconfigError } from './kubeconfig.ts';
 
@@ -37,11 +37,11 @@ export async function createAgent(server: URL, proxy: URL | null): Promise<Agent
   if (proxy.protocol.startsWith('socks5')) {
     const { SocksProxyAgent } = await import('socks-proxy-agent');
     // Go's SOCKS client lets the proxy resolve names, which curl calls socks5h.
-    return new SocksProxyAgent(proxy.href.replace(/^\w+/, 'socks5h'), options);
+    return allowEarlyHandshake(new SocksProxyAgent(proxy.href.replace(/^\w+/, 'socks5h'), options));
   }
 
   const { HttpsProxyAgent } = await import('https-proxy-agent');
-  const agent = new HttpsProxyAgent(proxy, options);
+  const agent = allowEarlyHandshake(new HttpsProxyAgent(proxy, options));
   // The agent would pass on the proxy's refusal as if it were the API server's response.
   return agent.on('proxyConnect', ({ statusCode }: IncomingMessage, request: ClientRequest) => {
     if (statusCode !== 200) request.destroy(new Error(`the proxy answered HTTP ${statusCode}`));
