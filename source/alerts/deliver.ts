@@ -1,9 +1,10 @@
-import { type IncomingMessage, request as requestHttp } from 'node:http';
-import { request as requestHttps } from 'node:https';
+import type { ClientRequest } from 'node:http';
 import { debug } from '../base/debug.ts';
-import { createProxyAgent, findHttpProxy } from '../base/http-proxy.ts';
+import { peekHttpText, sendHttpRequest } from '../base/http.ts';
+import { createProxyAgent, findHttpProxy, ProxyRefusalError } from '../base/http-proxy.ts';
 import { signalProcessGroup, startProcess } from '../base/process/supervise.ts';
 import { getSystemContext } from '../base/system-cas.ts';
+import { withTimeout } from '../base/wait.ts';
 import { withoutStartPasswords } from '../config/startup.ts';
 import { alertBodyFormatters } from './bodies.ts';
 import { classifyDeliveryResponse, type DeliveryFailure } from './http-failures.ts';
@@ -46,63 +47,47 @@ async function post(receiver: HttpAlertReceiver, message: AlertMessage, options:
   const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, { signal: done.signal, ...toProxy });
   const route = proxy === null ? '' : ` through the proxy in ${proxy.variable}`;
   const body = alertBodyFormatters[kind](message);
+  let isSent = false;
 
-  return new Promise((resolve) => {
-    const request = (isTls ? requestHttps : requestHttp)(url, {
-      method: 'POST',
-      agent,
-      ...(isTls && { secureContext: getSystemContext(options.env) }),
-      headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
-    });
-    let isSent = false;
-    // A timeout is not retried once the message is sent, because the receiver may have acted on it.
-    let onTimeout = () =>
-      end({ message: `no answer within ${options.timeoutMs / 1_000} s${route}`, isRetryable: !isSent });
-    const timer = setTimeout(() => onTimeout(), options.timeoutMs);
-
-    function end(failure: DeliveryFailure | null): void {
-      clearTimeout(timer);
-      request.destroy();
-      done.abort();
-      resolve(failure);
-    }
-
-    function onResponse(response: IncomingMessage): void {
-      const status = response.statusCode ?? 500;
-      // Only without TLS can the response be the proxy's own, so only then does an error name the proxy.
-      const head = { status, retryAfter: response.headers['retry-after'], route: isTls ? '' : route };
-      let text = '';
-      const finish = (): void => end(classifyDeliveryResponse(kind, { ...head, body: text }));
-      const mayHaveErrorCode = kind === 'slack' && status >= 400 && status < 500;
-      if (!mayHaveErrorCode) {
-        finish();
-        return;
-      }
-
-      // The status is known now, so a timeout only ends the wait for the body.
-      onTimeout = finish;
-      response.on('close', finish).on('data', (chunk: Buffer) => {
-        text += chunk;
-        if (text.length > maxErrorLength) finish();
-      });
-    }
-
-    // Handle a refused CONNECT here; otherwise the agent passes the proxy's response on as the receiver's.
-    request.on('proxyConnect', ({ statusCode = 200 }: { readonly statusCode?: number }) => {
-      if (statusCode === 200) return;
-      const hint = statusCode === 407 ? 'check the credentials in its URL' : 'check its access rules, or set NO_PROXY';
-      end({ message: `the proxy in ${proxy?.variable} answered HTTP ${statusCode} (${hint})`, isRetryable: true });
-    });
-    request.on('error', ({ code = 'no connection' }: NodeJS.ErrnoException) =>
-      end({ message: code + route, isRetryable: true }),
-    );
-    request.on('response', onResponse);
-    request.end(body.text, () => {
+  function prepare(request: ClientRequest): void {
+    request.once('finish', () => {
       if (request.destroyed) return;
       isSent = true;
       options.onSent();
     });
-  });
+  }
+
+  const request = {
+    method: 'POST',
+    agent,
+    ...(isTls && { secureContext: getSystemContext(options.env) }),
+    headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
+    body: body.text,
+    signal: done.signal,
+    prepare,
+  };
+  const sending = sendHttpRequest(target, request);
+  try {
+    const response = await withTimeout(sending, options.timeoutMs, () => null);
+    // A timeout is not retried once the message is sent, because the receiver may have acted on it.
+    if (response === null)
+      return { message: `no answer within ${options.timeoutMs / 1_000} s${route}`, isRetryable: !isSent };
+
+    const status = response.statusCode ?? 500;
+    const mayHaveErrorCode = kind === 'slack' && status >= 400 && status < 500;
+    const text = mayHaveErrorCode ? await peekHttpText(response, maxErrorLength, options.timeoutMs) : '';
+    // Only without TLS can the response be the proxy's own, so only then does an error name the proxy.
+    const head = { status, retryAfter: response.headers['retry-after'], route: isTls ? '' : route };
+    return classifyDeliveryResponse(kind, { ...head, body: text });
+  } catch (error) {
+    if (!(error instanceof ProxyRefusalError))
+      return { message: `${(error as NodeJS.ErrnoException).code ?? 'no connection'}${route}`, isRetryable: true };
+
+    const hint = error.status === 407 ? 'check the credentials in its URL' : 'check its access rules, or set NO_PROXY';
+    return { message: `the proxy in ${proxy?.variable} answered HTTP ${error.status} (${hint})`, isRetryable: true };
+  } finally {
+    done.abort();
+  }
 }
 
 /** Runs the notify command. The message goes through stdin and environment variables, never the command line. */

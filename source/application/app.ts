@@ -1,19 +1,19 @@
 /** Sends requests to the user's application, by HTTP or through a command, and names it without revealing secrets. */
 
-import { request as requestHttp } from 'node:http';
-import { request as requestHttps } from 'node:https';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { AppCommand, AppHttpRequest, AppRequest, HealthCheckedApp } from '../base/app.ts';
 import { debug } from '../base/debug.ts';
 import { clip } from '../base/format.ts';
+import { peekHttpText, readHttpText, sendHttpRequest } from '../base/http.ts';
 import { closePipes, keepLastOutput, signalProcessGroup, startProcess } from '../base/process/supervise.ts';
 import { redactShellCommand, redactUrl } from '../base/redact/arguments.ts';
 import { createLogRedactor } from '../base/redact/log-redactor.ts';
-import { startCountdown } from '../base/wait.ts';
+import { startCountdown, withTimeout } from '../base/wait.ts';
 import { withoutStartPasswords } from '../config/startup.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { DrillReason } from '../model/drills/report.ts';
 import { appTlsOptions, findServerToCheck } from '../trust/app-certificates.ts';
-import { sendIfTrusted } from '../trust/certificates.ts';
+import { requireTrustedSocket } from '../trust/certificates.ts';
 import { addCurlStatus, chooseShell, curlRefusal, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 
@@ -153,55 +153,45 @@ function requestUrl(
   timeoutMs: number,
   isExpectedStatus: (status: number) => boolean,
   deadline = performance.now() + timeoutMs,
-) {
+): Promise<AppResponse | AppFailure> {
   const { url, method = 'GET', headers = {}, body } = app;
-  return new Promise<AppResponse | AppFailure>((resolve) => {
-    const open = url.startsWith('https:') ? requestHttps : requestHttp;
-    // Null if no certificate has to be checked for this URL.
-    const serverToCheck = findServerToCheck(url);
-    const tlsOptions = serverToCheck === null ? { rejectUnauthorized: false } : appTlsOptions();
-    const request = open(url, { method, headers, agent: false, ...tlsOptions });
-    const giveUp = (): void => end(toFailure('app.timeout', `no answer within ${timeoutMs / 1_000} s`));
-    const timer = setTimeout(giveUp, Math.max(0, deadline - performance.now()));
+  // Null if no certificate has to be checked for this URL.
+  const serverToCheck = findServerToCheck(url);
+  const tlsOptions = serverToCheck === null ? { rejectUnauthorized: false } : appTlsOptions();
+  // The user may have to be asked about the certificate now: an application that a rehearsal starts was not up before.
+  const mayAsk = true;
+  const prepare = (request: ClientRequest) =>
+    serverToCheck === null ? undefined : requireTrustedSocket(request, serverToCheck, mayAsk);
 
-    function end(answer: AppResponse | AppFailure): void {
-      clearTimeout(timer);
-      request.destroy();
-      resolve(answer);
-    }
+  const exchange = (signal: AbortSignal): Promise<AppResponse | AppFailure> =>
+    sendHttpRequest(new URL(url), { method, headers, body, agent: false, signal, prepare, ...tlsOptions })
+      .then((response) => readAnswer(response, isExpectedStatus).finally(() => response.destroy()))
+      .catch(toConnectionFailure);
 
-    const onError = ({ code, message }: NodeJS.ErrnoException): void => {
-      if (code === 'precondition.tls-not-accepted')
-        end(toFailure('app.untrusted-certificate', message, { isRefused: true }));
-      else end(toFailure('app.connection-failed', code ?? message, { isRefused: code === 'ECONNREFUSED' }));
-    };
-    request.on('error', onError).on('response', (response) => {
-      const { statusCode: status = 0 } = response;
-      const isExpected = isExpectedStatus(status);
-      // Of the unexpected answers, only a refusal (4xx) is read, because its body says what is wrong with the request.
-      if (!isExpected && !isClientError(status)) return end(toWrongStatus(status, ''));
+  const giveUp = (): AppFailure => toFailure('app.timeout', `no answer within ${timeoutMs / 1_000} s`);
+  return withTimeout(exchange, Math.max(0, deadline - performance.now()), giveUp);
+}
 
-      let responseBody = '';
-      const { location, server = '', 'x-powered-by': poweredBy = '' } = response.headers;
-      const software = `${server} ${poweredBy}`;
-      const finish = () =>
-        end(isExpected ? { status, body: responseBody, location, software } : toWrongStatus(status, responseBody));
-      // The body of a refusal is not needed for the result, so the wait for it is short.
-      if (!isExpected) setTimeout(finish, outputGraceMs).unref();
-      response.setEncoding('utf8').on('data', (chunk: string) => {
-        responseBody += chunk;
-        if (responseBody.length > maxBodyLength) finish();
-      });
-      response.on('end', finish).on('error', isExpected ? onError : finish);
-    });
+async function readAnswer(
+  response: IncomingMessage,
+  isExpectedStatus: (status: number) => boolean,
+): Promise<AppResponse | AppFailure> {
+  const { statusCode: status = 0 } = response;
+  if (!isExpectedStatus(status)) {
+    // Only the body of a refusal (4xx) says what is wrong. The result does not need it, so the wait for it is short.
+    const body = isClientError(status) ? await peekHttpText(response, maxBodyLength, outputGraceMs) : '';
+    return toWrongStatus(status, body);
+  }
 
-    // Node does not set the framing headers for the body of a GET or DELETE request.
-    if (body !== undefined) request.setHeader('content-length', Buffer.byteLength(body));
-    // The user may have to be asked about the certificate now: an application that a rehearsal starts was not up before.
-    const mayAsk = true;
-    if (serverToCheck === null) request.end(body);
-    else sendIfTrusted(request, serverToCheck, () => request.end(body), mayAsk);
-  });
+  const { location, server = '', 'x-powered-by': poweredBy = '' } = response.headers;
+  const body = await readHttpText(response, (text) => text.length > maxBodyLength);
+  return { status, body, location, software: `${server} ${poweredBy}` };
+}
+
+function toConnectionFailure({ code, message }: NodeJS.ErrnoException): AppFailure {
+  if (code === 'precondition.tls-not-accepted')
+    return toFailure('app.untrusted-certificate', message, { isRefused: true });
+  return toFailure('app.connection-failed', code ?? message, { isRefused: code === 'ECONNREFUSED' });
 }
 
 /**

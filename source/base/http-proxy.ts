@@ -1,6 +1,6 @@
 /** Chooses an HTTP proxy from the variables that curl reads (curl(1), "Environment"). */
 
-import type { Agent, ClientRequest } from 'node:http';
+import type { Agent, AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 
@@ -26,19 +26,34 @@ export function findHttpProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | 
   return isLoopback(target) && (url === null || !isLoopback(url)) ? null : { variable, url };
 }
 
+type ProxyOptions = { readonly signal?: AbortSignal; readonly secureContext?: SecureContext };
+
 /** Aborting `signal` closes the connection to the proxy, which the request does not own until a tunnel is established. */
-export async function createProxyAgent(
-  target: URL,
-  proxy: URL,
-  options: { readonly signal: AbortSignal; readonly secureContext?: SecureContext },
-): Promise<Agent> {
-  if (target.protocol === 'https:') {
-    const { HttpsProxyAgent } = await import('https-proxy-agent');
-    return allowEarlyHandshake(new HttpsProxyAgent(proxy, options));
-  }
+export async function createProxyAgent(target: URL, proxy: URL, options: ProxyOptions): Promise<Agent> {
+  if (target.protocol === 'https:') return createTunnelAgent(proxy, options);
 
   const { HttpProxyAgent } = await import('http-proxy-agent');
   return new HttpProxyAgent(proxy, options);
+}
+
+/** The proxy has refused to open a tunnel. */
+export class ProxyRefusalError extends Error {
+  readonly status: number;
+
+  constructor(status: number) {
+    super(`the proxy answered HTTP ${status}`);
+    this.status = status;
+  }
+}
+
+/** Returns an agent that connects through the proxy with CONNECT. Its requests may fail with `ProxyRefusalError`. */
+export async function createTunnelAgent(proxy: URL, options: AgentOptions & ProxyOptions): Promise<Agent> {
+  const { HttpsProxyAgent } = await import('https-proxy-agent');
+  const agent = allowEarlyHandshake(new HttpsProxyAgent(proxy, options));
+  // The agent would pass on the proxy's refusal as if it were the server's response.
+  return agent.on('proxyConnect', ({ statusCode = 0 }: IncomingMessage, request: ClientRequest) => {
+    if (statusCode !== 200) request.destroy(new ProxyRefusalError(statusCode));
+  });
 }
 
 type TunnelAgent = { connect(request: ClientRequest, options: never): Promise<object> };

@@ -2,27 +2,36 @@ import { ignoreError } from './debug.ts';
 import { StackError } from './errors.ts';
 import { formatSeconds } from './format.ts';
 import { timeoutMultiplier } from './timeout-multiplier.ts';
-import { withTimeout } from './wait.ts';
+import { startWork, type Work, withTimeout } from './wait.ts';
+
+/** Names the server in messages, such as `etcd1`. An `operation`, such as `list containers`, follows in parentheses. */
+type Subject = string | { readonly name: string; readonly operation: string };
 
 /**
- * Waits for `work`. Rejects with a `timeout` error after `timeoutMs` (longer on an overloaded machine), or a `closed` error
- * on abort. The work is not cancelled, so the caller must drop its connection. `subject` names the member in messages.
+ * The timeout of every request to a member, an engine or an API server. Rejects with a `timeout` error after `timeoutMs`
+ * (longer on an overloaded machine), or a `closed` error on abort. If `work` is a promise, the caller must then drop its
+ * connection.
  */
-export async function withMemberTimeout<T>(
-  work: Promise<T>,
+export async function withRequestTimeout<T>(
+  work: Work<T>,
   timeoutMs: number,
-  subject: string,
+  subject: Subject,
   signal?: AbortSignal,
 ): Promise<T> {
+  const name = typeof subject === 'string' ? subject : subject.name;
+  const detail = typeof subject === 'string' ? '' : ` (${subject.operation})`;
   const cancelled = Promise.withResolvers<never>();
-  const onAbort = (): void => cancelled.reject(new StackError('closed', `the request to ${subject} was cancelled`));
+  const onAbort = (): void => cancelled.reject(new StackError('closed', `the request to ${name} was cancelled`));
   if (signal?.aborted) onAbort();
+  // A request that was cancelled before it began must not be sent.
+  if (signal?.aborted && typeof work === 'function') return cancelled.promise;
   signal?.addEventListener('abort', onAbort);
 
   const waitMs = timeoutMs * timeoutMultiplier();
+  const run = (givenUp: AbortSignal) => Promise.race([cancelled.promise, startWork(work, givenUp)]);
   try {
-    return await withTimeout(Promise.race([cancelled.promise, work]), waitMs, () => {
-      throw new StackError('timeout', `${subject} did not answer within ${formatSeconds(waitMs)}`);
+    return await withTimeout(run, waitMs, () => {
+      throw new StackError('timeout', `${name} did not answer within ${formatSeconds(waitMs)}${detail}`);
     });
   } finally {
     signal?.removeEventListener('abort', onAbort);
@@ -41,6 +50,6 @@ export function failIfHung<T>(work: Promise<T>, subject: string): Promise<T> {
 }
 
 /** For optional data: returns null if the work fails or takes longer than `timeoutMs`. */
-export function nullOnFailureOrTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
-  return withMemberTimeout(work, timeoutMs, '').catch(ignoreError('read optional data', null));
+export function nullOnFailureOrTimeout<T>(work: Work<T>, timeoutMs: number): Promise<T | null> {
+  return withRequestTimeout(work, timeoutMs, '').catch(ignoreError('read optional data', null));
 }

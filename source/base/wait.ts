@@ -50,19 +50,34 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Settles like `work`. After `ms`, it settles with what `onTimeout` returns or throws. The work is not cancelled. */
+/** A promise is not cancelled. A function gets a signal, which aborts once its work has failed or is given up. */
+export type Work<T> = Promise<T> | ((signal: AbortSignal) => Promise<T>);
+
+export const startWork = <T>(work: Work<T>, signal: AbortSignal): Promise<T> =>
+  typeof work === 'function' ? work(signal) : work;
+
+const late = Symbol('late');
+
+/** Settles like `work`. After `ms`, it settles with what `onTimeout` returns or throws. */
 export async function withTimeout<T, Late = never>(
-  work: Promise<T>,
+  work: Work<T>,
   ms: number,
   onTimeout: () => Late,
 ): Promise<T | Late> {
-  const expired = Promise.withResolvers<void>();
-  const stop = startCountdown(ms, expired.resolve);
+  const givenUp = new AbortController();
+  const expired = Promise.withResolvers<typeof late>();
+  const stop = startCountdown(ms, () => expired.resolve(late));
   try {
-    return await Promise.race([work, expired.promise.then(onTimeout)]);
+    const outcome = await Promise.race([startWork(work, givenUp.signal), expired.promise]);
+    if (outcome !== late) return outcome;
+  } catch (error) {
+    givenUp.abort();
+    throw error;
   } finally {
     stop();
   }
+  givenUp.abort();
+  return onTimeout();
 }
 
 type WaitOptions = { readonly intervalMs: number; readonly timeoutMs: number; readonly signal?: AbortSignal };

@@ -1,7 +1,7 @@
 /** Sends one system's test write each second, and reports outages and lost writes. */
 import { ignoreError } from '../base/debug.ts';
 import { containError, reportIfBug } from '../base/internal-errors.ts';
-import { withMemberTimeout } from '../base/timeout.ts';
+import { withRequestTimeout } from '../base/timeout.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { errorMessageOf } from '../systems/clients/failures.ts';
@@ -149,7 +149,7 @@ export class HeartbeatWriter {
       isClean = true;
     });
     if (removal)
-      await withMemberTimeout(removal, removeTimeoutMs, this.#name).catch(ignoreError('remove the heartbeat'));
+      await withRequestTimeout(removal, removeTimeoutMs, this.#name).catch(ignoreError('remove the heartbeat'));
     this.#shutDown();
     return isClean;
   }
@@ -236,7 +236,7 @@ export class HeartbeatWriter {
       connection = target.connection;
       connection ??= this.#connect(target);
       if (!target.isWritable)
-        target.isWritable = await withMemberTimeout(connection.check(), connectTimeoutMs, nameOf(target));
+        target.isWritable = await withRequestTimeout(connection.check(), connectTimeoutMs, nameOf(target));
       if (target.connection !== connection) return; // the connection closed in the meantime
       if (target.isWritable) await this.#write(target, connection, startedAt);
       else this.#failIfCurrent(target, startedAt, `${nameOf(target)} does not accept writes`);

@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts';
-import { withMemberTimeout } from '../base/timeout.ts';
+import { withRequestTimeout } from '../base/timeout.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { errorMessageOf } from '../systems/clients/failures.ts';
 import type { HeartbeatConnection } from '../systems/contract/heartbeat.ts';
@@ -33,7 +33,7 @@ export async function removeHeartbeat(writer: string, members: readonly MemberAc
     if (open === undefined) return;
     systemsWithHeartbeat.add(system);
     const connection = open(access, 'cleanup');
-    await withMemberTimeout(sweep(system, connection), timeoutMs, name).finally(() => connection.close());
+    await withRequestTimeout(sweep(system, connection), timeoutMs, name).finally(() => connection.close());
   });
   const results = await Promise.allSettled(removals);
   for (const [index, { member }] of members.entries()) {

@@ -94,13 +94,10 @@ export async function requireTrustedCertificate(socket: TLSSocket, server: Serve
   checkedSockets.add(socket);
 }
 
-/** Calls `send` once the request's own socket has passed the check. Node sends no header before the first write. */
-export function sendIfTrusted(request: ClientRequest, server: Server, send: () => void, mayAsk = false): void {
-  request.once('socket', (socket: TLSSocket) => {
-    requireTrustedCertificate(socket, server, mayAsk).then(
-      () => request.destroyed || send(),
-      (error: Error) => request.destroy(error),
-    );
+/** Resolves once the request's own socket has passed the check. Node sends no header before the first write. */
+export function requireTrustedSocket(request: ClientRequest, server: Server, mayAsk = false): Promise<void> {
+  return new Promise((resolve) => {
+    request.once('socket', (socket: TLSSocket) => resolve(requireTrustedCertificate(socket, server, mayAsk)));
   });
 }
 

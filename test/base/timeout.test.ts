@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { withMemberTimeout } from '../../source/base/timeout.ts';
+import { withRequestTimeout } from '../../source/base/timeout.ts';
 
 const timeoutMs = 250;
 
@@ -25,14 +25,14 @@ function keepBusy(ms: number): void {
 }
 
 test('time during which the event loop is blocked does not count towards the timeout', async () => {
-  const answer = withMemberTimeout(receiveGreeting(true), timeoutMs, 'etcd1');
+  const answer = withRequestTimeout(receiveGreeting(true), timeoutMs, 'etcd1');
   keepBusy(4 * timeoutMs);
   expect(await answer).toBe('hello');
 });
 
 test('an unresponsive member times out with an error that names it', async () => {
   const startedAt = performance.now();
-  await expect(withMemberTimeout(receiveGreeting(false), timeoutMs, 'etcd1')).rejects.toMatchObject({
+  await expect(withRequestTimeout(receiveGreeting(false), timeoutMs, 'etcd1')).rejects.toMatchObject({
     code: 'timeout',
     message: expect.stringMatching(/^etcd1 .* 0\.3 s$/),
   });
@@ -44,8 +44,16 @@ test('work that fails after the signal has aborted causes no unhandled rejection
   process.on('unhandledRejection', onUnhandled);
   onTestFinished(() => void process.off('unhandledRejection', onUnhandled));
 
-  const answer = withMemberTimeout(Promise.reject(new Error('reset')), timeoutMs, 'etcd1', AbortSignal.abort());
+  const answer = withRequestTimeout(Promise.reject(new Error('reset')), timeoutMs, 'etcd1', AbortSignal.abort());
   await expect(answer).rejects.toMatchObject({ code: 'closed' });
   await new Promise((resolve) => setImmediate(resolve));
   expect(onUnhandled).not.toHaveBeenCalled();
+});
+
+test('a request that is cancelled already is not sent', async () => {
+  const send = vi.fn(async () => 'hello');
+  await expect(withRequestTimeout(send, timeoutMs, 'etcd1', AbortSignal.abort())).rejects.toMatchObject({
+    code: 'closed',
+  });
+  expect(send).not.toHaveBeenCalled();
 });

@@ -22,6 +22,22 @@ test('a timeout gives the result of the work, or else what its handler returns o
   await expect(withTimeout(never, 1, fail)).rejects.toBe(failure);
 });
 
+test('work gets a signal that aborts when it is late or has failed, but not when it has succeeded', async () => {
+  const signals: AbortSignal[] = [];
+  const run = (outcome: Promise<number>, ms: number) => {
+    const work = (signal: AbortSignal): Promise<number> => {
+      signals.push(signal);
+      return outcome;
+    };
+    return withTimeout(work, ms, () => 'late').catch(() => 'failed');
+  };
+
+  expect(await run(never, 1)).toBe('late');
+  expect(await run(Promise.reject(new Error('reset')), 3_600_000)).toBe('failed');
+  expect(await run(Promise.resolve(1), 3_600_000)).toBe(1);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, false]);
+});
+
 test('a condition is checked at least once, and not after an abort', async () => {
   expect(await waitUntil(() => true, { ...quickly, timeoutMs: 0 })).toBe(true);
   expect(await waitUntil(() => false, quickly)).toBe(false);

@@ -3,8 +3,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
-import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
-import { withTimeout } from '../../base/wait.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 
 /** An engine API request. `operation` names it in messages, such as `list containers`. */
 type Call = {
@@ -23,15 +22,10 @@ export async function withEngineTimeout<T>(
   timeoutMs: number,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const controller = new AbortController();
   const startedAt = performance.now();
-  const waitMs = Math.round(timeoutMs * timeoutMultiplier());
   try {
-    return await withTimeout(run(controller.signal), waitMs, () => {
-      throw new StackError('timeout', `the engine did not answer within ${waitMs / 1000} s (${what})`);
-    });
+    return await withRequestTimeout(run, timeoutMs, { name: 'the engine', operation: what });
   } catch (error) {
-    controller.abort();
     throw toEngineError(what, error, performance.now() - startedAt);
   }
 }

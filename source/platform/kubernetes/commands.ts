@@ -8,7 +8,7 @@ import { StackError } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/quoting.ts';
 import type { ContainerProcess } from '../container.ts';
 import type { CommandOutput, ExecOptions, TerminalCommand } from '../platform.ts';
-import { startApiTimeout } from './client/api.ts';
+import { withCallTimeout } from './client/api.ts';
 import { type ExecRequest, openExec } from './client/channels.ts';
 import { type Namespace, requireInstance } from './namespace.ts';
 import type { Labels } from './objects.ts';
@@ -51,9 +51,9 @@ export async function runCommand(
   };
 
   const { stream } = await startProcess(namespace, { ...request, hasStdin: input !== undefined, onExit });
-  const stop = startApiTimeout({ path: `${request.argv[0]} in ${request.pod}` }, (error) => stream.destroy(error));
   if (input !== undefined) stream.write(input);
-  try {
+
+  async function read() {
     for await (const text of stream.setEncoding('utf8')) {
       result.output += text;
       if (result.output.length > maxOutputBytes)
@@ -61,9 +61,9 @@ export async function runCommand(
       onOutput?.(result.output);
     }
     return result;
-  } finally {
-    stop();
   }
+
+  return withCallTimeout({ path: `${request.argv[0]} in ${request.pod}` }, read).finally(() => stream.destroy());
 }
 
 /** One line of shell that exports variables. It travels on stdin, because arguments appear in `ps` and in the audit log. */

@@ -1,7 +1,7 @@
 /** Defines a probe, the repeated query with which a member is polled, and keeps a probe's connection open between polls. */
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Endpoint, Platform } from '../../platform/platform.ts';
@@ -67,7 +67,7 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
       }
 
       try {
-        const answer = await withMemberTimeout(poll(), timeoutMs, subject, closing.signal);
+        const answer = await withRequestTimeout(poll(), timeoutMs, subject, closing.signal);
         hasAnswered = true;
         reader?.endPoll(connection);
         return answer;

@@ -1,5 +1,5 @@
 /** Reads from a member's HTTP API through the client that polls it. */
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { formatMemberWithAddress } from './connection.ts';
 import { noEndpointError, toSocketError } from './failures.ts';
@@ -21,7 +21,7 @@ export async function readOverHttp<Answer>(
   const reader = tls ? null : httpReaders.find(access);
   const reads = openMemberReads(reader, () => openMemberHttpClient(endpoint, tls, subject));
   try {
-    return await withMemberTimeout(reads.read(request), timeoutMs, subject);
+    return await withRequestTimeout(reads.read(request), timeoutMs, subject);
   } catch (error) {
     throw toSocketError(subject, error);
   } finally {

@@ -1,12 +1,13 @@
-import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
-import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import { Agent, type ClientRequest, type IncomingMessage } from 'node:http';
+import { Agent as TlsAgent } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { debug } from '../../base/debug.ts';
 import { timeOrNull } from '../../base/fields.ts';
+import { readHttpText, sendHttpRequest } from '../../base/http.ts';
 import type { TlsSetting } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import { sendIfTrusted } from '../../trust/certificates.ts';
-import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
+import { requireTrustedSocket } from '../../trust/certificates.ts';
+import { createProbeError, errorMessageOf, systemErrorCodeOf, toTlsVerificationError } from './failures.ts';
 import { reportHandshake } from './handshakes.ts';
 import { memberTlsOptions } from './tls.ts';
 
@@ -33,10 +34,6 @@ export type MemberHttpClient = {
   close(): void;
 };
 
-/** The value of an Authorization header. Servers compare UTF-8 bytes (RFC 7617, section 2.1; patroni/api.py). */
-export const basicAuthorization = (username: string, password: string): string =>
-  `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-
 const maxResponseBytes = 1024 * 1024;
 
 /** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
@@ -50,44 +47,54 @@ export function openMemberHttpClient(
   // A resumed TLS session presents no certificate, so none is resumed if we must check the certificate ourselves.
   const agentOptions = { keepAlive: true, maxSockets: 4, ...(needsTrust && { maxCachedSessions: 0 }) };
   const agent = tls ? new TlsAgent({ ...agentOptions, ...memberTlsOptions(tls, endpoint) }) : new Agent(agentOptions);
-  const send = tls ? tlsRequest : request;
+  const protocol = tls ? 'https:' : 'http:';
   const running = new Set<ClientRequest>();
+
+  function prepare(outgoing: ClientRequest): Promise<void> | undefined {
+    running.add(outgoing);
+    outgoing.once('close', () => running.delete(outgoing));
+    // Make the server's certificate available to the certificate checks, once per connection.
+    if (tls)
+      outgoing.once(
+        'response',
+        ({ socket }) => outgoing.reusedSocket || reportHandshake(endpoint, socket as TLSSocket),
+      );
+    return needsTrust ? requireTrustedSocket(outgoing, endpoint) : undefined;
+  }
 
   const sendRequest = <T>(
     method: 'GET' | 'POST' | 'PATCH',
     path: string,
-    body: string,
+    body: string | undefined,
     read: (incoming: IncomingMessage, subject: string) => Promise<T>,
     signal?: AbortSignal,
     extraHeaders: Readonly<Record<string, string>> = {},
   ): Promise<T> => {
     const { host, port } = endpoint;
     let status: number | undefined;
-    const outcome = new Promise<T>((resolve, reject) => {
+
+    async function exchange(): Promise<T> {
       const secret = authorization();
       const headers = { ...defaultHeaders, ...extraHeaders, ...(secret !== null && { authorization: secret }) };
-      const options = { method, host, port, path, agent, headers, ...(signal !== undefined && { signal }) };
-
-      const outgoing = send(options, (incoming) => {
+      try {
+        const incoming = await sendHttpRequest(
+          { protocol, host, port, path },
+          { method, agent, headers, body, signal, prepare },
+        );
         status = incoming.statusCode;
-        // Make the server's certificate available to the certificate checks, once per connection.
-        if (tls && !outgoing.reusedSocket) reportHandshake(endpoint, incoming.socket as TLSSocket);
-        read(incoming, subject).then(resolve, reject);
-      });
+        return await read(incoming, subject);
+      } catch (error) {
+        // The error codes of Node's HTTP parser begin with `HPE_`.
+        if (systemErrorCodeOf(error).startsWith('HPE_'))
+          throw createProbeError('garbage.not-http', subject, error, 'not HTTP');
+        throw toTlsVerificationError(subject, error) ?? error;
+      }
+    }
 
-      running.add(outgoing);
-      outgoing.once('close', () => running.delete(outgoing));
-      outgoing.on('error', (error) => {
-        if (isParseError(error)) reject(createProbeError('garbage.not-http', subject, error, 'not HTTP'));
-        else reject(toTlsVerificationError(subject, error) ?? error);
-      });
-      if (needsTrust) sendIfTrusted(outgoing, endpoint, () => outgoing.end(body));
-      else outgoing.end(body);
-    });
-
+    const outcome = exchange();
     debug?.track(
       'http',
-      `${method} ${tls ? 'https' : 'http'}://${host}:${port}${path.split('?', 1)[0]}`,
+      `${method} ${protocol}//${host}:${port}${path.split('?', 1)[0]}`,
       outcome,
       () => `HTTP ${status}`,
     );
@@ -95,9 +102,9 @@ export function openMemberHttpClient(
   };
 
   return {
-    get: (path, signal) => sendRequest('GET', path, '', readJson, signal),
-    getText: (path, signal) => sendRequest('GET', path, '', readText, signal),
-    getTime: (path, signal) => sendRequest('GET', path, '', readTime, signal),
+    get: (path, signal) => sendRequest('GET', path, undefined, readJson, signal),
+    getText: (path, signal) => sendRequest('GET', path, undefined, readText, signal),
+    getTime: (path, signal) => sendRequest('GET', path, undefined, readTime, signal),
     post: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readJson, signal),
     postForText: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readText, signal),
     submit: (path, form, signal) => sendRequest('POST', path, form, readLocation, signal, formHeaders),
@@ -125,9 +132,6 @@ async function readTime(incoming: IncomingMessage, subject: string): Promise<num
   return timeOrNull(incoming.headers.date);
 }
 
-/** The error codes of Node's HTTP parser begin with `HPE_`. */
-const isParseError = (error: Error): boolean => 'code' in error && String(error.code).startsWith('HPE_');
-
 async function readJson(incoming: IncomingMessage, subject: string): Promise<HttpJsonResponse> {
   const { status, text } = await readText(incoming, subject);
   if (status === 404) return { status, body: null }; // ignore the body of the error page
@@ -138,29 +142,21 @@ async function readJson(incoming: IncomingMessage, subject: string): Promise<Htt
   }
 }
 
-function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextResponse> {
+async function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextResponse> {
   const status = incoming.statusCode ?? 0;
   const endsOnlyByClosing = (incoming.headers['content-length'] ?? incoming.headers['transfer-encoding']) === undefined;
-  return new Promise((resolve, reject) => {
-    let text = '';
-    incoming.setEncoding('utf8');
-    incoming.on('data', (chunk: string) => {
-      text += chunk;
-      if (text.length > maxResponseBytes)
-        incoming.destroy(createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB'));
-      // Finish as soon as the JSON is complete. Patroni sends no length, and waiting for the connection to close would
-      // cost a second when containerd forwards it.
-      else if (endsOnlyByClosing && isWholeJson(text)) finish();
-    });
-    incoming.on('error', reject);
-    incoming.on('end', finish);
+  // Finish as soon as the JSON is complete. Patroni sends no length, and waiting for the connection to close would cost a
+  // second when containerd forwards it.
+  const isEnough = (text: string) => text.length > maxResponseBytes || (endsOnlyByClosing && isWholeJson(text));
+  const text = await readHttpText(incoming, isEnough);
+  if (text.length > maxResponseBytes) {
+    incoming.destroy();
+    throw createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB');
+  }
 
-    function finish(): void {
-      if (status === 401) reject(createProbeError('unauthorized', subject, undefined, 'HTTP 401'));
-      else if (status === 403) reject(forbiddenError(subject, text));
-      else resolve({ status, text });
-    }
-  });
+  if (status === 401) throw createProbeError('unauthorized', subject, undefined, 'HTTP 401');
+  if (status === 403) throw forbiddenError(subject, text);
+  return { status, text };
 }
 
 function isWholeJson(text: string): boolean {

@@ -1,6 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import { reportIfBug } from '../../base/internal-errors.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 
 /** Timeout for one query to one member, so that a hung member does not hold up the doctor. */
 export const doctorQueryTimeoutMs = 1_500;
@@ -20,7 +20,7 @@ export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeout
     async attempt(what, work, timeoutMs = defaultTimeoutMs) {
       try {
         // The extra 100 ms let the work's own timeout fire first.
-        return await withMemberTimeout(work(), timeoutMs + 100, what);
+        return await withRequestTimeout(work(), timeoutMs + 100, what);
       } catch (error) {
         reportIfBug('make a check', error);
         const { message } = toProblem(error);

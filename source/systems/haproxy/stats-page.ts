@@ -1,4 +1,6 @@
 import { StackError } from '../../base/errors.ts';
+import { basicAuthorization } from '../../base/http.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import {
   createPersistentProbe,
@@ -9,7 +11,7 @@ import {
   timeRequest,
 } from '../clients/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../clients/failures.ts';
-import { basicAuthorization, openMemberHttpClient } from '../clients/http.ts';
+import { openMemberHttpClient } from '../clients/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrainTracker } from './drains.ts';
 import { parseHaproxyStats } from './parse-stats.ts';
@@ -69,10 +71,9 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
         return parseHaproxyStats(csv, { routes }, subject);
       }),
     async submit(form) {
-      const signal = AbortSignal.timeout(submitTimeoutMs);
-      const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {
-        if (error instanceof StackError) throw error;
-        throw signal.aborted ? createProbeError('timeout', subject, error) : toSocketError(subject, error);
+      const answer = withRequestTimeout((signal) => client.submit(path, form, signal), submitTimeoutMs, subject);
+      const { status, location } = await answer.catch((error: unknown) => {
+        throw toSocketError(subject, error);
       });
 
       // HAProxy responds with a redirect whose URL contains the result.

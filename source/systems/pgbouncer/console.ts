@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import {
@@ -83,7 +83,7 @@ export async function withAdminConsole<T>(
 
   const admin = openAdminConsole(access, access.endpoint);
   try {
-    return await withMemberTimeout(work(admin), timeoutMs, subject, signal);
+    return await withRequestTimeout(work(admin), timeoutMs, subject, signal);
   } catch (error) {
     if (error instanceof StackError) throw error;
     throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);

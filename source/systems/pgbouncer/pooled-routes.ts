@@ -6,7 +6,7 @@
 
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
 import type { RunningMember } from '../clients/connection.ts';
 import { noEndpointError, toSocketError } from '../clients/failures.ts';
@@ -119,7 +119,7 @@ async function readPrimaryId(postgres: Postgres, subject: string): Promise<strin
   if (postgres.endpoint === null) throw noEndpointError(subject);
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {
-    const [row] = await withMemberTimeout(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
+    const [row] = await withRequestTimeout(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
     return row?.id ?? null;
   } catch (error) {
     if (error instanceof StackError) throw error;

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { formatMemberWithAddress } from '../clients/connection.ts';
 import { noEndpointError, toSocketError } from '../clients/failures.ts';
@@ -46,7 +46,7 @@ export async function withMonitoringClient<T>(
   const { openMonitoringClient } = await import('./login/monitoring-client.ts');
   const client = openMonitoringClient(postgres.endpoint, postgres, access);
   try {
-    return await withMemberTimeout(use(client), timeoutMs, subject);
+    return await withRequestTimeout(use(client), timeoutMs, subject);
   } catch (error) {
     if (error instanceof StackError) throw error;
     throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { connect } from 'node:tls';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
 import { noEndpointError, toSocketError } from '../clients/failures.ts';
@@ -36,7 +36,7 @@ async function relayOverTls(path: string, { member, tls }: MemberAccess, endpoin
   // Try a handshake first, to report why it fails. redis-cli would see only a closed connection.
   const trial = connectToMember();
   try {
-    await withMemberTimeout(once(trial, 'secureConnect'), handshakeTimeoutMs, member.name);
+    await withRequestTimeout(once(trial, 'secureConnect'), handshakeTimeoutMs, member.name);
     await checkMemberCertificate(trial, endpoint);
   } catch (error) {
     throw toSocketError(member.name, error);

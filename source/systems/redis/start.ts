@@ -4,7 +4,7 @@ import { arrayOrEmpty, omitNullish, stringOrEmpty } from '../../base/fields.ts';
 import { firstAnswer } from '../../base/first-answer.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { resolveAdvertisedHost } from '../../base/members.ts';
-import { withMemberTimeout } from '../../base/timeout.ts';
+import { withRequestTimeout } from '../../base/timeout.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ConfiguredConnectionSettings, ListedMember } from '../../config/project-file.ts';
 import { readRedisTlsSettings } from '../../config/redis-address.ts';
@@ -234,7 +234,7 @@ async function awaitSentinelHello(access: MemberAccess): Promise<string | null> 
   }
 
   try {
-    return await withMemberTimeout(listen(), hello.timeoutMs, member.name);
+    return await withRequestTimeout(listen(), hello.timeoutMs, member.name);
   } catch (error) {
     const stackError = error instanceof StackError ? error : translateRedisError(error, member.name);
     if (stackError === null) throw error;

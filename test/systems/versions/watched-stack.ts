@@ -95,7 +95,7 @@ export async function watchStack(servers: Servers, members: object, node: string
     async doctor(): Promise<string[]> {
       const { unread, findings } = await json<Diagnosis>(['doctor']);
       // The doctor waits 1.5 s for each answer, which a busy machine can miss whatever the version.
-      expect(unread.filter((text) => !text.includes('did not answer in time'))).toEqual([
+      expect(unread.filter((text) => !/did not answer (in time|within)/.test(text))).toEqual([
         expect.stringContaining('listed by address'),
       ]);
       return findings.map(({ check }) => check);

@@ -1,7 +1,7 @@
 /** Requests to the API server. It is a thin client, because @kubernetes/client-node alone would exceed the memory budget. */
 
-import { type Agent, request as httpRequest, type IncomingMessage } from 'node:http';
-import { type Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https';
+import type { Agent, ClientRequest, IncomingMessage } from 'node:http';
+import type { Agent as HttpsAgent, RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import {
@@ -14,8 +14,9 @@ import {
 import { debug } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
-import { pause, startCountdown } from '../../../base/wait.ts';
+import { sendHttpRequest } from '../../../base/http.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
+import { pause, type Work } from '../../../base/wait.ts';
 import { type Credentials, loadCredentials, readPem, rejectedCredentialsError } from './credentials.ts';
 import { addressOf, type Env, invalidKubeconfigError, type Target, targetAt, textIn } from './kubeconfig.ts';
 import { createAgent, findProxy, trustOptions } from './transport.ts';
@@ -229,48 +230,25 @@ export class Api {
   }
 
   #send(call: Call, options: RequestOptions): Promise<IncomingMessage> {
-    const { server } = this.target;
-    const { method = 'GET', body, patchType = 'json', signal } = call;
-    const text = body === undefined ? '' : JSON.stringify(body);
-    const contentHeaders =
-      text === '' ? {} : { 'content-type': `application/${patchType}`, 'content-length': Buffer.byteLength(text) };
-    const headers = { ...options.headers, ...contentHeaders };
-    const requestOptions = { ...options, method, headers, ...(signal && { signal }) };
-    const request = server.protocol === 'https:' ? httpsRequest : httpRequest;
+    const { method = 'GET', body, patchType = 'json' } = call;
+    const headers = { ...options.headers, ...(body && { 'content-type': `application/${patchType}` }) };
 
-    return new Promise((resolve, reject) => {
-      const outgoing = request(this.urlOf(call), requestOptions);
-      let isPending = true;
-
-      // Runs only the first outcome. A later one could otherwise send the request again.
-      const settle = (outcome: () => void): void => {
-        stopTimeout();
-        signal?.removeEventListener('abort', cancel);
-        if (isPending) outcome();
-        isPending = false;
+    const send = (signal: AbortSignal): Promise<IncomingMessage> => {
+      let outgoing: ClientRequest | undefined;
+      const prepare = (request: ClientRequest): void => {
+        outgoing = request;
       };
 
-      const fail = (error: StackError): void => {
-        settle(() => reject(error));
-        outgoing.destroy();
-      };
-
-      // A request that still waits for its proxy emits no error when it is aborted.
-      const cancel = (): void => fail(new StackError('closed', 'the request was cancelled'));
-
-      const stopTimeout = startApiTimeout(call, fail);
-      signal?.addEventListener('abort', cancel);
-      outgoing.once('response', (response) => settle(() => resolve(response)));
-      outgoing.once('close', () => settle(() => reject(this.unreachableError(new Error('connection closed')))));
-      outgoing.on('error', (error) => {
+      const request = { ...options, method, headers, body: body && JSON.stringify(body), signal, prepare };
+      return sendHttpRequest(this.urlOf(call), request).catch((error: unknown) => {
         // The server may have closed an idle connection just now.
-        const canRepeat = outgoing.reusedSocket && method === 'GET';
-        settle(() => (canRepeat ? resolve(this.#send(call, options)) : reject(this.unreachableError(error))));
+        if (outgoing?.reusedSocket && method === 'GET' && !signal.aborted) return send(signal);
+        throw this.unreachableError(error);
       });
+    };
 
-      if (signal?.aborted) cancel();
-      outgoing.end(text);
-    });
+    // The call's own signal must still end the response after its header has arrived.
+    return withCallTimeout(call, (givenUp) => send(call.signal ? AbortSignal.any([call.signal, givenUp]) : givenUp));
   }
 }
 
@@ -303,32 +281,18 @@ async function repeatWhileBusy<T>(call: Call, attempt: () => Promise<T>): Promis
   }
 }
 
-/** Calls `onTimeout` when the call's time is up. Returns a function that stops the timer, and tells whether it was still running. */
-export function startApiTimeout(
-  { timeoutMs = defaultTimeoutMs, path }: Call,
-  onTimeout: (error: StackError) => void,
-): () => boolean {
-  let isRunning = true;
-  const stop = startCountdown(timeoutMs * timeoutMultiplier(), () => {
-    isRunning = false;
-    onTimeout(new StackError('timeout', `the API server did not answer within ${timeoutMs / 1_000} s (${path})`));
-  });
-  return () => {
-    stop();
-    return isRunning;
-  };
-}
+/** @throws StackError `timeout`, or `closed` if the call's signal aborts */
+export const withCallTimeout = <T>({ timeoutMs = defaultTimeoutMs, path, signal }: Call, work: Work<T>): Promise<T> =>
+  withRequestTimeout(work, timeoutMs, { name: 'the API server', operation: path }, signal);
 
 export async function readBody(response: IncomingMessage, call: Call): Promise<Buffer> {
-  const stop = startApiTimeout(call, (error) => response.destroy(error));
   try {
-    return await buffer(response);
+    return await withCallTimeout(call, buffer(response));
   } catch (cause) {
+    response.destroy();
     throw cause instanceof StackError
       ? cause
       : new StackError('closed', 'the API server closed the connection', { cause });
-  } finally {
-    stop();
   }
 }
 

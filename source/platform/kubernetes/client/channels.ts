@@ -7,7 +7,7 @@ import { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { StackError, shellExitCodes } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { type Api, type Call, startApiTimeout, toApiError } from './api.ts';
+import { type Api, type Call, toApiError, withCallTimeout } from './api.ts';
 
 const v4 = 'v4.channel.k8s.io';
 const v5 = 'v5.channel.k8s.io';
@@ -17,44 +17,28 @@ const execChannels = { stdin: 0, stderr: 2, status: 3, resize: 4, close: 255 };
 
 /** Resolves with a paused socket. @throws StackError */
 function openSocket(api: Api, call: Call, protocols: readonly string[]): Promise<WebSocket> {
-  return api.authenticated(
-    call,
-    (options) =>
-      new Promise((resolve, reject) => {
-        const socket = new WebSocket(api.urlOf(call), [...protocols], {
-          ...(options as object),
-          perMessageDeflate: false,
-        });
+  const connect = (options: object, givenUp: AbortSignal) =>
+    new Promise<WebSocket>((resolve, reject) => {
+      const socket = new WebSocket(api.urlOf(call), [...protocols], { ...options, perMessageDeflate: false });
+      const fail = (error: unknown): void => {
+        reject(error);
+        socket.terminate();
+      };
 
-        const fail = (error: unknown): void => {
-          cleanUp();
-          reject(error);
-          socket.terminate();
-        };
+      givenUp.addEventListener('abort', () => socket.terminate());
+      // A healthy API server also hangs up if its own connection to the kubelet breaks.
+      socket.on('error', (error: NodeJS.ErrnoException) => {
+        if (error.code === 'ECONNRESET') fail(new StackError('closed', 'the API server closed the connection'));
+        else fail(api.unreachableError(error));
+      });
+      socket.once('unexpected-response', (_, response) => void toApiError(response).then(fail, fail));
+      socket.once('open', () => {
+        socket.pause();
+        resolve(socket);
+      });
+    });
 
-        const cancel = (): void => fail(new StackError('closed', 'the request was cancelled'));
-        const stopTimeout = startApiTimeout(call, fail);
-
-        const cleanUp = (): void => {
-          stopTimeout();
-          call.signal?.removeEventListener('abort', cancel);
-        };
-
-        call.signal?.addEventListener('abort', cancel);
-        // A healthy API server also hangs up if its own connection to the kubelet breaks.
-        socket.on('error', (error: NodeJS.ErrnoException) => {
-          if (error.code === 'ECONNRESET') fail(new StackError('closed', 'the API server closed the connection'));
-          else fail(api.unreachableError(error));
-        });
-        socket.once('unexpected-response', (_, response) => void toApiError(response).then(fail, fail));
-        socket.once('open', () => {
-          cleanUp();
-          socket.pause();
-          resolve(socket);
-        });
-        if (call.signal?.aborted) cancel();
-      }),
-  );
+  return api.authenticated(call, (options) => withCallTimeout(call, (givenUp) => connect(options, givenUp)));
 }
 
 const frame = (channel: number, data: Buffer): Buffer => Buffer.concat([Buffer.of(channel), data]);

@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { basicAuthorization } from '../../../base/http.ts';
 import { type ChildProcess, closePipes, keepLastOutput, startProcess } from '../../../base/process/supervise.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { pause } from '../../../base/wait.ts';
@@ -71,7 +72,7 @@ export async function loadCredentials(target: Target, env: Env, isInteractive: b
   const expiresAt = Date.parse(textIn(fromPlugin, 'expirationTimestamp') ?? '') || Number.POSITIVE_INFINITY;
   return {
     headers: {
-      ...(username && { authorization: formatBasicAuthorization(username, textIn(effectiveUser, 'password')) }),
+      ...(username && { authorization: basicAuthorization(username, textIn(effectiveUser, 'password') ?? '') }),
       ...(token && { authorization: `Bearer ${token}` }),
       ...impersonationHeaders(user),
     },
@@ -80,11 +81,6 @@ export async function loadCredentials(target: Target, env: Env, isInteractive: b
     key: (await readPem(effectiveUser, 'client-key')) ?? textIn(fromPlugin, 'clientKeyData'),
     renewAt: usesPlugin ? expiresAt : Date.now() + rereadAfterMs,
   };
-}
-
-function formatBasicAuthorization(username: string, password = ''): string {
-  const login = Buffer.from(`${username}:${password}`).toString('base64');
-  return `Basic ${login}`;
 }
 
 /** kubectl renews a token this long before it expires. */

@@ -1,14 +1,12 @@
 /** Renews the token of the `oidc` auth provider, as kubectl does (client-go, plugin/pkg/client/auth/oidc/oidc.go). */
 
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { access, constants, open, realpath, rename, writeFile } from 'node:fs/promises';
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
 import process from 'node:process';
-import { text } from 'node:stream/consumers';
 import { createSecureContext } from 'node:tls';
 import { isMap, isSeq, parseDocument } from 'yaml';
+import { readHttpText, sendHttpRequest } from '../../../base/http.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import { readText } from '../../../config/text-file.ts';
 import { parseYamlMapping } from '../../../config/yaml.ts';
 import { type Env, type KubeconfigEntry, maxKubeconfigBytes, textIn } from './kubeconfig.ts';
@@ -102,16 +100,15 @@ async function send(
   const options = {
     agent,
     secureContext: createSecureContext(trustOptions(ca, env)),
-    signal: AbortSignal.timeout(timeoutMs),
     auth: login,
+    body: form && String(new URLSearchParams(form)),
     ...(form && { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' } }),
   };
-  try {
-    const outgoing = request(url, options).end(form && String(new URLSearchParams(form)));
-    const [response] = (await once(outgoing, 'response', options)) as [IncomingMessage];
-    outgoing.on('error', () => {}); // reading the response fails too
-    return { status: response.statusCode ?? 0, values: parseYamlMapping(await text(response)) ?? {} };
-  } finally {
-    agent.destroy();
-  }
+
+  const exchange = async (signal: AbortSignal): Promise<ProviderResponse> => {
+    const response = await sendHttpRequest(url, { ...options, signal });
+    return { status: response.statusCode ?? 0, values: parseYamlMapping(await readHttpText(response)) ?? {} };
+  };
+
+  return withRequestTimeout(exchange, timeoutMs, 'the provider').finally(() => agent.destroy());
 }

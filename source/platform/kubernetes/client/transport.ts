@@ -1,8 +1,13 @@
 /** Proxies and trusted CAs, as kubectl chooses them. */
-import { type Agent, type ClientRequest, Agent as HttpAgent, type IncomingMessage } from 'node:http';
+import { type Agent, Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import type { SecureContextOptions } from 'node:tls';
-import { allowEarlyHandshake, findHttpProxy, isValidPercentEncoding } from '../../../base/http-proxy.ts';
+import {
+  allowEarlyHandshake,
+  createTunnelAgent,
+  findHttpProxy,
+  isValidPercentEncoding,
+} from '../../../base/http-proxy.ts';
 import { readSystemCas } from '../../../base/system-cas.ts';
 import { type Env, invalidKubeconfigError } from './kubeconfig.ts';
 
@@ -40,10 +45,5 @@ export async function createAgent(server: URL, proxy: URL | null): Promise<Agent
     return allowEarlyHandshake(new SocksProxyAgent(proxy.href.replace(/^\w+/, 'socks5h'), options));
   }
 
-  const { HttpsProxyAgent } = await import('https-proxy-agent');
-  const agent = allowEarlyHandshake(new HttpsProxyAgent(proxy, options));
-  // The agent would pass on the proxy's refusal as if it were the API server's response.
-  return agent.on('proxyConnect', ({ statusCode }: IncomingMessage, request: ClientRequest) => {
-    if (statusCode !== 200) request.destroy(new Error(`the proxy answered HTTP ${statusCode}`));
-  });
+  return createTunnelAgent(proxy, options);
 }

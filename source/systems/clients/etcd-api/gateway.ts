@@ -1,7 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
-import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
-import { startCountdown } from '../../../base/wait.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../connection.ts';
 import { createProbeError, missingPasswordError, noEndpointError } from '../failures.ts';
@@ -85,19 +84,8 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   const closing = new AbortController();
   const client = openMemberHttpClient(endpoint, tls, subject, () => tokens.get(access) ?? null);
 
-  async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
-    const expired = new AbortController();
-    const waitMs = Math.round(timeoutMs * timeoutMultiplier());
-    const stop = startCountdown(waitMs, () => expired.abort());
-    try {
-      return await client.post(path, body, AbortSignal.any([expired.signal, closing.signal]));
-    } catch (error) {
-      if (!expired.signal.aborted) throw error;
-      throw new StackError('timeout', `${subject} did not answer within ${waitMs} ms`, { cause: error });
-    } finally {
-      stop();
-    }
-  }
+  const post = (path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> =>
+    withRequestTimeout((signal) => client.post(path, body, signal), timeoutMs, subject, closing.signal);
 
   const login = createLogin(access, (body, timeoutMs) => post('/v3/auth/authenticate', body, timeoutMs));
 

@@ -73,17 +73,19 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
       const result = parseEtcdStatus(body, subject);
       if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
         const remainingMs = Math.floor(memberListTimeoutMs(timeoutMs, startedAt));
-        const expired = AbortSignal.timeout(remainingMs);
-        const list = timeRequest(hints, () => client.post('/v3/cluster/member/list', { linearizable: false }, expired));
+        const list = nullOnFailureOrTimeout(
+          (signal) => timeRequest(hints, () => client.post('/v3/cluster/member/list', { linearizable: false }, signal)),
+          remainingMs,
+        );
         // The poll needs no login, but reports a wrong password. Only a cluster with a quorum can check one.
         const login =
           isLoginUnchecked && result.leaderId !== null
             ? nullOnFailureOrTimeout(
-                client.post('/v3/auth/authenticate', { name: username, password }, expired),
+                (signal) => client.post('/v3/auth/authenticate', { name: username, password }, signal),
                 remainingMs,
               )
             : null;
-        const [answer, loginAnswer] = await Promise.all([nullOnFailureOrTimeout(list, remainingMs), login]);
+        const [answer, loginAnswer] = await Promise.all([list, login]);
         if (loginAnswer !== null) isLoginUnchecked = !isLoginAccepted(loginAnswer, subject);
         if (answer !== null) roster = answer.status === 200 ? parseEtcdMemberList(answer.body) : null;
         memberListFetchedAt = performance.now();

@@ -1,20 +1,18 @@
 import { StackError } from '../../../base/errors.ts';
 import { recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
-import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import { basicAuthorization } from '../../../base/http.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../clients/failures.ts';
-import {
-  basicAuthorization,
-  type HttpTextResponse,
-  type MemberHttpClient,
-  openMemberHttpClient,
-} from '../../clients/http.ts';
+import { type HttpTextResponse, type MemberHttpClient, openMemberHttpClient } from '../../clients/http.ts';
 
 const readTimeoutMs = 2_000;
 
+/** Lends `use` a client with the member's login for at most `timeoutMs`. @throws StackError */
 export async function withPatroniClient<T>(
   access: MemberAccess,
+  timeoutMs: number,
   use: (client: MemberHttpClient) => Promise<T>,
 ): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
@@ -22,14 +20,12 @@ export async function withPatroniClient<T>(
 
   const { username, password } = credentials;
   const authorization = username === null || password === null ? null : basicAuthorization(username, password);
-  const client = openMemberHttpClient(
-    endpoint,
-    tls,
-    formatMemberWithAddress(member.name, endpoint),
-    () => authorization,
-  );
+  const subject = formatMemberWithAddress(member.name, endpoint);
+  const client = openMemberHttpClient(endpoint, tls, subject, () => authorization);
   try {
-    return await use(client);
+    return await withRequestTimeout(use(client), timeoutMs, subject);
+  } catch (error) {
+    throw toSocketError(subject, error);
   } finally {
     client.close();
   }
@@ -55,10 +51,8 @@ export function requirePatroniAccess(access: readonly MemberAccess[], name: stri
 
 /** Fetches a JSON document from a member, ignoring the HTTP status. @throws StackError */
 export async function fetchPatroniJson(access: MemberAccess, path: string): Promise<UnknownRecord> {
-  return requestPatroniWithTimeout(access, Math.round(readTimeoutMs * timeoutMultiplier()), async (client, signal) => {
-    const { body } = await client.get(path, signal);
-    return recordOrEmpty(body);
-  });
+  const { body } = await withPatroniClient(access, readTimeoutMs, (client) => client.get(path));
+  return recordOrEmpty(body);
 }
 
 /** Resolves with Patroni's response text. @throws StackError `rejected`, with that text, unless the status is 2xx */
@@ -68,8 +62,8 @@ export async function sendPatroniChange(
   timeoutMs: number,
 ): Promise<string> {
   const { method, path, body } = request;
-  const response = await requestPatroniWithTimeout(access, timeoutMs, (client, signal) =>
-    method === 'PATCH' ? client.patchForText(path, body, signal) : client.postForText(path, body, signal),
+  const response = await withPatroniClient(access, timeoutMs, (client) =>
+    method === 'PATCH' ? client.patchForText(path, body) : client.postForText(path, body),
   );
   if (response.status >= 200 && response.status < 300) return response.text.trim();
   throw patroniRejectionError(access, response);
@@ -97,9 +91,7 @@ export async function findPatroniWriteRefusal(access: readonly MemberAccess[]): 
 
   async function ask(member: MemberAccess): Promise<void> {
     try {
-      await requestPatroniWithTimeout(member, readTimeoutMs, (client, signal) =>
-        client.patchForText('/config', {}, signal),
-      );
+      await withPatroniClient(member, readTimeoutMs, (client) => client.patchForText('/config', {}));
       // Only HTTP 401 and 403 throw. Any other status means that the request has passed the access check.
       isAccepted = true;
     } catch (error) {
@@ -115,18 +107,3 @@ export async function findPatroniWriteRefusal(access: readonly MemberAccess[]): 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
 export const formatPatroniRequest = (method: 'POST' | 'PATCH', path: string, body: object): string =>
   `${method} ${path} ${JSON.stringify(body)}`;
-
-export async function requestPatroniWithTimeout<T>(
-  access: MemberAccess,
-  timeoutMs: number,
-  send: (client: MemberHttpClient, signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
-  const expired = AbortSignal.timeout(timeoutMs);
-  try {
-    return await withPatroniClient(access, (client) => send(client, expired));
-  } catch (error) {
-    if (expired.aborted) throw createProbeError('timeout', subject, error);
-    throw toSocketError(subject, error);
-  }
-}

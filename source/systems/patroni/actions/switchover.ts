@@ -6,7 +6,7 @@ import type { MemberAccess } from '../../../model/access.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import type { PatroniProbeResult } from '../types.ts';
-import { patroniRejectionError, requestPatroniWithTimeout, withPatroniClient } from './rest.ts';
+import { patroniRejectionError, withPatroniClient } from './rest.ts';
 
 /** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */
 const requestTimeoutMs = 30_000;
@@ -82,9 +82,8 @@ function fetchNodeStatuses(access: readonly MemberAccess[]): Promise<readonly Pa
 }
 
 function fetchNodeStatus(access: MemberAccess): Promise<PatroniProbeResult> {
-  return withPatroniClient(access, async (client) => {
-    const signal = AbortSignal.timeout(statusTimeoutMs);
-    const [statusResponse, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
+  return withPatroniClient(access, statusTimeoutMs, async (client) => {
+    const [statusResponse, view] = await Promise.all([client.get('/patroni'), client.get('/cluster')]);
     const status = parsePatroniStatus(statusResponse.body);
     const cluster = parsePatroniCluster(view.body);
     return { ...status, name: status.name || findPatroniNameInCluster(view.body, access.member), cluster };
@@ -121,8 +120,8 @@ async function sendLeaderChange(
   const node = answering.find(({ access }) => access.member.name === recipient) ?? answering[0];
   if (node === undefined) throw new StackError('unreachable.no-member', 'no Patroni member answers');
 
-  const { status, text } = await requestPatroniWithTimeout(node.access, requestTimeoutMs, (client, signal) =>
-    client.postForText(path, body, signal),
+  const { status, text } = await withPatroniClient(node.access, requestTimeoutMs, (client) =>
+    client.postForText(path, body),
   );
   if (status === 200) return text.trim();
 

@@ -5,7 +5,7 @@
 
 import { isOlderVersion } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import { type Fix, toAdvice } from '../../../model/finding.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
 import { type ExaminedMember, formatMemberWithAddress } from '../../clients/connection.ts';
@@ -78,7 +78,7 @@ async function lacksV2({ access: { member, endpoint, tls } }: ExaminedMember): P
 
   const client = openMemberHttpClient(endpoint, tls, subject);
   try {
-    const { status } = await withMemberTimeout(client.getText(membersPath), probeTimeoutMs, subject);
+    const { status } = await withRequestTimeout(client.getText(membersPath), probeTimeoutMs, subject);
     return status === 404;
   } catch (error) {
     throw toSocketError(subject, error);

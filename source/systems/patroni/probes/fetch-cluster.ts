@@ -1,4 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import { openMemberHttpClient } from '../../clients/http.ts';
@@ -10,9 +11,9 @@ export async function fetchClusterBody({ member, endpoint, tls }: MemberAccess):
   if (endpoint === null) return null;
   const client = openMemberHttpClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
   try {
-    return (await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body;
+    return (await withRequestTimeout(client.get('/cluster'), timeoutMs, member.name)).body;
   } catch (error) {
-    // The errors of sockets and timeouts have a `code`. Any other error is a bug.
+    // The errors of sockets have a `code`. Any other error is a bug.
     if (error instanceof StackError || (error instanceof Error && 'code' in error)) return null;
     throw error;
   } finally {

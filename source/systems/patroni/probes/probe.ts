@@ -1,4 +1,4 @@
-import { logIgnoredError } from '../../../base/debug.ts';
+import { ignoreError } from '../../../base/debug.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -13,7 +13,7 @@ import {
 import { findMemberByAddress } from '../../../base/members.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
-import { startCountdown } from '../../../base/wait.ts';
+import { withTimeout } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
 import { createProbeError } from '../../clients/failures.ts';
@@ -68,19 +68,16 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       const remainingMs = Math.floor(budgetMs - (performance.now() - startedAt));
       if (remainingMs < minRequestMs || performance.now() < backoffUntil) return null;
 
-      const hung = new AbortController();
-      const cancelCountdown = startCountdown(remainingMs, () => hung.abort());
-      try {
-        const response = await client.get(path, hung.signal);
-        reader.remember(path, response);
-        return response.body;
-      } catch (error) {
-        logIgnoredError('read an optional page of Patroni', error);
-        if (hung.signal.aborted) backoffUntil = performance.now() + backoffAfterHangMs;
+      const backOff = (): null => {
+        backoffUntil = performance.now() + backoffAfterHangMs;
         return null;
-      } finally {
-        cancelCountdown();
-      }
+      };
+
+      const request = withTimeout((signal) => client.get(path, signal), remainingMs, backOff);
+      const response = await request.catch(ignoreError('read an optional page of Patroni', null));
+      if (response === null) return null;
+      reader.remember(path, response);
+      return response.body;
     };
   }
 

@@ -1,5 +1,5 @@
 import { isSocketDirectory } from '../../../base/members.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { toSocketError } from '../../clients/failures.ts';
 import type { ClientConnection, ClientRoute, ClientRouteSource } from '../../contract/drills/client-route.ts';
@@ -67,7 +67,7 @@ export async function openPostgresRoute(
 /** Returns a stand-in for `withPostgresClient` that uses this open connection instead of logging in again. */
 function reuseClient(client: PostgresClient): typeof withPostgresClient {
   return ({ member }, timeoutMs, use) =>
-    withMemberTimeout(use(client), timeoutMs, member.name).catch((error: unknown) => {
+    withRequestTimeout(use(client), timeoutMs, member.name).catch((error: unknown) => {
       throw classifyPostgresError(error, member.name) ?? toSocketError(member.name, error);
     });
 }

@@ -1,7 +1,7 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ClientConnection, ServerIdentity } from '../../contract/drills/client-route.ts';
 import { ledgerRequestTimeoutMs, type WriteOutcome } from '../../contract/drills/ledger-store.ts';
@@ -116,7 +116,7 @@ export async function withConnection<T>(
 /** @throws StackError */
 export async function awaitReply<T>(reply: Promise<T>, server: string, timeoutMs = ledgerRequestTimeoutMs): Promise<T> {
   try {
-    return await withMemberTimeout(reply, timeoutMs, server);
+    return await withRequestTimeout(reply, timeoutMs, server);
   } catch (error) {
     throw translateRedisError(error, server) ?? error;
   }

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import type { ConnectionPurpose } from '../../clients/connection-budget.ts';
@@ -68,7 +68,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
     const pending = client
       .send([['role'], ['exists', key]])
       .then(([role, keyCount]) => isDisconnectedReplica(role) || (keyCount !== 0 && !isRedirection(keyCount)));
-    return withMemberTimeout(pending, ledgerRequestTimeoutMs, target.member.name)
+    return withRequestTimeout(pending, ledgerRequestTimeoutMs, target.member.name)
       .catch(ignoreError('look for the ledger on a node', false))
       .finally(() => client.close());
   };
@@ -148,7 +148,7 @@ async function sendToMaster(
   const subject = formatMemberWithAddress(target.member.name, target.endpoint);
   const client = openRedisMemberClient(target, timeoutMs);
   try {
-    return await withMemberTimeout(sendIfMaster(client, commands), timeoutMs, subject);
+    return await withRequestTimeout(sendIfMaster(client, commands), timeoutMs, subject);
   } catch (error) {
     throw translateRedisError(error, subject) ?? toSocketError(subject, error);
   } finally {

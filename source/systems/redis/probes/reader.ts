@@ -1,6 +1,6 @@
 /** Reads from a Redis server or Sentinel through the connection that polls it. */
 import { StackError } from '../../../base/errors.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import { noEndpointError } from '../../clients/failures.ts';
@@ -40,7 +40,7 @@ export async function withRedisReader<T>(
         return replies;
       },
     });
-    return withMemberTimeout(reading, timeoutMs, subject).catch((error: unknown) => {
+    return withRequestTimeout(reading, timeoutMs, subject).catch((error: unknown) => {
       throw error instanceof StackError ? error : (translateRedisError(error, subject) ?? error);
     });
   }

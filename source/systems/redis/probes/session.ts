@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import { noEndpointError } from '../../clients/failures.ts';
@@ -38,7 +38,7 @@ export function openRedisSession(access: MemberAccess, timeoutMs: number): Redis
       if (client?.isDead?.()) drop();
       client ??= openRedisClient(access.endpoint, access, timeoutMs);
       try {
-        const replies = await withMemberTimeout(client.send(commands), timeoutMs, subject);
+        const replies = await withRequestTimeout(client.send(commands), timeoutMs, subject);
         const refused = replies.find((reply) => reply instanceof Error);
         if (refused !== undefined) throw refused;
         return replies;

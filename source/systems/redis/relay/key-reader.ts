@@ -8,7 +8,7 @@
  */
 import { StackError } from '../../../base/errors.ts';
 import { arrayOrEmpty } from '../../../base/fields.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import {
   keyValueColumn,
@@ -123,7 +123,7 @@ export class RedisKeyReader implements RowReader {
   async read(): Promise<RowReading> {
     try {
       const reading = this.#isStarted ? this.#readChangedKeys() : this.#copyAllKeys();
-      return await withMemberTimeout(reading, readingTimeoutMs, this.#name);
+      return await withRequestTimeout(reading, readingTimeoutMs, this.#name);
     } catch (error) {
       if (error instanceof StackError || error instanceof TypeError) throw error;
       throw translateRedisError(error, this.#name) ?? error;

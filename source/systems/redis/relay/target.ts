@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { StackError } from '../../../base/errors.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { noEndpointError, toSocketError } from '../../clients/failures.ts';
 import { checkMemberCertificate, memberTlsOptions, previewMemberCertificate } from '../../clients/tls.ts';
@@ -83,7 +83,7 @@ async function ask(access: MemberAccess, commands: readonly RedisCommand[]): Pro
   const { name } = access.member;
   const client = openRedisMemberClient(access, timeoutMs);
   try {
-    return await withMemberTimeout(client.send(commands), timeoutMs, name);
+    return await withRequestTimeout(client.send(commands), timeoutMs, name);
   } catch (error) {
     if (error instanceof StackError) throw error;
     throw translateRedisError(error, name) ?? toSocketError(name, error);

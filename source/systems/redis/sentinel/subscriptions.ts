@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
 import type { PushNotification } from '../../../base/events.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { openRedisClient } from '../probes/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
@@ -48,7 +48,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     const client = openRedisClient(sentinel.endpoint, sentinel, timeoutMs);
     try {
       const replies = client.send(sentinelStatusCommands);
-      const [id, info, masters] = await withMemberTimeout(replies, timeoutMs, sentinel.member.name);
+      const [id, info, masters] = await withRequestTimeout(replies, timeoutMs, sentinel.member.name);
       return parseSentinelStatus(id, info, masters).masters;
     } finally {
       client.close();

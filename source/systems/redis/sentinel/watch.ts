@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import { formatSeconds } from '../../../base/format.ts';
 import { reportIfBug, restartOnError } from '../../../base/internal-errors.ts';
-import { withMemberTimeout } from '../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf } from '../../clients/failures.ts';
 import type { FailoverSubscription } from '../../system.ts';
@@ -98,17 +98,17 @@ export function maintainSentinelSubscription(options: SentinelSubscriptionOption
     signal.addEventListener('abort', stop, { once: true });
 
     try {
-      const [id] = await withMemberTimeout(connection.send([['sentinel', 'myid']]), requestTimeoutMs, name, signal);
+      const [id] = await withRequestTimeout(connection.send([['sentinel', 'myid']]), requestTimeoutMs, name, signal);
       if (typeof id === 'string') sentinels.set(id, name);
       const listening = connection.subscribe('*', onMessage, () => ended.abort());
-      await withMemberTimeout(listening, requestTimeoutMs, name, signal);
+      await withRequestTimeout(listening, requestTimeoutMs, name, signal);
       onSubscribed(lostAt);
       lostAt = null;
       firstAttempt.resolve();
 
       for (;;) {
         await sleep(options.pingEveryMs, undefined, { signal: stopSignal, ref: false });
-        await withMemberTimeout(connection.send([['ping']]), requestTimeoutMs, name, stopSignal);
+        await withRequestTimeout(connection.send([['ping']]), requestTimeoutMs, name, stopSignal);
       }
     } catch (error) {
       reportIfBug("follow a Sentinel's events", error);

@@ -85,7 +85,7 @@ test.each([
   ],
   [{ status: 404, body: 'not here' }, errorWithCode('rejected.no-gateway', 'etcd1')],
   [{ status: 200, body: '<html>' }, errorWithCode('garbage.not-json', 'etcd1')],
-  [null, errorWithCode('timeout', 'etcd1', '200 ms')],
+  [null, errorWithCode('timeout', 'etcd1', '0.2 s')],
 ])('the response %j gives the matching error code', async (answer, error) => {
   const { port } = await startHttp(() => answer);
   await expect(open(port).call('/v3/kv/range', {}, 200)).rejects.toMatchObject(error);

@@ -1,5 +1,5 @@
 /** Finds Patroni's leader key in etcd, whose prefix depends on Patroni's settings, and reads it and its lease. */
-import { logIgnoredError } from '../../../../base/debug.ts';
+import { ignoreError } from '../../../../base/debug.ts';
 import { StackError } from '../../../../base/errors.ts';
 import {
   arrayOrEmpty,
@@ -9,8 +9,9 @@ import {
   type UnknownRecord,
 } from '../../../../base/fields.ts';
 import { findMemberByAddress } from '../../../../base/members.ts';
+import { withRequestTimeout } from '../../../../base/timeout.ts';
 import type { Member } from '../../../../base/topology.ts';
-import { startCountdown } from '../../../../base/wait.ts';
+import { withTimeout } from '../../../../base/wait.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
 import {
   type EtcdGateway,
@@ -45,14 +46,9 @@ export async function readLeaderLeaseLeftMs(access: readonly MemberAccess[]): Pr
   const gateways = openGateways(access);
   const timeoutMs = 500;
 
-  const close = () => {
-    for (const gateway of gateways) gateway.close();
-  };
-
-  const cancelCountdown = startCountdown(timeoutMs, close);
-  try {
+  async function read(): Promise<number> {
     const scope = await fetchPatroniScope(access, timeoutMs);
-    return await Promise.any(
+    return Promise.any(
       gateways.map(async (gateway) => {
         const { lease } = await readLeaderKey(gateway, scope, timeoutMs, access);
         if (lease === null) throw new StackError('rejected.no-lease', `${gateway.subject} has no leader lease`);
@@ -64,13 +60,11 @@ export async function readLeaderLeaseLeftMs(access: readonly MemberAccess[]): Pr
         return 1_000 * (seconds ?? 0);
       }),
     );
-  } catch (error) {
-    logIgnoredError("read the leader's lease", error);
-    return null;
-  } finally {
-    cancelCountdown();
-    close();
   }
+
+  const leftMs = await withTimeout(read, timeoutMs, () => null).catch(ignoreError("read the leader's lease", null));
+  for (const gateway of gateways) gateway.close();
+  return leftMs;
 }
 
 /** Fetches Patroni's scope (cluster name) from any member. @throws StackError if none reports it within the timeout */
@@ -80,7 +74,7 @@ export async function fetchPatroniScope(access: readonly MemberAccess[], timeout
     if (endpoint === null) throw new StackError('unreachable', `${member.name} is unreachable`);
     const client = openMemberHttpClient(endpoint, tls, member.name);
     try {
-      const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
+      const { body } = await withRequestTimeout(client.get('/patroni'), timeoutMs, member.name);
       const scope = stringOrEmpty(recordOrEmpty(recordOrEmpty(body).patroni).scope);
       if (scope === '') throw new StackError('garbage', `${member.name} did not report its scope`);
       return scope;

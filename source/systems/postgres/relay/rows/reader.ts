@@ -4,7 +4,7 @@
  * takes a new one.
  */
 import { StackError } from '../../../../base/errors.ts';
-import { withMemberTimeout } from '../../../../base/timeout.ts';
+import { withRequestTimeout } from '../../../../base/timeout.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
 import { noEndpointError, toSocketError } from '../../../clients/failures.ts';
 import {
@@ -71,7 +71,7 @@ export class PostgresRowReader implements RowReader {
 
   async read(listStatements: ListStatements): Promise<RowReading> {
     try {
-      return await withMemberTimeout(this.#takeReading(listStatements), readingTimeoutMs, this.#name);
+      return await withRequestTimeout(this.#takeReading(listStatements), readingTimeoutMs, this.#name);
     } catch (error) {
       if (error instanceof StackError || error instanceof TypeError) throw error;
       throw classifyPostgresError(error, this.#name) ?? toSocketError(this.#name, error);
