@@ -1,4 +1,5 @@
 import type { StackComponent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import { formatList } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { writerRoleOf } from '../stack/components.ts';
@@ -89,7 +90,7 @@ function listOutages(alert: Alert, closedAt: number | null): readonly OutageFact
 
 function formatTitle({ stack, systems, level, event, cause, by, reasons, durationMs }: Facts): string {
   // `by` names the initiator, such as `drill NAME`. An action is left out, because `cause` already has its title.
-  const causeText = cause === null || by === null || by.startsWith('action') ? cause : `${cause} by ${by}`;
+  const causeText = cause === null || by === null || initiatorOf(by) === 'action' ? cause : `${cause} by ${by}`;
   const [reason] = reasons;
   if (event !== 'closed') {
     const why = event === 'updated' ? reason : (causeText ?? reason);

@@ -27,6 +27,8 @@ export type Problem = {
   readonly code?: ErrorCode;
   /** One line that describes the failure or how to fix it. Must not contain secrets. */
   readonly message: string;
+  /** The end of `message` that says what to do, for a text that words the failure itself. */
+  readonly hint?: string;
   /** The underlying cause in one line, or null. */
   readonly cause: string | null;
   readonly tookMs: number | null;
@@ -37,13 +39,15 @@ export class StackError extends Error {
   readonly kind: ProblemKind;
   readonly code: ErrorCode;
   readonly tookMs: number | null;
+  readonly hint: string | undefined;
 
-  constructor(code: ErrorCode, message: string, options: { cause?: unknown; tookMs?: number } = {}) {
+  constructor(code: ErrorCode, message: string, options: { cause?: unknown; tookMs?: number; hint?: string } = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'StackError';
     this.code = code;
     this.kind = code.split('.', 1)[0] as ProblemKind;
     this.tookMs = options.tookMs ?? null;
+    this.hint = options.hint;
   }
 }
 
@@ -51,8 +55,15 @@ export class StackError extends Error {
 export function toProblem(error: unknown, tookMs: number | null = null): Problem {
   const cause = error instanceof Error && error.cause !== undefined ? firstLine(error.cause) : null;
   if (!(error instanceof StackError)) return { kind: 'internal', message: firstLine(error), cause, tookMs };
-  const { kind, code, message } = error;
-  return { kind, ...(code === kind ? {} : { code }), message, cause, tookMs: error.tookMs ?? tookMs };
+  const { kind, code, message, hint } = error;
+  return {
+    kind,
+    ...(code === kind ? {} : { code }),
+    message,
+    ...(hint && { hint }),
+    cause,
+    tookMs: error.tookMs ?? tookMs,
+  };
 }
 
 export const errorCodeOf = (problem: Problem): ErrorCode => problem.code ?? problem.kind;

@@ -82,6 +82,10 @@ export function sortEventsByTime(events: readonly StackEvent[]): readonly StackE
   return ordered;
 }
 
+/** `by` is `drill NAME`, `action TITLE`, or the name of the member that has reported the event, which has no space. */
+export const initiatorOf = (by: string | null | undefined): 'drill' | 'action' | undefined =>
+  (['drill', 'action'] as const).find((initiator) => by?.startsWith(`${initiator} `));
+
 /** Returns an unsanitised suffix: ` · drill NAME` (initiator), ` · via etcd2` (reporter), or '' if it adds nothing. */
 export function eventAttributionSuffix({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
   if (by === null || by === subject || text.includes(by)) return '';

@@ -28,6 +28,8 @@ export type Finding = {
   readonly evidence?: readonly string[];
   /** Facts that claim no cause, one line each: an unusual log line, a recent change, or a difference from the peers. */
   readonly context?: readonly string[];
+  /** The words of other programs that lines of `evidence` and `context` end with. */
+  readonly quotes?: readonly Quote[];
   /** Set by a check of the doctor that has read the log itself. Its quote replaces the verdict's evidence. */
   readonly quotesLog?: boolean;
   /** What to do in this particular case. Without it, the general fix of the code applies. */
@@ -45,6 +47,9 @@ export type Finding = {
   /** It is a note only because the project file accepts its code. */
   readonly isAccepted?: true;
 };
+
+/** A redacted log line or error, with the name of the member or container that it comes from. */
+export type Quote = Readonly<{ author: string; text: string }>;
 
 /** Identifies a finding from one report to the next, while its text changes. */
 export type FindingId = Pick<Finding, 'code' | 'member' | 'cluster'>;

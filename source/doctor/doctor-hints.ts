@@ -10,10 +10,15 @@ type HintContext = {
   readonly report: Report;
   readonly findings: readonly DoctorEntry[];
   readonly allowsActions: boolean;
+  /** False outside the screen, where no key opens a log. */
+  readonly hasKeys?: boolean;
 };
 
 /** Suggests a short fix for a verdict reason, from the doctor's findings or else from the container's state. */
-export function suggestFixForReason(reason: Finding, { report, findings, allowsActions }: HintContext): string | null {
+export function suggestFixForReason(
+  reason: Finding,
+  { report, findings, allowsActions, hasKeys = true }: HintContext,
+): string | null {
   // On Kubernetes, these reasons name their own fix, and the commands below do not apply.
   const isKubernetes = /^Kubernetes/.test(report.engine.version ?? '') || report.engine.code?.includes('kube') === true;
   if (reason.system === 'engine') return isKubernetes ? null : suggestEngineFix(report.engine);
@@ -40,7 +45,7 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
   if (isStopped && wouldFailAgain) return adviseOnFailure(row.replica ?? row.service ?? row.name);
   // Prefer the verdict's fix to `docker start`, because another member may have to start first.
   if (isStopped && reason.fix !== undefined) return 'press f for the fix';
-  return suggestContainerFix(row, allowsActions);
+  return suggestContainerFix(row, allowsActions, hasKeys);
 }
 
 /** Suggests a fix for an engine problem. Returns null if the engine is connected but its containers cannot be read. */
@@ -68,7 +73,7 @@ function findContainer({ system, member }: Subject, report: Report): ContainerRo
   return report.containers.find((row) => row.name === name || row.replica === name || row.service === name);
 }
 
-function suggestContainerFix(row: ContainerRow, allowsActions: boolean): string | null {
+function suggestContainerFix(row: ContainerRow, allowsActions: boolean, hasKeys: boolean): string | null {
   const { name, state, health } = row;
   const withShortcut = (key: string, command: string) =>
     allowsActions ? `press ${key} on its row, or run ${command}` : command;
@@ -82,8 +87,8 @@ function suggestContainerFix(row: ContainerRow, allowsActions: boolean): string 
     case 'dead':
       return withShortcut('S', shell`docker start ${name}`);
     case 'restarting':
-      return 'press l to see why it exits';
+      return hasKeys ? 'press l to see why it exits' : null;
     default:
-      return health === 'unhealthy' ? 'press l to read its logs' : null;
+      return hasKeys && health === 'unhealthy' ? 'press l to read its logs' : null;
   }
 }

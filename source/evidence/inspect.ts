@@ -212,7 +212,7 @@ class StackInspection {
     const rows = await Promise.all(entryPoints.map((entry) => probeEntryPoint(system, entry, context)));
     // The prerequisites are read after the probes, because a role's connection limit may leave no room for both.
     // Members on which a probe hung are left out, since this read would hang too.
-    const hanging = rows.filter(({ result, detail }) => result === 'failed' && /did not answer/.test(detail ?? ''));
+    const hanging = rows.filter(({ hasTimedOut }) => hasTimedOut);
     const unmet = await this.#checkPrerequisites(system, inspection.prerequisites ?? [], running, {
       ...context,
       members: context.members.filter(({ access }) => !hanging.some(({ member }) => member === access.member.name)),

@@ -1,4 +1,5 @@
 import type { StackComponent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import type { DrillReport, DrillVerdict } from '../model/drills/report.ts';
 import type { Incident } from '../model/incident.ts';
 import type { StackView } from '../model/view.ts';
@@ -23,8 +24,8 @@ const maxDrillNames = 40;
 
 function causeLabel(cause: Incident['cause']): string {
   if (cause === null) return 'unknown';
-  if (cause.by?.startsWith('drill')) return 'drill';
-  if (cause.by?.startsWith('action')) return 'planned';
+  if (initiatorOf(cause.by) === 'drill') return 'drill';
+  if (initiatorOf(cause.by) === 'action') return 'planned';
   if (cause.system !== undefined) return 'dependency';
   return faultByCode[cause.code ?? ''] ?? 'other';
 }

@@ -5,10 +5,12 @@
  * To rename a stored field, or to add one that is required, append a step to its list. A step recognises the earlier
  * form by its fields, and not by a version, so a field whose meaning changes needs a new name.
  */
+
 import type { StackEvent } from '../base/events.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../base/fields.ts';
 import { isJsonObject, listOf, objectWith, validate } from '../base/validators.ts';
 import type { DrillReport } from '../model/drills/report.ts';
+import type { Quote } from '../model/quotes.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { addEventCodes } from './event-codes.ts';
 import { addField, at, inOrder, renameField, type Step } from './steps.ts';
@@ -19,6 +21,14 @@ const inPostgresStatus = (step: Step): Step =>
 
 const addSessionKind = addField('kind', ({ application }) => (application === 'pg_dump' ? 'backup' : 'client'));
 
+/** Earlier releases stored a quote only as the line that is shown. */
+function parseQuotes(lines: readonly unknown[]): readonly Quote[] | undefined {
+  const matches = lines
+    .map((line) => /^(\S+) (?:logs|logged|answers): (.*)/.exec(stringOrEmpty(line)))
+    .filter((match) => match !== null);
+  return matches.length === 0 ? undefined : matches.map(([, author = '', text = '']) => ({ author, text }));
+}
+
 const snapshotSteps = inOrder(
   at(
     'etcd|patroni|postgres|redis|sentinel|haproxy|pgbouncer.*.reading|postgres.problem',
@@ -26,6 +36,17 @@ const snapshotSteps = inOrder(
       const lacksPassword = kind === 'unauthorized' && stringOrEmpty(message).endsWith('and none was found');
       return lacksPassword ? 'unauthorized.no-password' : undefined;
     }),
+    addField('hint', ({ message }) => /none was found; (.+)/.exec(stringOrEmpty(message))?.[1]),
+  ),
+  at(
+    'evidence.reasons|explanations|causes.*',
+    addField('quotes', ({ evidence, quote, otherQuotes }) =>
+      parseQuotes([quote, ...arrayOrEmpty(otherQuotes ?? evidence)]),
+    ),
+  ),
+  at(
+    'evidence.contexts.*.facts.*',
+    addField('quote', ({ text }) => parseQuotes([text])?.[0]),
   ),
   at('evidence.reasons|overdue.*', renameField('mend', 'fix')),
   // `isLongRunning` stood for any sign of a server, so it becomes the weakest.

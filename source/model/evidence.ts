@@ -4,6 +4,7 @@ import type { SystemName } from '../base/topology.ts';
 import type { ErrorRow } from './errors.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import type { Link } from './link.ts';
+import type { Quote } from './quotes.ts';
 import type { ServiceObservation } from './service.ts';
 
 type AboutMember = { readonly system: SystemName; readonly member: string };
@@ -18,6 +19,8 @@ export type EntryPointRow = AboutMember & {
   readonly result: 'ok' | 'failed' | 'not-probed';
   /** The server's error, why there was no probe, or what the probe could not cover. */
   readonly detail: string | null;
+  /** The probe failed because no answer came in time. */
+  readonly hasTimedOut?: true;
 };
 
 /** A resource that can run out, or a backlog that can grow. */
@@ -62,6 +65,8 @@ export type Explanation = FindingId & {
   readonly quote: string;
   /** Further such lines, the most telling first. */
   readonly otherQuotes?: readonly string[];
+  /** The log lines that `quote` and `otherQuotes` end with. */
+  readonly quotes?: readonly Quote[];
   /** The result of checking the path, program or address that the error names. It continues the finding's text. */
   readonly diagnosis?: string;
   /** The finding of the service that the quoted error is about. */
@@ -74,7 +79,7 @@ export type Explanation = FindingId & {
 };
 
 /** One redacted line. An event has the time at which it happened, in epoch ms. */
-export type Fact = { readonly text: string; readonly at?: number };
+export type Fact = { readonly text: string; readonly at?: number; readonly quote?: Quote };
 
 /** What is unusual around a finding, the most telling first. None of it is known to be the cause. */
 export type FindingContext = FindingId & { readonly facts: readonly Fact[] };

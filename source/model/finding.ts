@@ -56,7 +56,11 @@ export const drillProblemsOf = (verdict: { readonly reasons: readonly Finding[] 
 export const fixOf = ({ code, fix }: Finding): string => fix ?? describeCode(code).fix ?? '';
 
 /** Returns a finding as `status --json` prints it, where the fix is called `mend`. */
-export const toJsonFinding = ({ fix, ...finding }: Finding): Omit<Finding, 'fix'> & { readonly mend?: string } =>
+export const toJsonFinding = ({
+  fix,
+  quotes: _,
+  ...finding
+}: Finding): Omit<Finding, 'fix' | 'quotes'> & { readonly mend?: string } =>
   fix === undefined ? finding : { ...finding, mend: fix };
 
 /** A fix with its risk. They are always set, copied and removed together. */

@@ -150,8 +150,7 @@ export const isLoginFailure = (code: string | undefined): boolean =>
 function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | null): MemberProblem {
   const message = sanitizeLine(problem?.message ?? '');
   const lacksPassword = problem?.code === 'unauthorized.no-password';
-  // The message may go on to say how to provide the password.
-  const hint = message.split(passwordNotFoundText)[1] ?? '';
+  const hint = problem?.hint === undefined ? '' : `; ${sanitizeLine(problem.hint)}`;
   switch (problem?.kind) {
     case 'unauthorized':
       return ['unauthorized', lacksPassword ? passwordNotFoundText + hint : `rejected the credentials: ${message}`];

@@ -1,4 +1,5 @@
 /** Builds the report's rows and findings for containers, including those that the engine failed to inspect. */
+
 import { omitNullish } from '../base/fields.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { emptyReading } from '../base/reading.ts';
@@ -9,6 +10,7 @@ import type { ServiceWatch } from '../model/compose-watch.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import { adviseIfMissing, rowErrorFields } from '../model/presence.ts';
+import { type Citation, cite } from '../model/quotes.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { ServiceState } from '../model/service.ts';
 import type { InspectionFailure, Snapshot } from '../model/snapshot.ts';
@@ -113,8 +115,8 @@ function toReason(remark: Remark, snapshot: Snapshot): Finding {
   return { ...createReason(code, level, label, sanitizeLine(`${label} ${text}`), fix), ...quoteError(remark) };
 }
 
-const quoteError = ({ container, loggedError }: Remark): Pick<Finding, 'evidence'> =>
-  loggedError ? { evidence: [`${formatContainerLabel(container)} logs: ${sanitizeLine(loggedError)}`] } : {};
+const quoteError = ({ container, loggedError }: Remark): Partial<Citation> =>
+  loggedError ? cite({ author: formatContainerLabel(container), text: sanitizeLine(loggedError) }) : {};
 
 function adviseOnContainer(container: SnapshotContainer, snapshot: Snapshot): string | undefined {
   if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container, snapshot);

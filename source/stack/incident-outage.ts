@@ -1,5 +1,7 @@
 /** Dates the start of an incident's write outage. */
+
 import type { StackEvent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { type IncidentSignal, toIncidentSignal } from './incident-signals.ts';
 
@@ -81,7 +83,7 @@ const findLostLeader = (events: readonly StackEvent[]): string | null =>
 function isInEffect(cause: StackEvent, events: readonly StackEvent[], outageEvent: StackEvent): boolean {
   const { source, by, fact, subject, at } = cause;
   // `by` names the drill or the action behind one of paws-top's own events.
-  if (source === 'paws-top') return by?.startsWith('action') !== true;
+  if (source === 'paws-top') return initiatorOf(by) !== 'action';
   // For a container's event, the fact is its new state, which is `running` after a restart.
   if (fact === null || fact.value === 'running') return false;
   return !events.some(

@@ -5,7 +5,9 @@
  * An event may state a `fact`, which is a topic with a value, such as `patroni.leader` = `patroni2`. Its `mark` gives
  * its role in an incident where the fact does not imply that.
  */
+
 import type { Fact, StackComponent, StackEvent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import type { Level } from '../base/levels.ts';
 import type { FactInterpretation } from '../systems/system.ts';
 import { systemByName } from '../systems/systems.ts';
@@ -98,7 +100,7 @@ const reportingDelayMs = 1_000;
  * another afterwards, whose `ends` repeats the announcement's text. `by` begins with `action` or `drill`.
  */
 export const isActionAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
-  source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
+  source === 'paws-top' && mark === 'cause' && initiatorOf(by) === 'action';
 
 /** Whether an announced action had finished by `at` and can cause no more events. `log` is oldest first. */
 export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>

@@ -1,3 +1,4 @@
+import { initiatorOf } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { writerRoleOf } from './components.ts';
 
@@ -46,7 +47,7 @@ const describeEnd = ({ hasEndedWithProject }: Incident, recovered: string): stri
 /** `cause.by` is `drill NAME` or `action TEXT`, for example. The line leaves an action out. */
 function formatCause({ cause, symptom, system }: Incident): string {
   if (cause === null) return symptom ?? `${system} not ok`;
-  return cause.by === null || cause.by.startsWith('action') ? cause.text : `${cause.text} by ${cause.by}`;
+  return cause.by === null || initiatorOf(cause.by) === 'action' ? cause.text : `${cause.text} by ${cause.by}`;
 }
 
 /** Formats a duration: `850 ms`, `20.6 s`, `31 s`, `4 min 5 s`, `2 h 10 min`. */

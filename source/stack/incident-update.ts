@@ -1,5 +1,7 @@
 /** Applies an event to one incident: its start, its cause, the phases of its failover and its outages. */
+
 import type { StackEvent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { hasExternalElector } from './components.ts';
 import { updateOutageStart } from './incident-outage.ts';
@@ -69,7 +71,7 @@ export function withGap(incident: Incident, at: number): Incident {
 
 export const toIncidentCause = ({ code, text, by }: StackEvent): NonNullable<Incident['cause']> => ({
   code,
-  text: by?.startsWith('action') ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
+  text: initiatorOf(by) === 'action' ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
   by,
 });
 

@@ -3,7 +3,9 @@
  * ok. An event's "signal" is what it means for an incident (incident-signals.ts). Its `at` is when it happened, and
  * `seenAt` is when paws-top received it.
  */
+
 import type { StackComponent, StackEvent } from '../base/events.ts';
+import { initiatorOf } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { isWriteTarget, listComponentDependencies, systemSupportedBy, writerRoleOf } from './components.ts';
 import { componentOf, isAnnouncedActionOver, toIncidentSignal } from './incident-signals.ts';
@@ -99,7 +101,7 @@ function followVerdict(incidents: Incidents, event: StackEvent, log: Log): Incid
  * incidents that the stop has opened, and closes the earlier ones.
  */
 function endWithProject(incidents: Incidents, stoppingSince: number, at: number): Incidents {
-  const isUnrelated = ({ system, cause }: Incident) => system === 'engine' || cause?.by?.startsWith('drill') === true;
+  const isUnrelated = ({ system, cause }: Incident) => system === 'engine' || initiatorOf(cause?.by) === 'drill';
   return incidents
     .filter((incident) => incident.from < stoppingSince || isUnrelated(incident))
     .map((incident) => {

@@ -15,6 +15,7 @@ export const evidenceCases: readonly DoctorCase[] = [
       facts.stackState?.report.verdict.reasons.push({
         ...reason,
         members: [],
+        quotes: [],
         context: [],
         evidence: [],
         fix: 'Free up space.',
@@ -30,6 +31,7 @@ export const evidenceCases: readonly DoctorCase[] = [
         facts.stackState?.report.verdict.reasons.push({
           ...createReason(code, 'unknown', null, 'unseen'),
           members: [],
+          quotes: [],
           context: [],
           evidence: [],
         });

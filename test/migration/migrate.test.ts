@@ -41,6 +41,21 @@ describe('a snapshot', () => {
 
   test.each<[string, object, object]>([
     [
+      'the quotes in the lines of evidence and context',
+      {
+        evidence: {
+          reasons: [{ evidence: ['web logs: a: b', '3 failures'] }],
+          contexts: [{ facts: [{ text: 'db logged: c' }] }],
+        },
+      },
+      {
+        evidence: {
+          reasons: [{ evidence: ['web logs: a: b', '3 failures'], quotes: [{ author: 'web', text: 'a: b' }] }],
+          contexts: [{ facts: [{ text: 'db logged: c', quote: { author: 'db', text: 'c' } }] }],
+        },
+      },
+    ],
+    [
       'the code of a missing password',
       { redis: failed(noPassword), sentinel: failed(wrongPassword) },
       { redis: failed({ ...noPassword, code: 'unauthorized.no-password' }), sentinel: failed(wrongPassword) },

@@ -7,6 +7,7 @@
 import { clip } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import { type Finding, fixOf, kindOf } from '../../model/finding.ts';
+import { findQuoteIn } from '../../model/quotes.ts';
 import type { Report } from '../../model/report.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { type CauseGroup, groupByCause } from '../../stack/causes/groups.ts';
@@ -78,15 +79,11 @@ function findFindingForContext(group: CauseGroup, reasons: readonly Finding[]): 
   return explained ?? reasons.find((reason) => listFindings(group).includes(reason));
 }
 
-/**
- * Returns a key for spotting repeated facts. For "5 s ago, db1 logged: TEXT", it is TEXT without the words that contain
- * digits, because members with the same problem log the same message with different times and numbers.
- */
-const toFactKey = (text: string): string =>
-  /^(?:[^,]+ ago, )?\S+ log(?:s|ged): (.*)/.exec(text)?.[1]?.replace(/\w*\d\w*/g, '') ?? text;
-
 /** Chooses each group's context, leaving out any fact that was already shown. */
 function chooseContexts(groups: readonly CauseGroup[]): ReadonlyMap<CauseGroup, readonly string[]> {
+  const quotes = groups.flatMap(listFindings).flatMap((finding) => finding.quotes ?? []);
+  // Members with the same problem log the same message with different times and numbers.
+  const toFactKey = (line: string): string => findQuoteIn(line, { quotes })?.text.replace(/\w*\d\w*/g, '') ?? line;
   const shown = new Set<string>();
   const contexts = new Map<CauseGroup, readonly string[]>();
   for (const group of groups) {
@@ -187,14 +184,13 @@ function groupLines(
   return [...lines, ...effects];
 }
 
-/**
- * Returns the finding's fix or, for a stopped container without one, the command that starts it. Hints that say "press
- * …" are meant for the interactive screen, and are skipped.
- */
+/** Returns the finding's fix or, for a stopped container without one, the command that starts it. */
 function chooseFix(finding: Finding, report: Report): string {
   const isStopped = finding.fix === undefined && kindOf(finding) === 'stopped';
-  const hint = isStopped ? suggestFixForReason(finding, { report, findings: [], allowsActions: false }) : null;
-  return hint === null || hint.startsWith('press ') ? fixOf(finding) : hint;
+  const hint = isStopped
+    ? suggestFixForReason(finding, { report, findings: [], allowsActions: false, hasKeys: false })
+    : null;
+  return hint ?? fixOf(finding);
 }
 
 const wrap = (text: string, { width }: TextOptions): string[] => wrapAdvice(text, width - indent.length);

@@ -4,6 +4,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Evidence, Explanation } from '../../model/evidence.ts';
 import type { Link } from '../../model/link.ts';
+import { type Citation, formatQuote } from '../../model/quotes.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyError } from '../../systems/advice/client-errors/classify.ts';
@@ -40,13 +41,13 @@ export function explainPoolers(errors: readonly ErrorRow[], context: ClientConte
 
     const member = error.member ?? findOnly(listLinks(error, context).map((link) => link.member));
     const fix = findFix(error, context);
-    if (member !== null && fix !== null) explanations.push({ code, member, quote: quoteError(error, context), fix });
+    if (member !== null && fix !== null) explanations.push({ code, member, ...quoteError(error, context), fix });
   }
   return explanations;
 }
 
 export function explainExit(client: string, error: ErrorRow, context: ClientContext): Explanation {
-  const explanation = { code: 'containers.not-running', member: client, quote: quoteError(error, context) } as const;
+  const explanation = { code: 'containers.not-running', member: client, ...quoteError(error, context) } as const;
   const fix = findFix(error, context);
   if (fix !== null) return { ...explanation, fix: `${fix}\nThen start ${client} and the services that wait for it.` };
 
@@ -57,11 +58,17 @@ export function explainExit(client: string, error: ErrorRow, context: ClientCont
   return { ...explanation, fix: `${error.member} was not ready yet. Start ${client} again. To make it wait, ${wait}.` };
 }
 
-export function quoteError({ text, log, member }: ErrorRow, { snapshot }: ClientContext): string {
+/** Returns the fields of a finding whose evidence is the error, and then the `other` lines. */
+export function citeError(error: ErrorRow, context: ClientContext, other: readonly string[] = []): Citation {
+  const { quote, quotes } = quoteError(error, context);
+  return { evidence: [quote, ...other], quotes };
+}
+
+function quoteError({ text, log, member }: ErrorRow, { snapshot }: ClientContext) {
+  const container = snapshot.containers.find(({ name }) => name === log?.container);
+  const author = container === undefined ? (log?.container ?? `${member}`) : formatContainerLabel(container);
   // An error without a log line comes from the server's counters.
-  if (log === null) return `${member} answers: ${text}`;
-  const container = snapshot.containers.find(({ name }) => name === log.container);
-  return container === undefined ? text : `${formatContainerLabel(container)} logs: ${text}`;
+  return { quote: formatQuote({ author, text }, log === null ? 'answers' : 'logs'), quotes: [{ author, text }] };
 }
 
 /** Returns the value if all are the same; otherwise null. */

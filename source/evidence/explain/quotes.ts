@@ -8,6 +8,7 @@ import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
 import type { Explanation, Fact } from '../../model/evidence.ts';
 import { hasTrait, idOf, kindOf } from '../../model/finding.ts';
+import { formatQuote, type Quote } from '../../model/quotes.ts';
 import { listProjectSecrets } from '../../platform/container-secrets.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
 import { groupMessages, type MessageLog, type ReadMessages } from './messages.ts';
@@ -143,10 +144,13 @@ export function chooseQuotes(
   // One message often says what failed, and its neighbour why.
   const attempt = scored.filter((message) => causes.includes(message) && isSameAttempt(message, best));
   const attemptText = attempt.map(({ text }) => toQuotedText(text, best.log.source, input)).join(' … ');
+  const quote = toQuote(best, input);
+  const otherQuotes = others.map((message) => toQuote(message, input));
   const explanation = {
     ...idOf(finding),
-    quote: formatQuote(best, 'logs', input),
-    ...(others.length > 0 && { otherQuotes: others.map((message) => formatQuote(message, 'logs', input)) }),
+    quote: formatQuote(quote),
+    ...(others.length > 0 && { otherQuotes: otherQuotes.map((other) => formatQuote(other)) }),
+    quotes: [quote, ...otherQuotes],
     ...findFix(attemptText, best),
   };
   return { explanation, facts };
@@ -184,13 +188,15 @@ function repeats(message: RankedMessage, better: RankedMessage): boolean {
 }
 
 function toFact(message: RankedMessage, input: ExplainInput): Fact {
-  if (message.keepsRepeating) return { text: formatQuote(message, 'logs', input) };
-  return { text: formatQuote(message, 'logged', input), at: Math.round(message.at - message.log.skewMs) };
+  const quote = toQuote(message, input);
+  if (message.keepsRepeating) return { text: formatQuote(quote), quote };
+  return { text: formatQuote(quote, 'logged'), quote, at: Math.round(message.at - message.log.skewMs) };
 }
 
-function formatQuote({ text, remark, log: { source } }: RankedMessage, verb: string, input: ExplainInput): string {
-  return `${sanitizeLine(source.name)} ${verb}: ${toQuotedText(remark === '' ? text : `${text} (${remark})`, source, input)}`;
-}
+const toQuote = ({ text, remark, log: { source } }: RankedMessage, input: ExplainInput): Quote => ({
+  author: sanitizeLine(source.name),
+  text: toQuotedText(remark === '' ? text : `${text} (${remark})`, source, input),
+});
 
 /** libpq begins every error with the address, which the finding already names. */
 const addressPrefixPattern = /connection to server at "[^"]*"(?: \([^)]*\))?, port \d+ failed: (?=FATAL|SSL)/g;

@@ -5,6 +5,7 @@ import { findErrorChain } from '../../logs/last-error.ts';
 import type { Explanation } from '../../model/evidence.ts';
 import { conditionOf, type Finding, idOf, problemsOf } from '../../model/finding.ts';
 import { adviseOnFailure } from '../../model/member-reasons.ts';
+import { findQuoteIn } from '../../model/quotes.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findContainer } from '../../stack/causes/place.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
@@ -139,14 +140,11 @@ async function listErrors(
       errors.push(toError('health-check', unwrapEngineError(chooseCheckOutput(check)), listCheckSubjects(check.argv)));
   }
   const logged = logExplanation === null ? await readLoggedErrors(finding, service, input) : [];
-  const quoted = parseLogQuote(logExplanation?.quote ?? finding.evidence?.[0] ?? '');
+  const quoted = findQuoteIn(logExplanation?.quote ?? finding.evidence?.[0], logExplanation ?? finding);
   // If no error was read from the log, use the line that the explanation or the finding already quotes.
-  const logTexts = logged.length === 0 && quoted !== undefined ? [quoted] : logged;
+  const logTexts = logged.length === 0 && quoted?.author === name ? [quoted.text] : logged;
   return [...errors, ...logTexts.map((text) => toError('log', text))];
 }
-
-/** Returns the TEXT of a quote in the form `NAME logs: TEXT`. */
-const parseLogQuote = (quote: string): string | undefined => /^\S+ logs: (.*)/.exec(quote)?.[1];
 
 /** Returns the error with its innermost cause. Of a failed run without an error, it returns the last lines. */
 async function readLoggedErrors(
@@ -188,6 +186,9 @@ function quoteErrors(
     ...idOf({ ...finding, member: name }),
     quote: format(first),
     ...(others.length > 0 && { otherQuotes: others.map(format) }),
+    quotes: [first, ...others]
+      .filter(({ origin }) => origin === 'log')
+      .map(({ text }) => ({ author: name, text: toQuotedText(text, source, input) })),
     ...(needsAdvice && { fix: adviseOnFailure(name, details?.startError) }),
     ...(first.origin !== 'health-check' && input.findKnownFix(toQuotedText(first.text, source, input), source, input)),
   };

@@ -22,12 +22,12 @@ import { isAnswerState } from '../../systems/advice/client-errors/sql-states.ts'
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import {
   type ClientContext,
+  citeError,
   explainExit,
   explainPoolers,
   findFix,
   findOnly,
   listLinks,
-  quoteError,
 } from '../advise/client-fixes.ts';
 import { hasExitedWith } from '../classify/collector.ts';
 import { isFailure } from '../classify/error-list.ts';
@@ -166,9 +166,13 @@ function withLoggedError(
   const requests = symptoms.find(({ code, member }) => codes.includes(code) && member === logged.client);
   const effect = logged.outcome?.result === 'failing' ? logged.outcome.text : requests?.text;
   const [_code, ...counts] = finding.evidence ?? [];
-  const evidence = [quoteError(logged, context), effect, ...counts].filter((line) => line !== undefined);
+  const citation = citeError(
+    logged,
+    context,
+    [effect, ...counts].filter((line) => line !== undefined),
+  );
   const fix = findFix(logged, context);
-  return { ...finding, evidence, ...(fix !== null && { fix }) };
+  return { ...finding, ...citation, ...(fix !== null && { fix }) };
 }
 
 /**
@@ -272,17 +276,16 @@ function toFinding(subject: string, error: ErrorRow, context: ClientContext): Fi
   );
 
   const stranded = kind === 'read-only' ? (context.snapshot.stranded ?? []).filter(({ writes }) => writes) : [];
-  const evidence = [
-    quoteError(error, context),
+  const citation = citeError(error, context, [
     ...(isMeasured ? [outcome.text] : []),
     ...describeStrandedClients(stranded),
-  ];
+  ]);
   // `dependsOn` lets a server's problem become this finding's cause. It is left out if the client itself is at fault:
   // its set-up is wrong, or the server has rejected its statement.
   const isOwnFault = isSetupError(kind) ? !isConnectionError(kind) : kind === 'constraint' || kind === 'statement';
   return {
     ...finding,
-    evidence,
+    ...citation,
     ...(!isOwnFault && { dependsOn: { systems: [...listServingSystems(protocol)], member } }),
   };
 }
@@ -303,7 +306,7 @@ function toDoubt(error: ErrorRow, context: ClientContext): Finding {
   const text = `${client ?? `a client of ${error.member}`} ${state}`;
   const level = error.outcome?.isUnproven ? 'unknown' : 'ok';
   const doubt = createReason('containers.outcome-unknown', level, client ?? error.member, sanitizeLine(text));
-  return { ...doubt, evidence: [quoteError(error, context)] };
+  return { ...doubt, ...citeError(error, context) };
 }
 
 /**
@@ -322,7 +325,7 @@ function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: C
   const error = errors.find(({ client, outcome }) => (client ?? outcome?.client) === symptom.member);
   const fix = error && findFix(error, context);
   if (error === undefined || !fix || symptom.fix || symptom.code === 'containers.client-waiting') return symptom;
-  return { ...symptom, evidence: [quoteError(error, context)], fix: `${fix}\nThen repeat the request.` };
+  return { ...symptom, ...citeError(error, context), fix: `${fix}\nThen repeat the request.` };
 }
 
 /** Returns a note for each client whose last result was an error, and that has no other finding. */
@@ -335,7 +338,7 @@ function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding
     const text = sanitizeLine(`${client} ${descriptions[kind] ?? 'cannot reach its server'}`);
     const note = {
       ...createReason('containers.last-failure', 'ok', client, text),
-      evidence: [quoteError(error, context)],
+      ...citeError(error, context),
     };
     notes.set(client, toLastSeen(note, context.snapshot.at - lastAt, false));
   }

@@ -1,8 +1,10 @@
 /** Judges a service by its answers and its error lines, and quotes what its log says about them. */
+
 import { clip, formatDuration, plural } from '../../base/format.ts';
 import { findErrorChain } from '../../logs/last-error.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
+import { cite, formatQuote, type Quote } from '../../model/quotes.ts';
 import type { CauseState } from '../../systems/contract/diagnosis/work.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { summarizeError } from '../classify/error-list.ts';
@@ -156,22 +158,23 @@ function findMixedFailures(
 /** Returns the evidence for failed requests: the errors logged with the last, and a reload just before the first. */
 function describeFailure(log: ClassifiedLog, firstAt: number, lastAt: number): Partial<Finding> {
   const { lastReload, lastFailure, source, requests } = log;
-  const evidence = [...quoteErrorsAt(log, lastAt)];
+  const quotes = quoteErrorsAt(log, lastAt);
+  const evidence = quotes.map((quote) => formatQuote(quote));
   const reloadedAt = (lastReload?.at ?? 0) - source.skewMs;
   if (lastReload !== null && reloadedAt > requests.servedAt && reloadedAt <= firstAt) {
     const before = formatDuration(Math.max(1_000, firstAt - reloadedAt));
-    evidence.push(`${before} before the first failure, ${quoteLog(log, lastReload.text)}`);
+    evidence.push(`${before} before the first failure, ${formatQuote(quoteLog(log, lastReload.text))}`);
   }
 
   const path = findRequestedPath(lastFailure?.text ?? '');
   return {
-    ...(evidence.length > 0 && { evidence }),
+    ...(evidence.length > 0 && { evidence, quotes }),
     ...(path !== null && { failedRequest: formatGetRequest(path, log.redact) }),
   };
 }
 
 /** Quotes the errors of the trace that was logged at this time, by our clock. */
-function quoteErrorsAt(log: ClassifiedLog, loggedAt: number): readonly string[] {
+function quoteErrorsAt(log: ClassifiedLog, loggedAt: number): readonly Quote[] {
   const { lines, skewMs } = log.source;
   const around = lines.filter(({ at }) => Math.abs(at - skewMs - loggedAt) < 1_000).slice(-200);
   const errors = findErrorChain(around.map(({ text }) => text));
@@ -189,6 +192,6 @@ export function noteErrorLines(log: ClassifiedLog, { since, now }: Period): Find
   const text = `${log.name} has logged at least ${plural(times.length, 'error')}, the last ${age} ago`;
   const chain = quoteErrorsAt(log, lastAt);
   const last = log.errorLines.lines.at(-1)?.text ?? '';
-  const evidence = chain.length > 0 ? chain : [quoteLog(log, summarizeError(log.redact(last)))];
-  return { ...createReason('containers.logging-errors', 'ok', log.name, text), evidence };
+  const quotes = chain.length > 0 ? chain : [quoteLog(log, summarizeError(log.redact(last)))];
+  return { ...createReason('containers.logging-errors', 'ok', log.name, text), ...cite(...quotes) };
 }

@@ -3,6 +3,7 @@
 import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
+import { cite, type Quote } from '../../model/quotes.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { toLineTemplate } from '../classify/log-entries.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
@@ -23,8 +24,10 @@ const dependencyPattern = new RegExp(
   'i',
 );
 
-export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): string =>
-  `${name} logs: ${clip(redact(sanitizeLine(text)), 300)}`;
+export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): Quote => ({
+  author: name,
+  text: clip(redact(sanitizeLine(text)), 300),
+});
 
 /**
  * Reports a web server whose set-up makes it refuse requests with 4xx (see classify/refusals.ts). One wrong request
@@ -48,7 +51,7 @@ export function judgeRefusals(log: ClassifiedLog, changedAt: number): Finding | 
         `${name} has refused requests: ${refusal.cause}`,
         refusal.fix,
       );
-  return { ...finding, evidence: [quoteLog(log, refusal.text)], isLastKnown: true };
+  return { ...finding, ...cite(quoteLog(log, refusal.text)), isLastKnown: true };
 }
 
 /** Returns the wait that a client keeps logging, if it has logged nothing new meanwhile. */
@@ -90,7 +93,7 @@ export function judgeWait(log: ClassifiedLog, running: readonly ClassifiedLog[],
     ? 'A migration that was killed leaves its lock behind. To see who took it and when, run: select * from databasechangeloglock;'
     : undefined;
   const finding = createReason('containers.client-waiting', shouldStart ? 'degraded' : 'ok', log.name, text, fix);
-  return { ...finding, evidence: [quoteLog(log, wait.text)] };
+  return { ...finding, ...cite(quoteLog(log, wait.text)) };
 }
 
 function isMigrating(log: ClassifiedLog, now: number): boolean {

@@ -2,12 +2,14 @@
  * Checks the connections between the user's own services, such as from nginx to an API, which are called hops. It finds
  * them in the errors that a service logs, and in Traefik's labels.
  */
+
 import { isIP } from 'node:net';
 import { sanitizeLine } from '../../base/format.ts';
 import { isLoopback } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
+import { cite } from '../../model/quotes.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
 import { allAddressesRefused } from '../../systems/advice/client-errors/network.ts';
@@ -25,7 +27,7 @@ import { listRoutedContainers } from './proxies.ts';
 type Hop = {
   /** The address or host name to which the service connects. */
   readonly subject: NetworkSubject;
-  readonly evidence: string;
+  readonly citation: Pick<Finding, 'evidence' | 'quotes'>;
   /** When it last failed, by our clock. Null for a route from a label, because Traefik logs no failures by default. */
   readonly failedAt: number | null;
   /** The failure ends once the target listens. A timeout may have other causes. */
@@ -64,7 +66,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     if (!isUnresolved(failures, log) || findClientErrors([{ at: 0, text }], details.env).length > 0) continue;
 
     const failedAt = failures.at(-1) ?? 0;
-    const evidence = quoteLog(log, summarizeError(log.redact(sanitizeLine(text))));
+    const citation = cite(quoteLog(log, summarizeError(log.redact(sanitizeLine(text)))));
     const needsListener = subject !== null && (subject.kind === 'name' || /refused/i.test(text));
     // A URL in a variable may be meant for the browser, so it is a suspect only while the service's requests fail.
     const suspects = log.lastFailure === null ? [] : listVariableAddresses(details);
@@ -75,7 +77,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     // These are checked in place of the address, if the error names none.
     const unnamed = suspectsLocalhost ? [localhost, ...suspects] : suspects;
     for (const target of subject === null ? unnamed : [subject])
-      hops.unshift({ subject: target, evidence, failedAt, needsListener });
+      hops.unshift({ subject: target, citation, failedAt, needsListener });
   }
   return [...hops, ...listRoutedContainers(details, containers).flatMap(listLabelledRoutes)];
 }
@@ -98,7 +100,7 @@ function listLabelledRoutes({ container, routedPorts = [] }: ContainerDetails): 
   if (container.state !== 'running') return [];
   return routedPorts.map(({ label, port }) => ({
     subject: { kind: 'address', host: container.service ?? container.name, port },
-    evidence: sanitizeLine(`${displayName(container)} has the label ${label}=${port}`),
+    citation: { evidence: [sanitizeLine(`${displayName(container)} has the label ${label}=${port}`)] },
     failedAt: null,
     needsListener: false,
     label,
@@ -126,7 +128,7 @@ export async function checkHops(
 
   let repairedFailureAt = 0;
   for (const hop of hops.slice(0, maxHops)) {
-    const { subject, label, evidence, failedAt, needsListener } = hop;
+    const { subject, label, citation, failedAt, needsListener } = hop;
     const { diagnosis, isReachable } = await diagnostician.checkAddress({ ...subject, label }, service, input);
     if (isReachable && needsListener && hop === hops[0]) repairedFailureAt = failedAt ?? 0;
     // A target that is stopped or starting has a finding of its own, and one that nothing offers may be optional.
@@ -135,7 +137,7 @@ export async function checkHops(
     const address = subject.port === null ? subject.host : `${subject.host}:${subject.port}`;
     const text = log.redact(sanitizeLine(`${name} cannot reach ${address}: ${diagnosis.text}`));
     const reason = createReason('containers.link-failed', 'degraded', name, text, sanitizeLine(diagnosis.fix));
-    const finding = { ...reason, evidence: [evidence] };
+    const finding = { ...reason, ...citation };
     const isMovable = isIP(subject.host) !== 0 && !isLoopback(subject.host);
     const failure = { finding, failedAt, isMovable, movedService: diagnosis.movedService };
     return { failure, repairedFailureAt: 0, unchecked: [] };

@@ -14,6 +14,7 @@ import {
   notProbed,
   type ProbeOutcome,
   probeFailed,
+  probeTimedOut,
 } from '../../systems/contract/diagnosis/inspection.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
@@ -64,6 +65,7 @@ async function probeWithRetry({ probe }: EntryPoint): Promise<ProbeOutcome> {
 function classifyProbeError(error: unknown): ProbeOutcome {
   if (!(error instanceof StackError)) throw error;
   const { kind, message, cause } = toProblem(error);
+  if (kind === 'timeout') return probeTimedOut(cause ?? message);
   // A missing route, an untrusted certificate or our own mistake says nothing about the applications.
   return ['unreachable', 'precondition', 'internal'].includes(kind)
     ? notProbed(message)
@@ -76,9 +78,11 @@ const defaultFix = 'Read the log of the member for the cause of this error: paws
 export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: readonly KnownError[]): Finding[] {
   return rows
     .filter(({ result }) => result === 'failed')
-    .map(({ system, member, name, login, purpose, detail }) => {
+    .map(({ system, member, name, login, purpose, detail, hasTimedOut }) => {
       const canWrite = rows.some((row) => row.member === member && row.purpose === 'writes' && row.result === 'ok');
-      const knownError = knownErrors.find(({ pattern }) => pattern.test(detail ?? ''));
+      const knownError = knownErrors.find(({ pattern }) =>
+        pattern === 'timeout' ? hasTimedOut : pattern.test(detail ?? ''),
+      );
       const blocksWrites = purpose === 'writes' && !canWrite && !knownError?.mayBeIntended;
       const level = blocksWrites ? 'down' : 'degraded';
       const where = [name, login].filter((part) => part !== null).join(', ');

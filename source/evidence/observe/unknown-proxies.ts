@@ -1,4 +1,5 @@
 /** Probes the containers that applications use as their database, but that are no members: Pgpool-II, PgCat, Envoy. */
+
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
@@ -10,6 +11,7 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
+import { cite } from '../../model/quotes.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { classifyError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
 import { expensiveCheckIntervalMs, notProbed } from '../../systems/contract/diagnosis/inspection.ts';
@@ -158,6 +160,6 @@ function toFinding(
     sanitizeLine(text),
     fix && sanitizeLine(fix),
   );
-  const quote = why === undefined ? `a new connection gets: ${row.detail}` : `${why.client} logs: ${why.text}`;
-  return { ...finding, evidence: [quote] };
+  if (why === undefined) return { ...finding, evidence: [`a new connection gets: ${row.detail}`] };
+  return { ...finding, ...cite({ author: why.client ?? row.member, text: why.text }) };
 }

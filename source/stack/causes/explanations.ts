@@ -4,6 +4,7 @@ import { formatDuration } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
 import { adviceOf, conditionOf, type Finding, kindOf, withFix } from '../../model/finding.ts';
 import { adviseOnFailure, isSameFinding } from '../../model/member-reasons.ts';
+import { findQuoteIn } from '../../model/quotes.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { findContainer } from './place.ts';
 
@@ -12,14 +13,19 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   const explanation = findExplanation(finding, snapshot);
   if (explanation === undefined) return finding;
 
-  const { quote, otherQuotes = [], diagnosis, member } = explanation;
+  const { quote, otherQuotes = [], quotes = [], diagnosis, member } = explanation;
   const separator = member === finding.member ? ':' : `; ${member}:`;
   // The new quote replaces any line that the finding has already quoted from the same service's log.
   const earlier = (finding.evidence ?? []).filter(
-    (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
+    (line) => finding.system !== 'containers' || findQuoteIn(line, finding)?.author !== member,
   );
   const text = diagnosis === undefined ? finding.text : extendFirstClause(finding.text, `${separator} ${diagnosis}`);
-  const quoted = { ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] };
+  const quoted = {
+    ...finding,
+    text,
+    evidence: [quote, ...otherQuotes, ...earlier],
+    quotes: [...quotes, ...(finding.quotes ?? [])],
+  };
   // The facts have confirmed a risky fix, which a line of a running server's log does not refute.
   const keepsFix = finding.risk !== undefined && explanation.exitCode === undefined;
   return keepsFix ? quoted : withFix(quoted, adviceOf(explanation));
@@ -59,9 +65,8 @@ export function isLoggedAbout(line: Finding, problem: Finding): boolean {
   return error === undefined ? line.member === problem.member : line.text.includes(error);
 }
 
-/** Returns the error that a client's finding quotes, without the `NAME logs: ` before it. */
-const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
-  code === 'containers.client-errors' ? evidence?.[0]?.replace(/^\S+ (?:logs|answers): /, '') : undefined;
+const findQuotedError = (finding: Finding): string | undefined =>
+  finding.code === 'containers.client-errors' ? findQuoteIn(finding.evidence?.[0], finding)?.text : undefined;
 
 /** Puts a finding's first evidence after what is wrong, and before any remark such as the remaining tolerance. */
 export function textWithEvidence(finding: Finding): string {
@@ -143,11 +148,15 @@ export function withUnusualFacts(finding: Finding, { evidence, at: now }: Snapsh
   if (facts === undefined || finding.level === 'ok') return finding;
 
   const shown = [finding.text, ...(finding.evidence ?? [])].join('\n');
-  const newFacts = facts.filter(({ text }) => !shown.includes(text.replace(/^\S+ log(?:s|ged): /, '')));
+  const newFacts = facts.filter(({ text, quote }) => !shown.includes(quote?.text ?? text));
   const context = newFacts.map(({ text, at }) =>
     at === undefined ? text : `${formatDuration(Math.max(1_000, now - at))} ago, ${text}`,
   );
-  return context.length === 0 ? finding : { ...finding, context };
+  const quotes = [
+    ...(finding.quotes ?? []),
+    ...newFacts.map(({ quote }) => quote).filter((quote) => quote !== undefined),
+  ];
+  return context.length === 0 ? finding : { ...finding, context, quotes };
 }
 
 /** Lists the context of several findings, each line once. */

@@ -31,7 +31,7 @@ function describeMemberSources({ member }: MemberAccess, probe: string, platform
 /** Appends `sources` to an error about a missing password. Returns other errors unchanged. */
 export function addPasswordSources(error: unknown, sources: string): unknown {
   if (!(error instanceof StackError) || error.code !== 'unauthorized.no-password') return error;
-  return new StackError(error.code, `${error.message}; ${sources}`, { cause: error.cause });
+  return new StackError(error.code, `${error.message}; ${sources}`, { cause: error.cause, hint: sources });
 }
 
 type ProbeContext = { readonly kind: string; readonly access: MemberAccess; readonly platformAddress: string | null };

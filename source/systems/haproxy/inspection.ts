@@ -62,7 +62,7 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
   listBalancedServers,
   knownErrors: [
     {
-      pattern: /did not answer within/,
+      pattern: 'timeout',
       cause: 'new clients hang',
       fix: 'Check the queue and the maxconn settings of HAProxy, and that it can reach the server.',
     },

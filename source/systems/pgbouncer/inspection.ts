@@ -1,4 +1,5 @@
 /** PgBouncer's part of an inspection: it logs in through each pooler as a client, and measures how full the pooler is. */
+
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { formatDuration } from '../../base/format.ts';
 import { judgeLimit } from '../../model/limits.ts';
@@ -11,7 +12,7 @@ import {
   type InspectionContext,
   notProbed,
   type ProbeOutcome,
-  probeFailed,
+  probeTimedOut,
   type SystemInspection,
 } from '../contract/diagnosis/inspection.ts';
 import type { Prerequisites } from '../contract/diagnosis/prerequisites.ts';
@@ -70,7 +71,7 @@ export const pgbouncerInspection: SystemInspection = {
       fix: "Check the database's address and the password in PgBouncer's configuration, then run RELOAD.",
     },
     {
-      pattern: /did not answer within/,
+      pattern: 'timeout',
       cause: 'new clients wait, because the pool is full or cannot connect to PostgreSQL',
       fix: "Run SHOW POOLS and SHOW SERVERS, and check the database's address in PgBouncer's configuration.",
     },
@@ -194,5 +195,5 @@ function judgeWithoutProbe(pool: PgbouncerPool, databases: PgbouncerStatus['data
 
   const { probeWaitedMs = 0 } = pool;
   if (probeWaitedMs < maxProbeWaitMs) return null;
-  return probeFailed(`the pool did not answer within ${formatDuration(probeWaitedMs)}`);
+  return probeTimedOut(`the pool did not answer within ${formatDuration(probeWaitedMs)}`);
 }

@@ -2,6 +2,7 @@
 
 import type { KeyIntent } from '../../keys/types.ts';
 import { conditionOf, describeCode, type Finding } from '../../model/finding.ts';
+import { findQuoteIn } from '../../model/quotes.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -84,9 +85,9 @@ function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): 
  * Whether the evidence has an error of one of the subjects. A line such as `sentinel1 logs: …` does not count if it
  * comes from another member, which may only be reporting the subject's absence.
  */
-function quotesOwnError({ evidence = [] }: Finding, subjects: readonly ActionTarget[]): boolean {
-  return evidence.some((line) => {
-    const author = /^(\S+) logs: /.exec(line)?.[1];
+function quotesOwnError(finding: Finding, subjects: readonly ActionTarget[]): boolean {
+  return (finding.evidence ?? []).some((line) => {
+    const author = findQuoteIn(line, finding)?.author;
     return author === undefined || subjects.some(({ name }) => name === author);
   });
 }

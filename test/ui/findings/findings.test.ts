@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { formatQuote } from '../../../source/model/quotes.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { action, fakeActions } from '../screens/fake-actions.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
@@ -55,10 +56,17 @@ test('f shows the diagnosis of a failed start, and does not offer another start'
 });
 
 test.for([
-  ["a peer's log", 'etcd1 logs: lost the connection', [], 'container.start etcd3'],
-  ['its own log, while another member is down too', 'etcd3 logs: bad flag', [stopped('redis2')], 'stack.up paws'],
+  ["a peer's log", { author: 'etcd1', text: 'lost the connection' }, [], 'container.start etcd3'],
+  [
+    'its own log, while another member is down too',
+    { author: 'etcd3', text: 'bad flag' },
+    [stopped('redis2')],
+    'stack.up paws',
+  ],
 ] as const)('f offers a start beside a quote from %s', async ([, quote, changes, expected]) => {
-  const explanations = [{ code: 'etcd.member-down', member: 'etcd3', quote } as const];
+  const explanations = [
+    { code: 'etcd.member-down', member: 'etcd3', quote: formatQuote(quote), quotes: [quote] } as const,
+  ];
   const evidence = {
     at: 0,
     entryPoints: [],

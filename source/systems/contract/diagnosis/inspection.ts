@@ -111,13 +111,15 @@ export type EntryPoint = Pick<EntryPointRow, 'member' | 'name' | 'login' | 'purp
   /** Connects as a client would. @throws StackError with the error that a client would get */
   probe(): Promise<ProbeOutcome>;
 };
-export type ProbeOutcome = Pick<EntryPointRow, 'result' | 'detail'> & Partial<Pick<EntryPointRow, 'purpose'>>;
+export type ProbeOutcome = Pick<EntryPointRow, 'result' | 'detail'> &
+  Partial<Pick<EntryPointRow, 'purpose' | 'hasTimedOut'>>;
 
 /** As long as the expensive checks find no problem, they are repeated only this often, to save CPU time. */
 export const expensiveCheckIntervalMs = 180_000;
 export const probeTimeoutMs = 3_000;
 export const probePassed: ProbeOutcome = { result: 'ok', detail: null };
 export const probeFailed = (detail: string): ProbeOutcome => ({ result: 'failed', detail });
+export const probeTimedOut = (detail: string): ProbeOutcome => ({ result: 'failed', detail, hasTimedOut: true });
 export const notProbed = (detail: string): ProbeOutcome => ({ result: 'not-probed', detail });
 
 /** How much of a limited resource a member uses, such as client connections. */
@@ -127,7 +129,8 @@ export type Gauge = Pick<LimitRow, 'member' | 'name' | 'unit' | 'used' | 'limit'
 };
 
 export type KnownError = {
-  readonly pattern: RegExp;
+  /** Matches the server's error. `timeout` matches a probe that got no answer in time. */
+  readonly pattern: RegExp | 'timeout';
   readonly cause: string;
   /** A function gets the error's text, which may name the role or the database. */
   readonly fix: string | ((detail: string) => string);

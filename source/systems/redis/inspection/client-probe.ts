@@ -61,7 +61,7 @@ export const knownRedisErrors: readonly KnownError[] = [
     fix: 'Restore the password, or give the new one to all clients, replicas and Sentinels.',
   },
   {
-    pattern: /did not answer within/,
+    pattern: 'timeout',
     cause: 'new clients hang',
     fix: 'Look for a slow command (SLOWLOG GET), or for a client that has sent CLIENT PAUSE.',
   },
