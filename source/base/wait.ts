@@ -80,21 +80,32 @@ export async function withTimeout<T, Late = never>(
   return onTimeout();
 }
 
-type WaitOptions = { readonly intervalMs: number; readonly timeoutMs: number; readonly signal?: AbortSignal };
+type WaitOptions = {
+  /** A function gets the number of pauses so far. */
+  readonly intervalMs: number | ((pauses: number) => number);
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+};
 type PollOptions = Omit<WaitOptions, 'signal'> & { readonly what: string };
 
-/** Checks the condition at once and then at every interval. Returns false on timeout or abort. */
-export async function waitUntil(
-  isMet: () => boolean | Promise<boolean>,
+/** Makes an attempt at once, and then at every interval until `isDone`. Returns the last result, also on timeout or abort. */
+export async function repeatUntil<T>(
+  attempt: () => T | Promise<T>,
+  isDone: (result: T) => boolean,
   { intervalMs, timeoutMs, signal }: WaitOptions,
-): Promise<boolean> {
+): Promise<T> {
   const deadline = performance.now() + timeoutMs;
-  while (!signal?.aborted) {
-    if (await isMet()) return true;
-    if (performance.now() >= deadline) break;
-    await pause(intervalMs, signal);
+  for (let pauses = 0; ; pauses++) {
+    const result = await attempt();
+    if (isDone(result) || performance.now() >= deadline) return result;
+    await pause(typeof intervalMs === 'number' ? intervalMs : intervalMs(pauses), signal);
+    if (signal?.aborted) return result;
   }
-  return false;
+}
+
+/** Checks the condition at once and then at every interval. Returns false on timeout or abort. */
+export async function waitUntil(isMet: () => boolean | Promise<boolean>, options: WaitOptions): Promise<boolean> {
+  return !options.signal?.aborted && repeatUntil(isMet, Boolean, options);
 }
 
 /**
@@ -105,20 +116,19 @@ export async function pollUntil<T>(
   request: () => Promise<T | null>,
   { intervalMs, timeoutMs, what }: PollOptions,
 ): Promise<T> {
-  let answer = null as T | null;
   let cause: unknown;
 
-  const hasAnswer = async (): Promise<boolean> => {
+  async function ask(): Promise<T | null> {
     try {
-      answer = await request();
+      return await request();
     } catch (error) {
       if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
       cause = error;
+      return null;
     }
-    return answer !== null;
-  };
+  }
 
-  await waitUntil(hasAnswer, { intervalMs, timeoutMs });
+  const answer = await repeatUntil(ask, (result) => result !== null, { intervalMs, timeoutMs });
   if (answer !== null) return answer;
   throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`, { cause });
 }

@@ -184,14 +184,13 @@ export class Application {
     minGraceMs = notFoundGrace.maxMs,
   ): Promise<void> {
     const { launcher, client, writes, signal } = this.#options;
-    const deadline = performance.now() + timeoutMs;
     const isFinalRefusal = createRefusalWatch(launcher !== null, minGraceMs);
     const hint = 'check its command and its URL, and that it is not running already';
-    for (;;) {
-      signal.throwIfAborted();
+
+    const hasSucceeded = async (): Promise<boolean> => {
       const failure = await send();
       if (this.hasExited()) throw notStartedError(`${launcher?.describeExit()} at its start; ${hint}`);
-      if (failure === null) return;
+      if (failure === null) return true;
       // The application is still starting, and its migrations must not count as the work of the failed request.
       writes?.log.close();
 
@@ -200,12 +199,14 @@ export class Application {
         const fix = status === 404 ? notFoundHint : `correct it, or its login${hintAtGraphQl(writes)}`;
         throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); ${fix}`);
       }
-      if (performance.now() >= deadline)
-        throw notStartedError(
-          `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); if it needs longer to start, raise --timeout. Otherwise, ${hint}`,
-        );
-      await pause(retryIntervalMs, signal);
-    }
+      return false;
+    };
+
+    if (await waitUntil(hasSucceeded, { intervalMs: retryIntervalMs, timeoutMs, signal })) return;
+    signal.throwIfAborted();
+    throw notStartedError(
+      `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); if it needs longer to start, raise --timeout. Otherwise, ${hint}`,
+    );
   }
 
   /** Returns whether the last acknowledged write gets stored. A slow worker gets more time while its backlog shrinks. */

@@ -5,7 +5,7 @@ import { type AppLedger, createAppLedger } from '../application/app-ledger.ts';
 import type { FailedRead, ReadAnswer, Reading } from '../application/read.ts';
 import { type AppReader, defaultReadWaits, proveRead, readAllIds, readId } from '../application/read-back.ts';
 import { type AppRead, fillRequest, hasIdPlaceholder, type WritingApp } from '../base/app.ts';
-import { pause } from '../base/wait.ts';
+import { repeatUntil } from '../base/wait.ts';
 import type { TrialReadBack } from '../model/drills/rehearsal.ts';
 import type { DrillReason } from '../model/drills/report.ts';
 import type { AppClient } from './app-client.ts';
@@ -102,12 +102,12 @@ export class TestWrites {
   }
 
   async waitUntilStored(id: string, waitMs: number, isHopeless = (): boolean => false): Promise<boolean> {
-    const deadline = performance.now() + waitMs;
-    for (let intervalMs = firstReadIntervalMs; !(await this.countCopies(id)); intervalMs *= 1.5) {
-      if (performance.now() >= deadline || isHopeless()) return false;
-      await pause(Math.min(intervalMs, maxReadIntervalMs), this.#signal);
-    }
-    return true;
+    const intervalMs = (pauses: number): number => Math.min(firstReadIntervalMs * 1.5 ** pauses, maxReadIntervalMs);
+    const isStored = async (): Promise<boolean> => Boolean(await this.countCopies(id));
+    const wait = { intervalMs, timeoutMs: waitMs, signal: this.#signal };
+    if (await repeatUntil(isStored, (isFound) => isFound || isHopeless(), wait)) return true;
+    this.#signal.throwIfAborted();
+    return false;
   }
 
   /** Reads these ids back, and stops at the first read that fails. */

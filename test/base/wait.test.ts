@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { pause, pollUntil, waitUntil, withTimeout } from '../../source/base/wait.ts';
+import { pause, pollUntil, repeatUntil, waitUntil, withTimeout } from '../../source/base/wait.ts';
 
 const never = new Promise<never>(() => {});
 const quickly = { intervalMs: 1, timeoutMs: 20 };
@@ -42,6 +42,18 @@ test('a condition is checked at least once, and not after an abort', async () =>
   expect(await waitUntil(() => true, { ...quickly, timeoutMs: 0 })).toBe(true);
   expect(await waitUntil(() => false, quickly)).toBe(false);
   expect(await waitUntil(() => true, { ...quickly, signal: AbortSignal.abort() })).toBe(false);
+});
+
+test('repeating returns the result that is accepted, or the last one on timeout or abort', async () => {
+  let count = 0;
+  const next = (): number => ++count;
+  const intervalMs = vi.fn((_pauses: number) => 1);
+  expect(await repeatUntil(next, (result) => result === 3, { intervalMs, timeoutMs: 3_600_000 })).toBe(3);
+  expect(intervalMs.mock.calls).toEqual([[0], [1]]);
+  expect(await repeatUntil(next, () => false, { intervalMs, timeoutMs: 0 })).toBe(4);
+  expect(await repeatUntil(next, () => false, { intervalMs, timeoutMs: 3_600_000, signal: AbortSignal.abort() })).toBe(
+    5,
+  );
 });
 
 test('polling retries after an unreachable member and names the last error on timeout', async () => {

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../errors.ts';
+import { repeatUntil } from '../wait.ts';
 import { currentProcessIdentity, isProcessAlive, type ProcessIdentity } from './identity.ts';
 
 export type FileLock = { release(): Promise<void> };
@@ -38,19 +38,13 @@ export async function tryLock(
   await rename(draft, join(folder, ownClaim));
 
   try {
-    const begunAt = performance.now();
-    for (;;) {
-      const claims = await listLiveClaims(folder, parts);
-      const rival = claims.find(({ name }) => name !== ownClaim);
-      if (rival === undefined) return { release };
-
-      const mayRivalWithdraw = rival.name > ownClaim && performance.now() - begunAt < contentionWaitMs;
-      if (!mayRivalWithdraw) {
-        await release();
-        return { heldBy: rival.owner };
-      }
-      await sleep(pollIntervalMs);
-    }
+    const findRival = async () => (await listLiveClaims(folder, parts)).find(({ name }) => name !== ownClaim);
+    const wait = { intervalMs: pollIntervalMs, timeoutMs: contentionWaitMs };
+    // Only a rival whose name sorts after ours may still withdraw.
+    const rival = await repeatUntil(findRival, (claim) => claim === undefined || claim.name < ownClaim, wait);
+    if (rival === undefined) return { release };
+    await release();
+    return { heldBy: rival.owner };
   } catch (error) {
     await release();
     throw error;
@@ -69,14 +63,11 @@ export async function withLock<T>(
   work: () => Promise<T>,
   { waitMs, what }: { readonly waitMs: number; readonly what: string },
 ): Promise<T> {
-  const deadline = performance.now() + waitMs;
-  for (;;) {
-    const lock = await tryLock(folder);
-    if ('release' in lock) return work().finally(lock.release);
-    if (performance.now() >= deadline)
-      throw new StackError('precondition.busy', `process ${lock.heldBy.pid} is already ${what}; wait for it to finish`);
-    await sleep(pollIntervalMs * (1 + Math.random()));
-  }
+  const wait = { intervalMs: () => pollIntervalMs * (1 + Math.random()), timeoutMs: waitMs };
+  const claim = () => tryLock(folder);
+  const lock = await repeatUntil(claim, (outcome) => 'release' in outcome, wait);
+  if ('release' in lock) return work().finally(lock.release);
+  throw new StackError('precondition.busy', `process ${lock.heldBy.pid} is already ${what}; wait for it to finish`);
 }
 
 /** Whether two claims have a part in common. One that lists no parts covers all of them. */

@@ -2,12 +2,11 @@
 
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { isProcessAlive } from '../../base/process/identity.ts';
 import { findLockHolder, tryLock } from '../../base/process/lock.ts';
 import { startDaemon } from '../../base/process/supervise.ts';
-import { waitUntil } from '../../base/wait.ts';
+import { repeatUntil, waitUntil } from '../../base/wait.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
 import { stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
 
@@ -62,12 +61,10 @@ export async function startMetricsProcess(options: {
   await log.close();
 
   // The child takes the lock once it serves metrics, so a lock holder shows that it has started.
-  const deadline = performance.now() + timeoutMs.start;
-  while (child.exitCode === null && performance.now() < deadline) {
-    const holder = await findLockHolder(lockPath(env, project));
-    if (holder !== null) return holder.pid;
-    await sleep(pollIntervalMs);
-  }
+  const findHolder = () => findLockHolder(lockPath(env, project));
+  const wait = { intervalMs: pollIntervalMs, timeoutMs: timeoutMs.start };
+  const holder = await repeatUntil(findHolder, (found) => found !== null || child.exitCode !== null, wait);
+  if (holder !== null) return holder.pid;
 
   child.kill();
   const output = (await readFile(path, 'utf8')).trim();

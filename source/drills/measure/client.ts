@@ -6,7 +6,7 @@
 
 import { StackError, toProblem } from '../../base/errors.ts';
 import { formatDuration, plural } from '../../base/format.ts';
-import { waitUntil } from '../../base/wait.ts';
+import { repeatUntil } from '../../base/wait.ts';
 import { explainMissingWrites } from '../../ledger/missing-writes.ts';
 import type { MeasuredRoute } from '../../ledger/routes.ts';
 import { formatDrillDuration } from '../../model/drills/format.ts';
@@ -175,21 +175,22 @@ function describeNewServer({ name, uptimeMs }: ServerIdentity): string {
 }
 
 async function retryRead(readOnce: () => Promise<FinalRead>, timeoutMs: number, note: (text: string) => void) {
-  let read = null as FinalRead | null;
   let why = '';
 
-  async function tryToRead(): Promise<boolean> {
+  async function tryToRead(): Promise<FinalRead | null> {
     try {
-      read = await withReservedConnections(readOnce);
+      return await withReservedConnections(readOnce);
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       why = toProblem(error).message;
+      return null;
     }
-    return read !== null;
   }
 
-  await waitUntil(tryToRead, { intervalMs: readRetryIntervalMs, timeoutMs });
-
+  const read = await repeatUntil(tryToRead, (result) => result !== null, {
+    intervalMs: readRetryIntervalMs,
+    timeoutMs,
+  });
   if (read === null) note(`cannot read the test writes back: ${why}`);
   else note(`${plural(read.ids.size, 'test write')} read back from ${read.server.name}`);
   return read;

@@ -3,7 +3,7 @@
  * drill, it sends no test writes and gives no verdict.
  */
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
-import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
+import { pause, repeatUntil, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
 import { type Journal, openJournal } from '../../journal/journal.ts';
 import { lockForFaults } from '../../journal/stack-lock.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
@@ -73,17 +73,17 @@ export async function holdFault(options: HoldOptions): Promise<void> {
 }
 
 /** Retries a busy lock, because the previous test's process may still be waiting for the stack to recover. */
-async function waitForLock(options: HoldOptions): Promise<() => unknown> {
-  const deadline = performance.now() + lockWaitMs;
-  for (;;) {
-    try {
-      return await lockForFaults(options.context);
-    } catch (error) {
-      const isBusy = error instanceof StackError && error.code === 'precondition.busy';
-      if (!isBusy || performance.now() >= deadline || options.signal.aborted) throw error;
-      await pause(intervalMs, options.signal);
-    }
-  }
+async function waitForLock({ context, signal }: HoldOptions): Promise<() => unknown> {
+  const tryToLock = () =>
+    lockForFaults(context).catch((error: unknown) => {
+      if (error instanceof StackError && error.code === 'precondition.busy') return error;
+      throw error;
+    });
+
+  const wait = { intervalMs, timeoutMs: lockWaitMs, signal };
+  const outcome = await repeatUntil(tryToLock, (result) => !(result instanceof StackError), wait);
+  if (outcome instanceof StackError) throw outcome;
+  return outcome;
 }
 
 async function injectAndHold(options: HoldOptions): Promise<void> {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { formatCommand } from '../../base/redact/arguments.ts';
-import { pause, withTimeout } from '../../base/wait.ts';
+import { pause, repeatUntil, withTimeout } from '../../base/wait.ts';
 import type { InjectedFault, PreparedFault } from '../faults/injector.ts';
 import type { CommandUndo, FaultSign } from '../faults/undo-steps.ts';
 import { type Observation, observeFault, probePort } from './observe.ts';
@@ -159,8 +159,8 @@ async function undoWithoutFolder(step: UndoRequest, signal?: AbortSignal): Promi
 
 async function runAndVerifyUndo(step: UndoRequest, signal?: AbortSignal): Promise<string | null> {
   const { name, argv, sign, timeoutMs } = step;
-  const firstObservation = observeFault(sign, step, signal).catch(toUnverified);
-  const before = await withTimeout(firstObservation, firstObservationTimeoutMs, () => null);
+  const observe = () => observeFault(sign, step, signal).catch(toUnverified);
+  const before = await withTimeout(observe(), firstObservationTimeoutMs, () => null);
   const result = await runCommand(argv, step, signal);
   const hasUndoFailed = result.exitCode !== 0;
   // A port that answers proves that the member is back. A check's exit code 1 does not outweigh a failed undo, because
@@ -168,19 +168,14 @@ async function runAndVerifyUndo(step: UndoRequest, signal?: AbortSignal): Promis
   if (hasUndoFailed && 'check' in sign && !step.wasNeverInjected)
     throw new StackError('rejected.command-failed', describeFailure(argv, result));
 
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    const { isUndone, text } = await observeFault(sign, step, signal).catch(toUnverified);
-    signal?.throwIfAborted();
-    if (isUndone && before?.isUndone) return null;
-    if (isUndone && hasUndoFailed) return `${name} shows no fault, although ${describeFailure(argv, result)}`;
-    if (isUndone) return `${name} is back after ${formatCommand(argv)}`;
-    if (hasUndoFailed) throw new StackError('rejected.command-failed', describeFailure(argv, result));
+  const wait = { intervalMs: intervalMs.check, timeoutMs, signal };
+  const { isUndone, text } = await repeatUntil(observe, (seen) => seen.isUndone || hasUndoFailed, wait);
+  signal?.throwIfAborted();
+  if (isUndone && before?.isUndone) return null;
+  if (isUndone && hasUndoFailed) return `${name} shows no fault, although ${describeFailure(argv, result)}`;
+  if (isUndone) return `${name} is back after ${formatCommand(argv)}`;
+  if (hasUndoFailed) throw new StackError('rejected.command-failed', describeFailure(argv, result));
 
-    if (performance.now() > deadline) {
-      const message = `${formatCommand(argv)} succeeded, but ${name} is not back: ${text}; check its log`;
-      throw new StackError('rejected.undo-ineffective', message);
-    }
-    await pause(intervalMs.check);
-  }
+  const message = `${formatCommand(argv)} succeeded, but ${name} is not back: ${text}; check its log`;
+  throw new StackError('rejected.undo-ineffective', message);
 }

@@ -3,10 +3,10 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { keepLastOutput, startProcess } from '../../base/process/supervise.ts';
+import { waitUntil } from '../../base/wait.ts';
 import { parseSshAddress } from '../address.ts';
 
 /** A logged-in ssh ControlMaster process. */
@@ -79,17 +79,15 @@ export async function startSshMaster(address: string, env: NodeJS.ProcessEnv, ca
   });
 
   const master = { folder, keepAlivePipe: child.stdin };
-  const deadline = canPrompt ? Number.POSITIVE_INFINITY : performance.now() + loginTimeoutMs;
+  const timeoutMs = canPrompt ? Number.POSITIVE_INFINITY : loginTimeoutMs;
   // ssh creates its control socket once the login has succeeded.
-  while (!isSshMasterRunning(master)) {
-    if (hasEnded || performance.now() > deadline) {
-      child.stdin?.destroy();
-      if (child.exitCode === shellExitCodes.commandNotFound)
-        throw new StackError('no-engine.ssh-missing', 'ssh is not installed on this machine');
-      const [code, message] = describeLoginFailure(startError ?? readStderr(), ['ssh', ...login, host].join(' '));
-      throw new StackError(code, message);
-    }
-    await sleep(10);
+  await waitUntil(() => hasEnded || isSshMasterRunning(master), { intervalMs: 10, timeoutMs });
+  if (!isSshMasterRunning(master)) {
+    child.stdin?.destroy();
+    if (child.exitCode === shellExitCodes.commandNotFound)
+      throw new StackError('no-engine.ssh-missing', 'ssh is not installed on this machine');
+    const [code, message] = describeLoginFailure(startError ?? readStderr(), ['ssh', ...login, host].join(' '));
+    throw new StackError(code, message);
   }
 
   child.unref();

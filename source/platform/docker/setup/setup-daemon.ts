@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { hasExited, startDaemon } from '../../../base/process/supervise.ts';
+import { repeatUntil, waitUntil } from '../../../base/wait.ts';
 import { readTextOrNull } from '../../address.ts';
 import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 
@@ -43,13 +43,10 @@ export async function startDockerd(options: StartDockerdOptions): Promise<void> 
 
   log('restarting dockerd to release ports still held for a container whose start was interrupted');
   daemon.stop();
-  const deadline = performance.now() + timeoutMs;
-  while (!daemon.exited()) {
-    if (performance.now() >= deadline) {
-      const message = `dockerd did not exit within ${timeoutMs / 1000} s; last lines of its log:\n${daemon.log()}`;
-      throw new StackError('no-engine.start-failed', message);
-    }
-    await sleep(100, undefined, { signal });
+  if (!(await waitUntil(daemon.exited, { intervalMs: 100, timeoutMs, signal }))) {
+    signal?.throwIfAborted();
+    const message = `dockerd did not exit within ${timeoutMs / 1000} s; last lines of its log:\n${daemon.log()}`;
+    throw new StackError('no-engine.start-failed', message);
   }
   await waitUntilReady(options, spawnDaemon(env, logFile));
 }
@@ -66,16 +63,12 @@ async function waitUntilReady(
   { isResponding, signal, timeoutMs = 60_000 }: StartDockerdOptions,
   starting: StartingDaemon,
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!(await isResponding())) {
-    signal?.throwIfAborted();
-    const exited = starting.exited();
-    if (!exited && performance.now() < deadline) await sleep(250);
-    else {
-      const what = exited ? 'dockerd did not start' : `dockerd did not answer within ${timeoutMs / 1000} s`;
-      throw new StackError('no-engine.start-failed', `${what}; last lines of its log:\n${starting.log()}`);
-    }
-  }
+  const isDecided = (hasAnswered: boolean): boolean => hasAnswered || starting.exited();
+  if (await repeatUntil(isResponding, isDecided, { intervalMs: 250, timeoutMs, signal })) return;
+
+  signal?.throwIfAborted();
+  const what = starting.exited() ? 'dockerd did not start' : `dockerd did not answer within ${timeoutMs / 1000} s`;
+  throw new StackError('no-engine.start-failed', `${what}; last lines of its log:\n${starting.log()}`);
 }
 
 async function startService({ run, log, signal, timeoutMs = 60_000 }: StartDockerdOptions): Promise<StartingDaemon> {

@@ -3,10 +3,10 @@
  * heartbeat and the relay also use this file's functions that open a connection and classify a write's error.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import { withRequestTimeout } from '../../../base/timeout.ts';
+import { repeatUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../clients/connection.ts';
 import type { ConnectionPurpose } from '../../clients/connection-budget.ts';
@@ -110,18 +110,17 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
     durability: async () => describeRedisDurability(await sendToAnyMaster(...durabilityCommands)),
     // Repeats the deletion until no node has the key, because a replica that is promoted would bring it back.
     async clean() {
-      const deadline = performance.now() + deletionTimeoutMs;
-      for (;;) {
+      async function unlink(): Promise<MemberAccess | undefined> {
         await unlinkOnMasters();
         const mayRetain = await Promise.all(access.map(mayRetainKey));
-        const retainingNode = access[mayRetain.indexOf(true)];
-        if (retainingNode === undefined) return;
-        if (performance.now() >= deadline) {
-          const why = `${retainingNode.member.name} has not received the deletion from its master yet`;
-          throw new StackError('precondition.ledger-not-deleted', `cannot delete the ledger: ${why}`);
-        }
-        await sleep(deletionPollMs);
+        return access[mayRetain.indexOf(true)];
       }
+
+      const wait = { intervalMs: deletionPollMs, timeoutMs: deletionTimeoutMs };
+      const retainingNode = await repeatUntil(unlink, (node) => node === undefined, wait);
+      if (retainingNode === undefined) return;
+      const why = `${retainingNode.member.name} has not received the deletion from its master yet`;
+      throw new StackError('precondition.ledger-not-deleted', `cannot delete the ledger: ${why}`);
     },
   };
 }

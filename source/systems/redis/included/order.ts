@@ -1,13 +1,8 @@
-/**
- * Starts the included stack's Redis nodes. Their start scripts compare the data and choose the master themselves
- * (compose/redis/decide), so this reads no file. It only passes on their question, and the user's answer.
- */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { shell } from '../../../base/quoting.ts';
 import { isAnswer } from '../../../base/reading.ts';
-import { createObstacleReporter } from '../../../base/wait.ts';
+import { createObstacleReporter, repeatUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import {
@@ -196,16 +191,24 @@ function createTask(what: string, nodes: readonly StoredMember[], step: Step): S
   }
 
   async function run(context: StartContext): Promise<void> {
-    const deadline = performance.now() + startTaskTimeoutMs;
-    const report = createObstacleReporter(context.log);
-    for (let obstacle = await findObstacle(context); obstacle !== null; obstacle = await findObstacle(context)) {
-      if (performance.now() > deadline) {
-        const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
-        throw new StackError('timeout.condition', `${problem}; look for the lines with "start:" in the nodes' logs`);
-      }
-      report(obstacle);
-      await sleep(intervalMs, undefined, { signal: context.signal });
+    const { log, signal } = context;
+    const report = createObstacleReporter(log);
+
+    async function check(): Promise<string | null> {
+      const obstacle = await findObstacle(context);
+      if (obstacle !== null) report(obstacle);
+      return obstacle;
     }
+
+    const obstacle = await repeatUntil(check, (found) => found === null, {
+      intervalMs,
+      timeoutMs: startTaskTimeoutMs,
+      signal,
+    });
+    if (obstacle === null) return;
+    signal?.throwIfAborted();
+    const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
+    throw new StackError('timeout.condition', `${problem}; look for the lines with "start:" in the nodes' logs`);
   }
   return { what, run };
 }
