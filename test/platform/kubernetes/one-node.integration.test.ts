@@ -1,8 +1,10 @@
 // @module-tag heavy
 // @module-tag slow
 
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { pollOptions, setUpCluster } from './session.ts';
+import { pollOptions, setUpCluster, writeKubeconfig } from './session.ts';
 
 const shop = setUpCluster({ nodeNames: ['node1'], images: ['paws-top/patroni'] })('shop');
 
@@ -39,6 +41,19 @@ test('a database in an emptyDir is not deleted, although its pod has another vol
     codes: ['precondition.volatile-data'],
   });
   expect(await readUid()).toBe(uid);
+});
+
+test("a credential plugin's token serves the API and the tunnel to the database, after one run", async () => {
+  const { users } = JSON.parse(readFileSync(await shop.loginAs('connect'), 'utf8'));
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const credential = JSON.stringify({ apiVersion, kind: 'ExecCredential', status: users[0].user });
+  const plugin = join(shop.cluster().folder, 'log-in');
+  writeFileSync(plugin, `#!/bin/sh\necho run >>"$0.runs"\necho '${credential}'\n`, { mode: 0o755 });
+  const exec = { apiVersion, command: './log-in', interactiveMode: 'Never' };
+
+  const report = await shop.status('--wait --timeout 150', writeKubeconfig(shop.cluster(), 'plugin', { exec }));
+  expect(report).toMatchObject({ verdict: { level: 'ok' }, postgres: { leader: 'db-0' } });
+  expect(readFileSync(`${plugin}.runs`, 'utf8')).toBe('run\n');
 });
 
 test('a crash of the server is measured without data loss, and its log shows the recovery', async () => {

@@ -1,4 +1,4 @@
-/** Requests to the API server. It is a thin client, because @kubernetes/client-node alone would exceed the memory budget. */
+/** Requests to the API server. kubeconfig.ts says why @kubernetes/client-node is not used. */
 
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http';
 import type { Agent as HttpsAgent, RequestOptions } from 'node:https';
