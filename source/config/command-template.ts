@@ -50,7 +50,6 @@ function splitWords(text: string): readonly string[] {
 function assertPlainCharacter(character: string): void {
   if (/['"\\]/.test(character)) throw invalidCommand(`has an unmatched ${character}`);
   if (/[‘’“”]/.test(character)) throw invalidCommand(`has the typographic quote ${character}; use ' or "`);
-  if (character === '\u00A0') throw invalidCommand('has a no-break space; replace it with a space');
 
   const isShellSyntax = /[|&;<>()$`\r\n]/.test(character);
   if (!isShellSyntax) return;

@@ -56,10 +56,6 @@ describe('a command line', () => {
     expect(() => parseCommandTemplate(line, ['name', 'host'])).toThrow(failing('usage', word));
   });
 
-  test('is refused with a no-break space', () => {
-    expect(() => parseCommandTemplate('ssh -t\u00A0{host}', ['host'])).toThrow(/no-break space/);
-  });
-
   test("keeps other programs' braces", () => {
     const words = ['a', '$' + '{HOME}', '%{http_code}', '{{end}}', '{"a":1}', '{}'];
     expect(parseCommandTemplate(words.map((word) => `'${word}'`).join(' '), [])).toEqual(words);
