@@ -1,6 +1,6 @@
 import type { AlertReceiverKind } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
-import { isValidPercentEncoding } from '../base/http-proxy.ts';
+import { isValidPercentEncoding } from '../base/quoting.ts';
 
 /** An alert destination. Every field except `kind` may contain a secret. */
 export type AlertReceiver = { readonly kind: 'command'; readonly command: string } | HttpAlertReceiver;

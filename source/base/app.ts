@@ -1,5 +1,6 @@
 /** The user's application as a drill checks it: its types, and the parser for its definition. */
 import { durationPattern, parseDurationMs } from './duration.ts';
+import { isValidPercentEncoding } from './quoting.ts';
 
 export type AppHttpRequest = {
   readonly url: string;
@@ -206,18 +207,9 @@ function parseRequest(given: Mapping, fail: Fail): AppRequest {
 /** Validates an app's URL. Errors never include the URL, because it may contain a password. */
 function parseAppUrl(text: string, fail: Fail): string {
   const url = URL.parse(text);
-  if (url !== null && !isDecodable(`${url.username}:${url.password}`))
+  if (url !== null && !isValidPercentEncoding(`${url.username}:${url.password}`))
     return fail('write % as %25 in the user name and password of an app URL', 'url');
   return /^https?:$/.test(url?.protocol ?? '') ? text : fail('the app URL must begin with http:// or https://', 'url');
-}
-
-function isDecodable(text: string): boolean {
-  try {
-    decodeURIComponent(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 const headerNamePattern = /^[\w!#$%&'*+.^`|~-]+$/;

@@ -3,6 +3,7 @@
 import type { Agent, AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
+import { isValidPercentEncoding } from './quoting.ts';
 
 export type HttpProxy = { readonly variable: string; readonly url: URL | null };
 
@@ -101,14 +102,4 @@ function isExcluded(target: URL, entry: string): boolean {
   const range = new BlockList();
   range.addSubnet(address, Number(prefix), family);
   return range.check(host, family);
-}
-
-/** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
-export function isValidPercentEncoding(text: string): boolean {
-  try {
-    decodeURIComponent(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -82,3 +82,13 @@ export function quoteLiteral(text: string): string {
   const escaped = text.replaceAll('\\', '\\\\').replace(/\p{Cc}/gu, toEscape);
   return `${escaped === text ? '' : 'E'}'${escaped.replaceAll("'", "''")}'`;
 }
+
+/** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
+export function isValidPercentEncoding(text: string): boolean {
+  try {
+    decodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,9 +1,7 @@
 /** Checks the shape of stored JSON. The journal is read at every start, which is too early to load a schema library. */
-export type Validator = (value: unknown) => boolean;
+import { isUnknownRecord } from './fields.ts';
 
-export function isJsonObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
+export type Validator = (value: unknown) => boolean;
 
 const isText: Validator = (value) => typeof value === 'string' && value !== '';
 
@@ -25,4 +23,4 @@ export const listOf =
 export const objectWith =
   (checks: Readonly<Record<string, Validator>>): Validator =>
   (value) =>
-    isJsonObject(value) && Object.entries(checks).every(([key, check]) => check(value[key]));
+    isUnknownRecord(value) && Object.entries(checks).every(([key, check]) => check(value[key]));

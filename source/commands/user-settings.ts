@@ -2,7 +2,8 @@
 
 import * as z from 'zod';
 import { StackError } from '../base/errors.ts';
-import { isMapping, parseUserYaml } from '../config/files/document.ts';
+import { isUnknownRecord } from '../base/fields.ts';
+import { parseUserYaml } from '../config/files/document.ts';
 import { oneOrManySchema, validateYamlDocument } from '../config/files/validate.ts';
 import { readText } from '../config/text-file.ts';
 import { addUserKeys } from '../keys/user-keys.ts';
@@ -60,4 +61,4 @@ export async function applyUserSettings(
 
 /** Turns an empty `keys:` into null. It is parsed as '', because everything under `keys` is read as text. */
 const withoutEmptyKeys = (value: unknown): unknown =>
-  isMapping(value) && value.keys === '' ? { ...value, keys: null } : value;
+  isUnknownRecord(value) && value.keys === '' ? { ...value, keys: null } : value;

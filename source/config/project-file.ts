@@ -2,6 +2,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type * as z from 'zod';
 import type { HealthCheckedApp } from '../base/app.ts';
+import { isUnknownRecord } from '../base/fields.ts';
 import type { JobAnswers } from '../base/jobs.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { KeyFiles, LoginVerification, SslMode } from '../base/ssl-modes.ts';
@@ -9,7 +10,7 @@ import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { findAcceptProblem } from './accepted-codes.ts';
 import type { FaultSettings } from './fault-settings.ts';
-import { isMapping, parseUserYaml, type YamlDocument, type YamlPath } from './files/document.ts';
+import { parseUserYaml, type YamlDocument, type YamlPath } from './files/document.ts';
 import { commandNames } from './files/faults-schema.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './files/validate.ts';
@@ -111,7 +112,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   const document = parseUserYaml(text, path, (key) => key !== 'app');
   for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
   const tree = withoutBlanks(document.value ?? {}, []);
-  if (!isMapping(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');
+  if (!isUnknownRecord(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');
 
   // Receivers matter only to --notify: a mistake or an unset variable there must not stop the monitoring.
   const { notify, stack, ...rest } = tree;
@@ -124,7 +125,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
     if (problem !== null) document.fail(['accept', index], `accept: ${problem}`);
   }
 
-  const readReceiver = isMapping(notify)
+  const readReceiver = isUnknownRecord(notify)
     ? (kind: string) => expandVariables(notify[kind], ['notify', kind], env, document)
     : undefined;
   const written = { tree, expand: (value: string): string => expandText(value, [], env, document) };
@@ -221,7 +222,7 @@ export const mergeProjectFiles = (base: ProjectFile, override: ProjectFile): Pro
 /** Removes the settings that have no value. Empty members and services are kept, so that validation rejects them. */
 function withoutBlanks(value: unknown, path: YamlPath): unknown {
   const isMemberList = path[0] !== 'services' && path[1] === 'members';
-  if (!isMapping(value) || path[0] === 'app' || isMemberList) return value;
+  if (!isUnknownRecord(value) || path[0] === 'app' || isMemberList) return value;
 
   return Object.fromEntries(
     Object.entries(value)
@@ -244,7 +245,7 @@ function expandVariables(value: unknown, path: YamlPath, env: Env, document: Yam
   const expandChild = (entry: unknown, key: PropertyKey): unknown =>
     expandVariables(entry, [...path, key], env, document);
   if (Array.isArray(value)) return value.map(expandChild);
-  if (isMapping(value))
+  if (isUnknownRecord(value))
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, expandChild(item, key)]));
   if (typeof value !== 'string') return value;
   // Fault commands are shown and journaled, so their variables, which may hold secrets, are not expanded.

@@ -1,8 +1,6 @@
 import { isScalar, parseDocument, visit } from 'yaml';
 import { logIgnoredError } from '../base/debug.ts';
-
-export const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+import { isUnknownRecord } from '../base/fields.ts';
 
 /**
  * Parses a third-party YAML file; null unless it is a valid mapping. The last duplicate key wins, as in Python. Errors
@@ -31,7 +29,7 @@ export function parseYamlMapping(
 
   try {
     const tree: unknown = document.toJS({ maxAliasCount });
-    return isRecord(tree) ? tree : null;
+    return isUnknownRecord(tree) ? tree : null;
   } catch (error) {
     logIgnoredError('resolve the aliases in YAML', error);
     return null; // undefined or excessive aliases are detected only here

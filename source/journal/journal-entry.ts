@@ -1,13 +1,14 @@
 import { logIgnoredError } from '../base/debug.ts';
+import { isUnknownRecord } from '../base/fields.ts';
 import { formatCommand } from '../base/redact/arguments.ts';
-import { isJsonObject, listOf, objectWith, type Validator, validate } from '../base/validators.ts';
+import { listOf, objectWith, type Validator, validate } from '../base/validators.ts';
 import { platformUndoValidators } from '../platform/faults/undo-steps.ts';
 import type { JournalEntry, UndoStep } from '../systems/contract/drills/types.ts';
 
 /** Parses a journal entry, or returns why it is invalid. Strict, because entries decide what is done to containers. */
 export function parseJournalEntry(text: string): JournalEntry | string {
   const value = parseJsonOrNull(text);
-  if (!isJsonObject(value)) return 'invalid journal entry';
+  if (!isUnknownRecord(value)) return 'invalid journal entry';
   if (typeof value.schema === 'number' && value.schema > 1)
     return `this entry was written by a newer paws-top (schema ${value.schema}); run heal with that version`;
   return isEntry(value) ? value : 'invalid journal entry';
@@ -20,7 +21,7 @@ const undoValidators: Readonly<Record<UndoStep['op'], Validator>> = {
   'redis-settle': objectWith({ name: text, priorities: listOf(objectWith({ member: text, priority: number })) }),
   'patroni-settle': objectWith({ name: text, patch: objectWith({ synchronous_node_count: numberOrNull }) }),
   'revert-restore': objectWith({ name: text, images: listOf(text) }),
-  system: objectWith({ system: text, action: text, name: text, data: isJsonObject }),
+  system: objectWith({ system: text, action: text, name: text, data: isUnknownRecord }),
   'clean-ledger': objectWith({
     name: text,
     run: text,
@@ -32,7 +33,7 @@ const undoValidators: Readonly<Record<UndoStep['op'], Validator>> = {
 };
 
 const isUndoStep: Validator = (value) => {
-  if (!isJsonObject(value) || typeof value.op !== 'string' || !Object.hasOwn(undoValidators, value.op)) return false;
+  if (!isUnknownRecord(value) || typeof value.op !== 'string' || !Object.hasOwn(undoValidators, value.op)) return false;
   return undoValidators[value.op as UndoStep['op']](value);
 };
 

@@ -7,8 +7,8 @@
  */
 
 import type { StackEvent } from '../base/events.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../base/fields.ts';
-import { isJsonObject, listOf, objectWith, validate } from '../base/validators.ts';
+import { arrayOrEmpty, isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../base/fields.ts';
+import { listOf, objectWith, validate } from '../base/validators.ts';
 import type { DrillReport } from '../model/drills/report.ts';
 import type { Quote } from '../model/quotes.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -117,7 +117,7 @@ const isDrillReport = objectWith({
   endedAt: validate.string,
   timeline: Array.isArray,
   systems: listOf(
-    objectWith({ phases: isJsonObject, writes: isJsonObject, predicted: isJsonObject, lane: isJsonObject }),
+    objectWith({ phases: isUnknownRecord, writes: isUnknownRecord, predicted: isUnknownRecord, lane: isUnknownRecord }),
   ),
 });
 

@@ -1,6 +1,6 @@
 /** The kinds of step that a migration is made of. They work on plain JSON, because stored data does not fit today's types. */
 import type { UnknownRecord } from '../base/fields.ts';
-import { isJsonObject } from '../base/validators.ts';
+import { isUnknownRecord } from '../base/fields.ts';
 
 /**
  * Returns the value in a newer form. It never changes its argument, because consecutive snapshots share objects. If the
@@ -38,7 +38,7 @@ function inChildren(part: string, step: Step): Step {
 /** Gives an object a field that it lacks, unless `derive` returns undefined. */
 export function addField(name: string, derive: (stored: UnknownRecord) => unknown): Step {
   return (stored) => {
-    if (!isJsonObject(stored) || stored[name] !== undefined) return stored;
+    if (!isUnknownRecord(stored) || stored[name] !== undefined) return stored;
     const value = derive(stored);
     return value === undefined ? stored : { ...stored, [name]: value };
   };
@@ -46,7 +46,7 @@ export function addField(name: string, derive: (stored: UnknownRecord) => unknow
 
 export function renameField(from: string, to: string, convert = (value: unknown): unknown => value): Step {
   return (stored) => {
-    if (!isJsonObject(stored) || stored[from] === undefined) return stored;
+    if (!isUnknownRecord(stored) || stored[from] === undefined) return stored;
     const { [from]: value, ...others } = stored;
     return { ...others, [to]: convert(value) };
   };

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -192,6 +192,15 @@ function jsonStringAt(json: string | null, path: readonly string[]): string | nu
 
 export function createEngineSearchContext(env: EngineSearchContext['env']): EngineSearchContext {
   return { env, home: env.HOME || homedir(), uid: process.getuid?.() ?? null, read: readTextOrNull };
+}
+
+/** Returns the target of a link; empty if it is missing or unreadable, as the links of other users' processes are. */
+export function readLinkOrEmpty(path: string): string {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return '';
+  }
 }
 
 /** Reads a text file; null if it is missing or unreadable. */

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { type JobAnswers, jobAnswers } from '../../base/jobs.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
-import { isJsonObject, objectWith, type Validator } from '../../base/validators.ts';
+import { objectWith, type Validator } from '../../base/validators.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ProjectLaunch } from '../../platform/compose/project/launch.ts';
@@ -18,7 +19,7 @@ const version = 1;
 const recordOf =
   (check: Validator): Validator =>
   (value) =>
-    isJsonObject(value) && Object.values(value).every(check);
+    isUnknownRecord(value) && Object.values(value).every(check);
 const isStored = objectWith({
   version: (value) => value === version,
   folders: recordOf(recordOf((value) => jobAnswers.some((answer) => answer === value))),

@@ -12,6 +12,7 @@ import {
   type YAMLError,
 } from 'yaml';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 
 /** The keys and list indexes that lead to a value. */
@@ -40,9 +41,6 @@ const maxAliasCount = 10_000;
 const maxExpandedCharacters = 4 * 2 ** 20;
 const maxReportedDuplicates = 10;
 
-export const isMapping = (value: unknown): value is Mapping =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-
 export const quoteForMessage = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
 
 /**
@@ -68,7 +66,7 @@ export function parseUserYaml(text: string, file: string, isVerbatim?: (key: str
 
   const duplicates = checkNodes(document, failAt).slice(0, maxReportedDuplicates);
   let value = toValue(document, failAt);
-  if (isVerbatim !== undefined && isMapping(value)) {
+  if (isVerbatim !== undefined && isUnknownRecord(value)) {
     visit(document, { Scalar: (_, scalar) => void Object.assign(scalar, { value: scalar.source }) });
     const verbatim = Object.entries(toValue(document, failAt) as Mapping).filter(([key]) => isVerbatim(key));
     value = { ...value, ...Object.fromEntries(verbatim) };
@@ -142,6 +140,7 @@ function checkNodes(document: Document, failAt: FailAt): readonly unknown[] {
         // In { password: a,b } the "key" b is the rest of the password.
         if (flow && value === null && String(items[index - 1]?.key) === 'password')
           failAt(offsetOf(key), 'a password that contains a comma must be quoted');
+        // Where any key is allowed, as in `services`, the no-break spaces would silently become part of the name.
         if (name.startsWith('\u00A0')) failAt(offsetOf(key), 'indent with spaces, not no-break spaces');
         if (name === '<<' && isScalar(value)) failAt(offsetOf(key), '"<<" must refer to a mapping, as in "<<: *name"');
         if (name !== '<<' && names.has(name)) duplicates.push(key);

@@ -1,8 +1,9 @@
 /** Validates a YAML document against a Zod schema, and words Zod's issues as errors with a line number. */
 import * as z from 'zod';
 import type { ErrorCode } from '../../base/errors.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
-import { isMapping, quoteForMessage, type YamlDocument, type YamlPath } from './document.ts';
+import { quoteForMessage, type YamlDocument, type YamlPath } from './document.ts';
 
 /**
  * Validates the document's value, or `value` if given, against a schema.
@@ -52,7 +53,7 @@ export function oneOrManySchema<T>(schema: z.ZodType<T>): z.ZodType<T[]> {
 
 /** Picks `mapping` for a mapping and `other` for anything else. */
 export const mappingOrOtherSchema = <A extends z.ZodType, B extends z.ZodType>(mapping: A, other: B) =>
-  unionChosenBy([mapping, other], (value) => (isMapping(value) ? mapping : other));
+  unionChosenBy([mapping, other], (value) => (isUnknownRecord(value) ? mapping : other));
 
 const typeNames: Readonly<Record<string, string>> = {
   object: 'a mapping of keys to values',

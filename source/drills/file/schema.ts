@@ -1,9 +1,9 @@
 /** The schema of a drill file, the YAML file that `paws-top drill --file` runs. */
 import * as z from 'zod';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { memberPlaceholders } from '../../config/command-template.ts';
 import { createAppsSchema } from '../../config/files/app-schema.ts';
-import { isMapping } from '../../config/files/document.ts';
 import { commandSchema } from '../../config/files/faults-schema.ts';
 import { unionChosenBy } from '../../config/files/validate.ts';
 import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
@@ -151,7 +151,7 @@ const invalidStep = z
 const step = unionChosenBy(
   [stepKinds.drill, stepKinds.break, severalFaults, stepKinds.wait, stepKinds.until, stepKinds.run],
   (value) => {
-    if (!isMapping(value)) return invalidStep;
+    if (!isUnknownRecord(value)) return invalidStep;
     const [schema, ...others] = Object.entries(stepKinds)
       .filter(([key]) => key in value)
       .map(([, kindSchema]) => kindSchema);

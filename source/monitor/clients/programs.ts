@@ -1,7 +1,7 @@
-import { readdirSync, readlinkSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { sanitizeLine } from '../../base/format.ts';
-import { readTextOrNull } from '../../platform/address.ts';
+import { readLinkOrEmpty, readTextOrNull } from '../../platform/address.ts';
 import { parseTcpConnections, readTcpSocketTables, type TcpConnectionEnd } from '../../platform/processes.ts';
 import { extractCommands, withoutScriptExtension } from '../../systems/find/command.ts';
 import type { System } from '../../systems/system.ts';
@@ -112,15 +112,7 @@ export function listSocketInodes(pid: number, maxFiles = Number.POSITIVE_INFINIT
 // Errors are ignored: a process may exit while it is read, and other users' processes deny permission.
 const listDirectory = (path: string): Promise<readonly string[]> => readdir(path).catch(() => []);
 
-function readLink(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return '';
-  }
-}
-
-const readSocketInode = (path: string): string => /^socket:\[(\d+)\]$/.exec(readLink(path))?.[1] ?? '';
+const readSocketInode = (path: string): string => /^socket:\[(\d+)\]$/.exec(readLinkOrEmpty(path))?.[1] ?? '';
 
 /** Searches the processes in our network namespace, newest first, until the owners of all inodes are found. */
 async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string, Owner | null>> {
@@ -132,10 +124,10 @@ async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<stri
   if (ownersByInode.size === inodes.size) return ownersByInode;
 
   const pids = (await listDirectory('/proc')).map(Number).filter(Number.isInteger);
-  const network = readLink('/proc/self/ns/net');
+  const network = readLinkOrEmpty('/proc/self/ns/net');
   for (const pid of pids.sort((a, b) => b - a)) {
     // Kernel threads have no executable.
-    if (readLink(`/proc/${pid}/ns/net`) !== network || readLink(`/proc/${pid}/exe`) === '') continue;
+    if (readLinkOrEmpty(`/proc/${pid}/ns/net`) !== network || readLinkOrEmpty(`/proc/${pid}/exe`) === '') continue;
     const files = await listDirectory(`/proc/${pid}/fd`);
     const heldInodes = files.map((fd) => readSocketInode(`/proc/${pid}/fd/${fd}`)).filter((inode) => inodes.has(inode));
     const program = heldInodes.length === 0 ? null : identifyProgram(pid);

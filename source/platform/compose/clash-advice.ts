@@ -3,10 +3,10 @@
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import { arrayOrEmpty } from '../../base/fields.ts';
+import { arrayOrEmpty, isUnknownRecord } from '../../base/fields.ts';
 import { formatFullList } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
-import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
+import { parseYamlMapping } from '../../config/yaml.ts';
 import { type ComposeProject, loadComposeProject } from './compose.ts';
 import type { PublishedPort } from './compose-file.ts';
 import { type ComposeFilePaths, listComposePaths, overrideFileNames } from './compose-files.ts';
@@ -33,15 +33,15 @@ async function readDeclarations(project: ComposeProject, section: Section): Prom
   for (const path of [...included.map(([name]) => name), ...mainPaths]) {
     const text = await readText(path).catch(fallbackOnStackError(''));
     const entries = parseYamlMapping(text, { maxAliasCount: 10_000 })?.[section];
-    for (const [key, body] of Object.entries(isRecord(entries) ? entries : {}))
-      if (isRecord(body)) declarations.push({ path, key, body });
+    for (const [key, body] of Object.entries(isUnknownRecord(entries) ? entries : {}))
+      if (isUnknownRecord(body)) declarations.push({ path, key, body });
   }
   return declarations;
 }
 
 function listPorts({ path, body }: Declaration): readonly DeclaredPort[] {
   return arrayOrEmpty(body.ports).map((port) => {
-    const { published = '', target } = isRecord(port) ? port : splitPort(String(port));
+    const { published = '', target } = isUnknownRecord(port) ? port : splitPort(String(port));
     return { path, published: String(published), target: String(target) };
   });
 }
@@ -133,7 +133,9 @@ async function listSharedNames(project: ComposeProject): Promise<readonly string
 
   for (const network of await readDeclarations(project, 'networks')) {
     add('network', nameOf(network), network, "each copy's services would also reach the other's, and mix their data");
-    const [range] = arrayOrEmpty(isRecord(network.body.ipam) ? network.body.ipam.config : null).filter(isRecord);
+    const [range] = arrayOrEmpty(isUnknownRecord(network.body.ipam) ? network.body.ipam.config : null).filter(
+      isUnknownRecord,
+    );
     add('subnet', range?.subnet, network, 'only one network can have it');
   }
   for (const volume of await readDeclarations(project, 'volumes'))

@@ -2,8 +2,8 @@
  * Reduces the model that `docker compose config` prints to what paws-top needs. That model still has variables and short
  * forms if Compose could not interpolate it. So have the included stack's files, which are needed before Compose is installed.
  */
-import { arrayOrEmpty, recordOrEmpty } from '../../base/fields.ts';
-import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
+import { arrayOrEmpty, isUnknownRecord, recordOrEmpty } from '../../base/fields.ts';
+import { parseYamlMapping } from '../../config/yaml.ts';
 import type { ComposeFile, ComposeService, DeclaredNetwork, PublishedPort, ServiceDependency } from './compose-file.ts';
 import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
 import { listRequiredVariables, splitPort, splitWords, toEnvironmentMap, toStringMap } from './templates.ts';
@@ -14,7 +14,7 @@ const onlyRequiredVariablePattern = /^\$\{(\w+)(?::?\?[^}]*|:-\$\{\w+:?\?[^}]*\}
 /** Reads one of paws-top's own files; null if it is invalid. */
 export function parseComposeFile(text: string, variables: ComposeVariables): ComposeFile | null {
   const raw = parseYamlMapping(text, { maxAliasCount: 10_000 });
-  return isRecord(raw?.services) ? toComposeFile(raw, variables, [text]) : null;
+  return isUnknownRecord(raw?.services) ? toComposeFile(raw, variables, [text]) : null;
 }
 
 /** `texts` are the files that the model was made from. */
@@ -24,7 +24,7 @@ export function toComposeFile(
   texts: readonly string[],
 ): ComposeFile {
   const services = Object.entries(recordOrEmpty(raw.services)).map(([name, body]) =>
-    parseService(name, isRecord(body) ? body : {}, variables, raw.networks),
+    parseService(name, isUnknownRecord(body) ? body : {}, variables, raw.networks),
   );
 
   return {
@@ -56,16 +56,17 @@ function parseService(
     ports: arrayOrEmpty(body.ports).flatMap((port) => parsePort(port, variables)),
     memoryLimitBytes: parseSize(interpolate(body.mem_limit)) ?? parseSize(interpolate(readDeployMemoryLimit(body))),
     buildTarget: parseBuildTarget(body.build, interpolate),
-    ...(isRecord(body.build) && Array.isArray(body.build.tags) && { buildTags: body.build.tags.map(interpolate) }),
+    ...(isUnknownRecord(body.build) &&
+      Array.isArray(body.build.tags) && { buildTags: body.build.tags.map(interpolate) }),
     volumes: arrayOrEmpty(body.volumes).flatMap((volume) => parseVolume(volume, interpolate)),
     aliases: [body.hostname, body.container_name, ...addresses].map(interpolate).filter((alias) => alias !== ''),
-    networks: parseNetworks(body, isRecord(networks) ? networks : {}, interpolate),
+    networks: parseNetworks(body, isUnknownRecord(networks) ? networks : {}, interpolate),
     required: findRequiredVariables(environment),
     dependsOn: parseDependencies(body.depends_on),
-    scale: Number(interpolate(body.scale ?? (isRecord(body.deploy) ? body.deploy.replicas : null)) || 1),
+    scale: Number(interpolate(body.scale ?? (isUnknownRecord(body.deploy) ? body.deploy.replicas : null)) || 1),
     restart: interpolate(body.restart) || 'no',
-    hasHealthCheck: isRecord(body.healthcheck) && body.healthcheck.disable !== true,
-    ...(isRecord(body.develop) && arrayOrEmpty(body.develop.watch).length > 0 && { isWatchable: true }),
+    hasHealthCheck: isUnknownRecord(body.healthcheck) && body.healthcheck.disable !== true,
+    ...(isUnknownRecord(body.develop) && arrayOrEmpty(body.develop.watch).length > 0 && { isWatchable: true }),
   };
 }
 
@@ -76,7 +77,7 @@ const conditions: Readonly<Record<string, ServiceDependency['condition']>> = {
 
 export function parseDependencies(dependsOn: unknown): readonly ServiceDependency[] {
   return Object.entries(toMapByName(dependsOn)).map(([service, body]) => {
-    const { condition, required, restart } = isRecord(body) ? body : {};
+    const { condition, required, restart } = isUnknownRecord(body) ? body : {};
     return {
       service,
       condition: conditions[String(condition)] ?? 'started',
@@ -88,7 +89,7 @@ export function parseDependencies(dependsOn: unknown): readonly ServiceDependenc
 
 /** `depends_on` and `networks` take either a list of names, or a map from names to settings. Returns the map. */
 const toMapByName = (value: unknown): Record<string, unknown> =>
-  isRecord(value) ? value : Object.fromEntries(arrayOrEmpty(value).map((name) => [name, {}]));
+  isUnknownRecord(value) ? value : Object.fromEntries(arrayOrEmpty(value).map((name) => [name, {}]));
 
 function findRequiredVariables(environment: readonly [key: string, value: string][]): ComposeService['required'] {
   const entries: [key: string, variable: string][] = [];
@@ -101,7 +102,7 @@ function findRequiredVariables(environment: readonly [key: string, value: string
 
 /** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
 function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] {
-  const { hostIp, published, target } = isRecord(port)
+  const { hostIp, published, target } = isUnknownRecord(port)
     ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
   const hostPort = Number(interpolateVariables(published, variables));
@@ -111,13 +112,13 @@ function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] 
 
   const variable = parseSingleVariableName(published);
   const parsed = { hostIp: interpolateVariables(hostIp, variables), hostPort, port: containerPort, variable };
-  const protocol = isRecord(port) ? interpolateVariables(String(port.protocol ?? ''), variables) : suffix;
+  const protocol = isUnknownRecord(port) ? interpolateVariables(String(port.protocol ?? ''), variables) : suffix;
   return [protocol && protocol.toLowerCase() !== 'tcp' ? { ...parsed, isNotTcp: true } : parsed];
 }
 
 /** Parses the short (`data:/var/lib:ro`) or long volume syntax. */
 function parseVolume(volume: unknown, interpolate: (value: unknown) => string): { name: string; target: string }[] {
-  const isLongSyntax = isRecord(volume);
+  const isLongSyntax = isUnknownRecord(volume);
   if (isLongSyntax && volume.type !== 'volume') return [];
   const [name = '', target = ''] = isLongSyntax
     ? [interpolate(volume.source), interpolate(volume.target)]
@@ -127,7 +128,7 @@ function parseVolume(volume: unknown, interpolate: (value: unknown) => string): 
 }
 
 const networksOf = ({ networks }: Record<string, unknown>) =>
-  Object.values(isRecord(networks) ? networks : {}).filter(isRecord);
+  Object.values(isUnknownRecord(networks) ? networks : {}).filter(isUnknownRecord);
 
 /** A service that lists no networks joins `default` (compose-spec, 06-networks.md). */
 function parseNetworks(
@@ -138,7 +139,7 @@ function parseNetworks(
   if (body.network_mode !== undefined) return [];
 
   return Object.entries(toMapByName(body.networks ?? ['default'])).map(([key, entry]) => {
-    const settings = isRecord(entry) ? entry : {};
+    const settings = isUnknownRecord(entry) ? entry : {};
     return {
       key,
       name: interpolate(recordOrEmpty(definitions[key]).name) || null,
@@ -150,9 +151,9 @@ function parseNetworks(
 }
 
 function parseSubnets(network: Record<string, unknown>, variables: ComposeVariables): ComposeFile['subnets'] {
-  if (!isRecord(network.ipam)) return [];
+  if (!isUnknownRecord(network.ipam)) return [];
   return arrayOrEmpty(network.ipam.config)
-    .filter(isRecord)
+    .filter(isUnknownRecord)
     .map((entry) => entry.subnet)
     .filter((subnet) => typeof subnet === 'string')
     .map((subnet) => {
@@ -163,12 +164,13 @@ function parseSubnets(network: Record<string, unknown>, variables: ComposeVariab
 
 function parseBuildTarget(build: unknown, interpolate: (value: unknown) => string): string | null {
   if (typeof build === 'string') return '';
-  return isRecord(build) ? interpolate(build.target) : null;
+  return isUnknownRecord(build) ? interpolate(build.target) : null;
 }
 
 function readDeployMemoryLimit(body: Record<string, unknown>): unknown {
-  const limits = isRecord(body.deploy) && isRecord(body.deploy.resources) ? body.deploy.resources.limits : null;
-  return isRecord(limits) ? limits.memory : '';
+  const limits =
+    isUnknownRecord(body.deploy) && isUnknownRecord(body.deploy.resources) ? body.deploy.resources.limits : null;
+  return isUnknownRecord(limits) ? limits.memory : '';
 }
 
 /** Parses a size such as `192m`, `1.5g`, `268435456` or `64mb`. */

@@ -2,7 +2,7 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
-import { isJsonObject } from '../../base/validators.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { projectStateDir, readStoredJson, stackStateDir, writePrivateFile } from '../state-dir.ts';
 import type { ComposeVariables } from './compose-variables.ts';
@@ -56,7 +56,7 @@ function readSavedAddresses(owner: AddressOwner): Addresses {
 }
 
 function parseAddresses(stored: unknown): Addresses | null {
-  if (!isJsonObject(stored) || stored.version !== version || !isJsonObject(stored.variables)) return null;
+  if (!isUnknownRecord(stored) || stored.version !== version || !isUnknownRecord(stored.variables)) return null;
 
   const addresses: Record<string, string> = {};
   for (const [name, value] of Object.entries(stored.variables)) {

@@ -2,8 +2,8 @@
  * Reads Compose files as *templates*, with their `${VARIABLE}` references intact, so that a value can be traced back to its
  * variable. What the files mean is for Compose to say: see `read-model.ts`.
  */
-import { arrayOrEmpty } from '../../base/fields.ts';
-import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
+import { arrayOrEmpty, isUnknownRecord } from '../../base/fields.ts';
+import { parseYamlMapping } from '../../config/yaml.ts';
 
 /** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
 const requiredVariablePattern = /\$\{(\w+):?\?/g;
@@ -38,7 +38,7 @@ function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
   if (override === null || override === undefined) return base;
   if (key === 'environment') return { ...toEnvironmentMap(base), ...toEnvironmentMap(override) };
   if (key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
-  if (isRecord(base) && isRecord(override)) {
+  if (isUnknownRecord(base) && isUnknownRecord(override)) {
     const changed = Object.entries(override).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
     return { ...base, ...Object.fromEntries(changed) };
   }
@@ -50,7 +50,7 @@ function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
 /** Normalizes `environment` to a map. A bare NAME takes its value from the shell (05-services.md), so it becomes `$NAME`. */
 export function toEnvironmentMap(value: unknown): Record<string, string> {
   const map = toStringMap(value);
-  const bareNames = isRecord(value)
+  const bareNames = isUnknownRecord(value)
     ? Object.keys(value).filter((key) => value[key] === null)
     : arrayOrEmpty(value).map(String);
   for (const name of bareNames) if (/^\w+$/.test(name)) map[name] = `$${name}`;
@@ -59,7 +59,8 @@ export function toEnvironmentMap(value: unknown): Record<string, string> {
 
 /** Normalizes a map or a list of `KEY=value` strings to a map. */
 export function toStringMap(value: unknown): Record<string, string> {
-  if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, String(item ?? '')]));
+  if (isUnknownRecord(value))
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, String(item ?? '')]));
   const assignments = arrayOrEmpty(value).map((entry) => String(entry).split('='));
   return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
 }

@@ -1,9 +1,9 @@
 /** Loads images from the local container engine into a kind or minikube cluster on this machine. */
 import { StackError, shellExitCodes } from '../../base/errors.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { plural } from '../../base/format.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import { createSubprocessRunner, lastOutputLines } from '../../base/process/run.ts';
-import { isRecord } from '../../config/yaml.ts';
 import type { DeployOptions, WithBuiltImages } from '../deployment.ts';
 import type { Env, Target } from './client/kubeconfig.ts';
 
@@ -30,7 +30,7 @@ export function findImageLoader({ cluster, server }: Target): ImageLoader | null
 }
 
 const isMinikubeExtension = (entry: unknown): boolean =>
-  isRecord(entry) && isRecord(entry.extension) && entry.extension.provider === 'minikube.sigs.k8s.io';
+  isUnknownRecord(entry) && isUnknownRecord(entry.extension) && entry.extension.provider === 'minikube.sigs.k8s.io';
 
 type LoadOptions = DeployOptions & { readonly env: Env; readonly withBuiltImages: WithBuiltImages };
 

@@ -1,5 +1,5 @@
-import { readdirSync, readlinkSync } from 'node:fs';
-import { readTextOrNull } from '../address.ts';
+import { readdirSync } from 'node:fs';
+import { readLinkOrEmpty, readTextOrNull } from '../address.ts';
 
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function findProcessListeningOn(port: number): string | null {
@@ -30,7 +30,7 @@ export function parseListeningInodes(table: string, port: number): string[] {
 
 function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
   return listOrEmpty(`/proc/${pid}/fd`).some((fd) => {
-    const inode = /^socket:\[(\d+)\]$/.exec(readLink(`/proc/${pid}/fd/${fd}`))?.[1];
+    const inode = /^socket:\[(\d+)\]$/.exec(readLinkOrEmpty(`/proc/${pid}/fd/${fd}`))?.[1];
     return inode !== undefined && inodes.has(inode);
   });
 }
@@ -41,13 +41,5 @@ function listOrEmpty(path: string): string[] {
     return readdirSync(path);
   } catch {
     return [];
-  }
-}
-
-function readLink(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return '';
   }
 }

@@ -2,12 +2,13 @@
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { isUnknownRecord } from '../../../base/fields.ts';
 import { formatFullList, sanitizeLine } from '../../../base/format.ts';
 import { quoteForShell, shell } from '../../../base/quoting.ts';
 import { normalizeName } from '../../../base/topology.ts';
 import { readComposeFlags } from '../../../config/startup.ts';
 import { readText } from '../../../config/text-file.ts';
-import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { parseYamlMapping } from '../../../config/yaml.ts';
 import { isSamePath } from '../../host-paths.ts';
 import { readProjectName } from '../compose.ts';
 import {
@@ -102,9 +103,11 @@ async function canStandAlone(path: string): Promise<boolean> {
   const tree = parseYamlMapping(await readText(path).catch(fallbackOnStackError('')), { maxAliasCount: 10_000 });
   if (tree?.include !== undefined) return true;
 
-  const services = Object.values(isRecord(tree?.services) ? tree.services : {});
+  const services = Object.values(isUnknownRecord(tree?.services) ? tree.services : {});
   const keys = ['image', 'build', 'extends', 'provider'];
-  return services.length > 0 && services.every((service) => isRecord(service) && keys.some((key) => key in service));
+  return (
+    services.length > 0 && services.every((service) => isUnknownRecord(service) && keys.some((key) => key in service))
+  );
 }
 
 /** Names the project of a folder whose Compose file the user has yet to choose; null if the folder has no such files. */

@@ -3,11 +3,12 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
+import { isUnknownRecord } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { joinShellWords } from '../../../base/quoting.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
-import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
 import {
@@ -241,6 +242,7 @@ export async function readTemplates(engine: ProjectEngine, project: ComposeProje
     if (result.exitCode === 0) merged = JSON.parse(result.stdout);
   }
 
-  const services = isRecord(merged) && isRecord(merged.services) ? (merged.services as Templates['services']) : {};
+  const services =
+    isUnknownRecord(merged) && isUnknownRecord(merged.services) ? (merged.services as Templates['services']) : {};
   return { services, defaults: { ...defaults, ...alwaysSet } };
 }

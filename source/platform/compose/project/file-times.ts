@@ -3,8 +3,9 @@ import { lstatSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIgnoredError } from '../../../base/debug.ts';
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import { isUnknownRecord } from '../../../base/fields.ts';
 import { readText } from '../../../config/text-file.ts';
-import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { parseYamlMapping } from '../../../config/yaml.ts';
 import { type ComposeFilePaths, listComposePaths, overrideFileNames } from '../compose-files.ts';
 
 /** When each file last changed, in epoch ms; 0 if it does not exist. */
@@ -50,8 +51,8 @@ function listReferences(text: string): Readonly<Record<'composeFiles' | 'envFile
   const tree = /\b(include|extends|env_file)["']?\s*:/.test(text)
     ? parseYamlMapping(text, { maxAliasCount: 10_000 })
     : null;
-  const services = Object.values(isRecord(tree?.services) ? tree.services : {}).filter(isRecord);
-  const extended = services.map((service) => (isRecord(service.extends) ? service.extends.file : null));
+  const services = Object.values(isUnknownRecord(tree?.services) ? tree.services : {}).filter(isUnknownRecord);
+  const extended = services.map((service) => (isUnknownRecord(service.extends) ? service.extends.file : null));
   return {
     composeFiles: listPaths([tree?.include, extended]),
     envFiles: listPaths(services.map((service) => service.env_file)),
@@ -61,7 +62,9 @@ function listReferences(text: string): Readonly<Record<'composeFiles' | 'envFile
 /** Each of these keys takes a path, `{ path }`, or a list of either (compose-spec, 05-services.md and 14-include.md). */
 function listPaths(values: readonly unknown[]): readonly string[] {
   const entries = values.flat();
-  return entries.flatMap((entry) => (isRecord(entry) ? entry.path : entry)).filter((path) => typeof path === 'string');
+  return entries
+    .flatMap((entry) => (isUnknownRecord(entry) ? entry.path : entry))
+    .filter((path) => typeof path === 'string');
 }
 
 /** Also works for a folder. A missing path counts as modified. */

@@ -4,8 +4,7 @@
  */
 
 import { isAbsolute } from 'node:path';
-import { arrayOrEmpty } from '../../../base/fields.ts';
-import { isRecord } from '../../../config/yaml.ts';
+import { arrayOrEmpty, isUnknownRecord } from '../../../base/fields.ts';
 import { isWildcardAddress } from '../../address.ts';
 import type { ContainerDetails } from '../../container.ts';
 import { isOpaquePath, isSamePath } from '../../host-paths.ts';
@@ -159,7 +158,7 @@ function pairPort(
   { ports, hasRandomPort }: ContainerDetails,
   defaults: ComposeVariables,
 ): readonly Candidate[] {
-  const { published, target } = isRecord(port) ? port : splitPort(String(port));
+  const { published, target } = isUnknownRecord(port) ? port : splitPort(String(port));
   const containerPort = Number.parseInt(interpolateVariables(String(target), defaults), 10);
   const bindings = ports.filter((binding) => binding.port === containerPort && binding.hostPort !== null);
   const [hostPort, ...others] = new Set(bindings.map((binding) => String(binding.hostPort)));
@@ -167,7 +166,7 @@ function pairPort(
   const isPlainPort = /^\d*$/.test(interpolateVariables(String(published), defaults));
   if (hostPort === undefined || others.length > 0 || hasRandomPort || !isPlainPort) return [];
 
-  const hasOwnAddress = isRecord(port) || splitPort(String(port)).hostIp !== '';
+  const hasOwnAddress = isUnknownRecord(port) || splitPort(String(port)).hostIp !== '';
   const address = bindings[0]?.hostIp ?? '';
   const isWildcard = isWildcardAddress(address);
   return [{ template: published, actual: hasOwnAddress || isWildcard ? hostPort : `${address}:${hostPort}` }];
@@ -178,7 +177,7 @@ function pairBindMount(
   { mounts, origin }: ContainerDetails,
   defaults: ComposeVariables,
 ): readonly Candidate[] {
-  const [source, target] = isRecord(volume) ? [volume.source, volume.target] : splitAtColons(String(volume));
+  const [source, target] = isUnknownRecord(volume) ? [volume.source, volume.target] : splitAtColons(String(volume));
   const actual = mounts?.find(({ destination }) => destination === target)?.source;
   if (actual === undefined || typeof source !== 'string') return [];
 

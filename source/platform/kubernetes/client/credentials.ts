@@ -3,14 +3,14 @@
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
-import { arrayOrEmpty } from '../../../base/fields.ts';
+import { arrayOrEmpty, isUnknownRecord } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { basicAuthorization } from '../../../base/http.ts';
 import { type ChildProcess, closePipes, keepLastOutput, startProcess } from '../../../base/process/supervise.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { pause } from '../../../base/wait.ts';
 import { readBytes } from '../../../config/text-file.ts';
-import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { parseYamlMapping } from '../../../config/yaml.ts';
 import { type Env, type KubeconfigEntry, serverUrlOf, type Target, textIn } from './kubeconfig.ts';
 
 export type Credentials = {
@@ -46,7 +46,7 @@ async function readFileIn(entry: KubeconfigEntry, key: string): Promise<string |
 
 /** Returns a nested mapping in the form that `textIn` reads; it is empty if the key is missing. */
 const sectionIn = ({ values }: Pick<KubeconfigEntry, 'values'>, key: string) => ({
-  values: isRecord(values[key]) ? values[key] : {},
+  values: isUnknownRecord(values[key]) ? values[key] : {},
 });
 
 /** With `isInteractive`, a plugin may use the terminal. @throws StackError */
@@ -63,7 +63,7 @@ export async function loadCredentials(target: Target, env: Env, isInteractive: b
 
   // The `exec` plugin runs only if the kubeconfig gives no credentials itself.
   const hasOwnCredentials = configuredToken !== undefined || username !== undefined || cert !== undefined;
-  const usesPlugin = !hasOwnCredentials && isRecord(effectiveUser.values.exec);
+  const usesPlugin = !hasOwnCredentials && isUnknownRecord(effectiveUser.values.exec);
   const fromPlugin = usesPlugin ? await runPlugin(target, env, isInteractive) : { values: {} };
   const token = (configuredToken ?? textIn(fromPlugin, 'token'))?.trim();
   if (token !== undefined && /[^ -~]/.test(token))
@@ -141,7 +141,7 @@ const escapeByte = (character: string): string => `%${Buffer.from(character).toS
 /** Builds the cluster details for a plugin with `provideClusterInfo` (client.authentication.k8s.io/v1, "Cluster"). */
 async function describeCluster({ cluster, server }: Target): Promise<object> {
   const ca = await readPem(cluster, 'certificate-authority');
-  const extensions = arrayOrEmpty(cluster.values.extensions).filter(isRecord);
+  const extensions = arrayOrEmpty(cluster.values.extensions).filter(isUnknownRecord);
   return {
     server: serverUrlOf(server),
     'tls-server-name': textIn(cluster, 'tls-server-name'),
@@ -172,7 +172,7 @@ async function runPlugin(target: Target, env: Env, isInteractive: boolean): Prom
   const cluster = provideClusterInfo === true ? await describeCluster(target) : undefined;
   const args = arrayOrEmpty(plugin.values.args).map(String);
   const variables = arrayOrEmpty(plugin.values.env)
-    .filter(isRecord)
+    .filter(isUnknownRecord)
     .map(({ name, value }) => [name, String(value ?? '')]);
   const info = JSON.stringify({ apiVersion, kind: 'ExecCredential', spec: { interactive: mayReadStdin, cluster } });
 

@@ -1,12 +1,24 @@
-/** Reads kubeconfig files by kubectl's rules (kubernetes.io, "Organizing Cluster Access Using kubeconfig Files"). */
+/**
+ * Reads kubeconfig files by kubectl's rules (kubernetes.io, "Organizing Cluster Access Using kubeconfig Files").
+ *
+ * `KubeConfig` of @kubernetes/client-node cannot replace this file, credentials.ts or oidc.ts. Against a local server,
+ * its version 2.0.3 differed from kubectl 1.32 in these cases:
+ * - It fails if two files of KUBECONFIG define the same name, or if one is missing.
+ * - It ignores `tokenFile` and `as-groups`, so requests have no login, or other rights.
+ * - It refuses an http server such as `kubectl proxy`; with `insecure-skip-tls-verify`, it sends the token unencrypted.
+ * - It does not find a plugin by a relative path, gives it no KUBERNETES_EXEC_INFO, and hangs if the plugin reads its input.
+ * - It fails to renew an OIDC token.
+ * - Its errors quote the lines around a syntax error, and a plugin's output, tokens included.
+ */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { unescape as unescapePath } from 'node:querystring';
 import { StackError } from '../../../base/errors.ts';
+import { isUnknownRecord } from '../../../base/fields.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import { readText } from '../../../config/text-file.ts';
-import { findYamlErrorLine, isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { findYamlErrorLine, parseYamlMapping } from '../../../config/yaml.ts';
 import { kubernetesAddressPrefix, readTextOrNull } from '../../address.ts';
 
 export type Env = Readonly<Record<string, string | undefined>>;
@@ -66,7 +78,7 @@ export async function readKubeconfig(files: readonly string[], env: Env): Promis
     for (const [section, entries] of Object.entries<Map<string, KubeconfigEntry>>(sections)) {
       const list = tree[`${section}s`] ?? [];
       if (!Array.isArray(list)) throw invalidKubeconfigError(`"${section}s" in ${file} is not a list`);
-      for (const item of list.filter(isRecord)) {
+      for (const item of list.filter(isUnknownRecord)) {
         const entry = toEntry(item, section, file);
         if (!entries.has(entry.name)) entries.set(entry.name, entry);
       }
@@ -90,7 +102,7 @@ async function readYamlMapping(file: string): Promise<KubeconfigEntry['values']>
 function toEntry(item: KubeconfigEntry['values'], section: string, file: string): KubeconfigEntry {
   const name = textIn({ values: item }, 'name') ?? '';
   const values = item[section];
-  return { name, file, folder: dirname(file), values: isRecord(values) ? values : {} };
+  return { name, file, folder: dirname(file), values: isUnknownRecord(values) ? values : {} };
 }
 
 /** A pod's own service account (kubernetes.io, "Accessing the Kubernetes API from a Pod"). */

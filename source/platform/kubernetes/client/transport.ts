@@ -2,12 +2,8 @@
 import { type Agent, Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import type { SecureContextOptions } from 'node:tls';
-import {
-  allowEarlyHandshake,
-  createTunnelAgent,
-  findHttpProxy,
-  isValidPercentEncoding,
-} from '../../../base/http-proxy.ts';
+import { allowEarlyHandshake, createTunnelAgent, findHttpProxy } from '../../../base/http-proxy.ts';
+import { isValidPercentEncoding } from '../../../base/quoting.ts';
 import { readSystemCas } from '../../../base/system-cas.ts';
 import { type Env, invalidKubeconfigError } from './kubeconfig.ts';
 

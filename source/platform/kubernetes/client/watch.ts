@@ -7,9 +7,9 @@
 import type { IncomingMessage } from 'node:http';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { isUnknownRecord } from '../../../base/fields.ts';
 import { reportInternalError, restartOnError } from '../../../base/internal-errors.ts';
 import { pause } from '../../../base/wait.ts';
-import { isRecord } from '../../../config/yaml.ts';
 import type { KubernetesObject } from '../objects.ts';
 import { type Api, statusCodeOf } from './api.ts';
 
@@ -56,7 +56,7 @@ const refusalValidMs = 5_000;
 
 /** The role denies the collection, or the cluster does not have it. */
 export const isRefusal = (error: unknown): boolean => [403, 404].includes(statusCodeOf(error) ?? 0);
-const hasMetadata = (value: unknown): boolean => isRecord(value) && isRecord(value.metadata);
+const hasMetadata = (value: unknown): boolean => isUnknownRecord(value) && isUnknownRecord(value.metadata);
 
 export function watchCollection<T extends KubernetesObject>(
   api: Api,
@@ -308,7 +308,7 @@ const withoutManagedFields = <T extends KubernetesObject>(item: T): T => ({
 function parseEvent<T>(line: string): WatchEvent<T> {
   try {
     const event: WatchEvent<T> = JSON.parse(line);
-    const isValid = event.type === 'ERROR' ? isRecord(event.object) : hasMetadata(event.object);
+    const isValid = event.type === 'ERROR' ? isUnknownRecord(event.object) : hasMetadata(event.object);
     if (isValid) return event;
   } catch {} // reported below
   throw new StackError('garbage.not-json', 'the API server sent an invalid watch event');
