@@ -62,7 +62,6 @@ test('facts that could not be read produce no findings', () => {
   }
   for (const { member } of facts.etcd) {
     const blank = {
-      clusterId: null,
       roster: null,
       leaderChanges: null,
       uptimeMs: null,

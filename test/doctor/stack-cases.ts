@@ -153,8 +153,15 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase(
     'etcd.clusters',
     'a member has a different cluster ID',
-    ['bad', null, /2 clusters: etcd1 and etcd2 \w+ \w+, etcd3 \w+ beef$/],
-    ({ etcd }) => Object.assign(recordedMember(etcd, 'etcd3'), { clusterId: 'beef' }),
+    ['bad', null, /2 separate clusters: one with etcd1 and etcd2, one with etcd3$/],
+    (facts) => {
+      for (const name of ['etcd1', 'etcd2', 'etcd3']) {
+        const status = recordedStatusOf(facts, 'etcd', name);
+        Object.assign(status, { clusterId: name === 'etcd3' ? 'beef' : 'a1', roster: status.memberList });
+      }
+      if (facts.stackState)
+        Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
+    },
   ),
   doctorCase(
     'etcd.term-churn',

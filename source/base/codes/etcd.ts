@@ -12,8 +12,10 @@ export const etcdCodes = {
   },
   'etcd.clusters': {
     levels: ['degraded', 'down'],
-    meaning: 'Members that list each other have different cluster IDs.',
+    meaning:
+      'Members that should form one cluster have different cluster IDs. The level is degraded if exactly one of the clusters has a leader.',
     fix: 'Compare them with `etcdctl endpoint status --write-out=json`.',
+    kind: 'misidentified',
     traits: ['acceptable', 'lasting'],
   },
   'etcd.duplicate-id': {

@@ -74,11 +74,13 @@ export const patroniCodes = {
     levels: ['down'],
     meaning: 'Two or more PostgreSQL servers accept writes, and the writes to one side will be lost.',
     fix: 'Send all clients to the leader that `patronictl list` shows, and check why Patroni does not demote the other server.',
+    kind: 'divided',
   },
   'patroni.multiple-primaries': {
     levels: ['degraded'],
     meaning: 'Two or more members report the primary role, but at most one is known to accept writes.',
     fix: 'Wait for the old leader to demote itself.',
+    kind: 'divided',
   },
   'patroni.in-recovery': {
     levels: ['down'],

@@ -28,8 +28,10 @@ export type Kind =
   | 'platform'
   /** A member has run out of something. */
   | 'exhausted'
-  /** Members cannot tell each other apart. */
+  /** Members cannot tell each other apart, or take themselves for different clusters. */
   | 'misidentified'
+  /** A cluster has several leaders. */
+  | 'divided'
   /** A member's container does not run. */
   | 'stopped'
   /** A member runs where its clients and peers cannot reach it. */

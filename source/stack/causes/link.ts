@@ -47,6 +47,8 @@ const leaderIsLost: Explains = (cause, effect) => hasNoLeader(cause) && isSameCl
 const databaseLostLeader: Explains = (cause, effect) =>
   (hasNoLeader(cause) || cause.kind === 'misdirected') && overlap(cause.coordinators, effect.cluster);
 const coordinatorIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.coordinators);
+const coordinatorsAreSplit: Explains = (cause, effect) =>
+  cause.kind === 'misidentified' && coordinatorIsDown(cause, effect);
 const serverIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.servers);
 const serversHaveNoLeader: Explains = (cause, effect) => hasNoLeader(cause) && overlap(cause.cluster, effect.servers);
 const serverIsOut: Explains = (cause, effect) => isOut(cause) && overlap(cause.cluster, effect.servers);
@@ -135,6 +137,7 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
     peerIsObstructed,
     peerIsMisidentified,
   ],
+  divided: [coordinatorsAreSplit],
   uncoordinated: [coordinatorIsDown],
   detached: [isLeftByMaintenance, memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
   lagging: [replayIsHeldUp, memberIsDetached],

@@ -121,7 +121,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
-    fix: 'Check that it has the right volume and scope. Compare the system identifier that pg_controldata shows on each member with the one in the title of `patronictl list`.',
+    fix: 'Check that it has the right volume and scope. Compare the system identifier that pg_controldata shows on each member with the one in the title of `patronictl list`. To let it join that cluster, give it a new, empty data_dir; its old data stays where it is.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {

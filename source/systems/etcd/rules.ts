@@ -4,6 +4,7 @@
  * It compares two lists. A "node" is a member that paws-top monitors, and a "peer" is an entry in etcd's own member
  * list. Either may lack its counterpart in the other list.
  */
+
 import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
@@ -20,6 +21,7 @@ import {
 } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { etcdRiskyFixes } from '../advice/risky-fixes/etcd.ts';
+import { blameSplit, findSplit } from './split.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
 
 type EtcdMember = ProbedMember<EtcdProbeResult>;
@@ -46,7 +48,9 @@ export function assessEtcd(
   if (snapshot.etcd === null || snapshot.etcd.length === 0) return null;
 
   const nodes = addMemberAvailability(snapshot.etcd, snapshot);
-  const peers = latestMemberList(nodes);
+  const split = findSplit(nodes, snapshot);
+  const joined = nodes.filter((node) => !split?.strays.includes(node));
+  const peers = latestMemberList(joined);
   // A clone runs on a copy of another member's data. It has that member's id, and so no vote of its own.
   const clones = nodes.filter((node) => findOriginal(node, nodes, peers) !== null);
   const voters = nodes.filter((node) => isVoter(node, peers));
@@ -58,7 +62,7 @@ export function assessEtcd(
   const size = voters.length + votersElsewhere.length;
   const needed = majorityOf(size);
 
-  const agreed = agreedLeader(nodes);
+  const agreed = agreedLeader(joined);
   const reportedLeader = agreed === null ? null : nameOf(agreed.leaderId, nodes, peers);
   const healthy =
     agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed) && !clones.includes(node)).length;
@@ -72,18 +76,20 @@ export function assessEtcd(
   // The followers still name a dead leader until their election timeout has passed.
   const leaderNode = nodes.find((node) => node.name === reportedLeader);
   const liveLeader = leaderNode !== undefined && isKnownDown(leaderNode) ? null : reportedLeader;
-  const rows = buildRows(nodes, liveLeader, peers, alarms, snapshot.at);
+  const strayLeaders = split?.strays.filter(({ status }) => status?.leaderId === status?.memberId) ?? [];
+  const rows = buildRows(nodes, [liveLeader, ...strayLeaders.map(({ name }) => name)], peers, alarms, snapshot.at);
   const term = agreed?.term ?? maxOrNull(nodes.map((node) => node.status?.term ?? null));
   const quorum = { size, needed, healthy, canLose };
 
   const reasons = [
+    ...(split === null ? [] : [split.reason]),
     ...clones.map((clone) => duplicateIdReason(clone, nodes, peers)),
     ...quorumReasons(state, voters, size, needed).map((reason) => blameAbsentVoter(reason, unmonitoredVoters, voters)),
     ...alarms.map((raised) => alarmReason(raised, nodes, peers)),
     ...availabilityReasons(nodes, reportedLeader, state, canLose),
-    ...disagreementReasons(nodes, peers),
+    ...disagreementReasons(joined, peers),
     ...unmonitoredPeerReasons(unmonitoredPeers, nodes, quorum),
-    ...selfReportedReasons(nodes, rows, peers),
+    ...selfReportedReasons(nodes, rows, peers).map((reason) => blameSplit(reason, split)),
   ];
 
   return {
@@ -358,15 +364,16 @@ function selfReportedReasons(nodes: readonly EtcdNode[], rows: readonly EtcdRow[
 
 function buildRows(
   nodes: readonly EtcdNode[],
-  leader: string | null,
+  leaders: readonly (string | null)[],
   peers: MemberList,
   alarms: readonly EtcdAlarm[],
   now: number,
 ): readonly EtcdRow[] {
-  const highestIndex = maxOrNull(nodes.map((node) => node.status?.raftIndex ?? null));
   const isAnyResponding = nodes.some((node) => node.presence === 'current');
   return nodes.map((node) => {
     const last = node.reading.value;
+    const sameCluster = nodes.filter(({ status }) => status?.clusterId === last?.clusterId);
+    const highestIndex = maxOrNull(sameCluster.map(({ status }) => status?.raftIndex ?? null));
     const peer = peers?.find((entry) => findMemberForEtcdPeer(entry, [node]) !== null);
     const memberId = last?.memberId ?? peer?.memberId;
     // If no member responds, the current alarms are unknown, so each row keeps those that its member last reported.
@@ -374,7 +381,7 @@ function buildRows(
 
     return {
       ...commonRowFields(node, now),
-      leader: node.name === leader,
+      leader: leaders.includes(node.name),
       learner: last?.learner ?? peer?.learner ?? false,
       version: last?.version ?? null,
       term: last?.term ?? null,

@@ -7,6 +7,8 @@ import type { MemberRowBase, QuorumReport } from '../../model/report.ts';
 export type EtcdProbeResult = {
   /** The member's ID in hexadecimal, as etcdctl prints it. */
   readonly memberId: string;
+  /** In hexadecimal. Absent if only the member's metrics can be read. */
+  readonly clusterId?: string;
   /** The leader's hexadecimal ID according to this member; null if the member knows of no leader. */
   readonly leaderId: string | null;
   readonly term: number;

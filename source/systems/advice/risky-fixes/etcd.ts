@@ -1,4 +1,5 @@
-import { shell } from '../../../base/quoting.ts';
+import { formatList } from '../../../base/format.ts';
+import { joinShellWords, shell } from '../../../base/quoting.ts';
 import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
 export const compareEtcdMembers = 'Compare the members, by running on each: etcdctl endpoint status --write-out fields';
@@ -39,7 +40,34 @@ function listForcedStartSteps({ member, data, hasConfigFile }: LoneVoter): strin
   ].join('\n');
 }
 
+type SplitCluster = {
+  /** The members of the cluster that is best kept; null if no cluster has a leader. */
+  readonly kept: string | null;
+  /** The containers of the other clusters' members. A member without a container has an empty name. */
+  readonly containers: readonly string[];
+  /** The Patroni members that are known to use only the other clusters. */
+  readonly users: readonly string[];
+  readonly hasUsers: boolean;
+};
+
+function describeMerge({ kept, users, hasUsers }: SplitCluster): string {
+  const choice = `etcd ignores --initial-cluster once it has data, so these clusters never merge. Keep one, such as that of ${kept}, and let the other members join it.`;
+  if (!hasUsers) return choice;
+  const others = users.length > 0 ? formatList(users) : 'any Patroni leader of the others';
+  return `${choice} First stop the clients of ${others} and dump the databases there, because those writes are given up.`;
+}
+
 export const etcdRiskyFixes = {
+  /** Once the others are stopped, only the chosen cluster answers, so the action joins that one. */
+  mergeClusters: defineRiskyFix<SplitCluster>({
+    precondition: ({ kept, containers }) => kept !== null && !containers.includes(''),
+    advice: describeMerge,
+    cost: 'that deletes the keys of the other clusters',
+    command: ({ containers }) =>
+      `${joinShellWords(['docker', 'stop', ...containers])}\nIn paws-top, press x on each stopped member and choose "Rejoin cluster"`,
+    otherwise: () => `etcd ignores --initial-cluster once it has data. ${compareEtcdMembers}`,
+  }),
+
   /** For a member whose data is lost or damaged. A leader proves that the others have a quorum, and so all the keys. */
   rejoin: defineRiskyFix<CopySource>({
     precondition: ({ source }) => source !== null,

@@ -3,6 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { joinShellWords, shell } from '../../../base/quoting.ts';
 import { pollUntil, pollUntilTrue } from '../../../base/wait.ts';
 import { problemsOf } from '../../../model/finding.ts';
+import type { StackState } from '../../../model/view.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import { findStorageArea } from '../../../platform/storage.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
@@ -187,6 +188,12 @@ async function withContainerStopped(config: JoinConfig, { dependencies }: Action
   }
 }
 
+/** Prefers the leader, because any other member may belong to a separate cluster. */
+function findViaMember(state: StackState, { targets }: ActionContext): string | undefined {
+  const others = respondingMemberNames('etcd', state).filter((name) => name !== targets[0]?.member);
+  return others.find((name) => name === state.report.etcd?.leader) ?? others[0];
+}
+
 export const etcdRejoinAction: Action = {
   id: 'etcd.rejoin',
   needs: 'lifecycle',
@@ -212,7 +219,7 @@ export const etcdRejoinAction: Action = {
   changes: async ({ targets }) => [describeWipe(targets)],
   async preview(context) {
     const { stackState, dependencies } = context;
-    const viaMember = respondingMemberNames('etcd', stackState).find((name) => name !== context.targets[0]?.member);
+    const viaMember = findViaMember(stackState, context);
     if (viaMember === undefined) return refusedPreview(noOtherMemberText);
 
     // Compose is looked up only so that the preview fails if the project's files or the program are missing.
@@ -244,7 +251,7 @@ export const etcdRejoinAction: Action = {
     const before = dependencies.stackState() ?? stackState;
     const config = await loadJoinConfig(context);
     const { service } = config;
-    const viaMember = respondingMemberNames('etcd', before).find((name) => name !== context.targets[0]?.member);
+    const viaMember = findViaMember(before, context);
     if (viaMember === undefined) throw new StackError('unreachable.no-member', noOtherMemberText);
     signal.throwIfAborted(); // last chance to abort: once started, the remaining steps must all complete
     await withContainerStopped(config, context, async () => {

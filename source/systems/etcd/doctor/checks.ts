@@ -4,13 +4,12 @@ import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { describeCode, withoutFix } from '../../../model/finding.ts';
 import { compareEtcdMembers } from '../../advice/risky-fixes/etcd.ts';
-import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
 import { type CheckFinding, createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { judgeQuota, quotaGaugeName } from '../inspection.ts';
 import { isAlarm } from '../rules.ts';
-import { type EtcdFacts, readEtcdFacts, readMembership } from './examine.ts';
+import { type EtcdFacts, readEtcdFacts } from './examine.ts';
 import { loneVoterSearch } from './lone-voter.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
@@ -52,7 +51,10 @@ const etcdChecks: readonly DoctorCheck[] = [
     why: 'Members of different clusters never agree: each group elects its own leader, or no group has a quorum.',
     fix: compareEtcdMembers,
     source: `${docs}/op-guide/clustering/ (initial-cluster-token)`,
-    find: ({ etcd }) => findSplitClusters(etcd),
+    find: ({ stackState }) =>
+      (stackState?.report.verdict.reasons ?? [])
+        .filter(({ code, isAccepted }) => code === 'etcd.clusters' && !isAccepted)
+        .map((reason) => ({ ...reason, level: 'down' })),
   },
   {
     id: 'etcd.term-churn',
@@ -124,31 +126,6 @@ function findNearlyFullQuota(row: LimitRow): readonly Finding[] {
   return judgeQuota(row, nearlyFullRatio * row.limit).map((finding) => ({ ...withoutFix(finding), evidence }));
 }
 
-const splitClusterSearch: CauseSearch = {
-  what: "whether etcd's members belong to one cluster",
-  explains: ['etcd.no-quorum', 'etcd.no-leader', 'etcd.leader-disagreement', 'etcd.member-no-leader'],
-  async find(context) {
-    const etcd = await readFactsOf(context.running, context, async ({ access }) => ({
-      member: access.member.name,
-      ...(await readMembership(access)),
-    }));
-    return toCauses(findSplitClusters(etcd), compareEtcdMembers);
-  },
-};
-
-function findSplitClusters(etcd: readonly Pick<EtcdFacts, 'member' | 'clusterId'>[]): readonly Finding[] {
-  const identified = etcd.filter(({ clusterId }) => clusterId !== null);
-  const byClusterId = Map.groupBy(identified, ({ clusterId }) => clusterId);
-  if (byClusterId.size < 2) return [];
-
-  const descriptions = [...byClusterId].map(([id, group]) => {
-    const names = group.map(({ member }) => member);
-    return `${formatList(names)} in ${id}`;
-  });
-  const text = `the members belong to ${byClusterId.size} clusters: ${descriptions.join(', ')}`;
-  return [createFinding('etcd.clusters', 'bad', null, text, 'POST /v3/maintenance/status: header.cluster_id')];
-}
-
 function findLeaderChurn(etcd: readonly EtcdFacts[]): readonly Finding[] {
   const counted = etcd.flatMap(({ member, leaderChanges, uptimeMs }) => {
     if (leaderChanges === null || uptimeMs === null) return [];
@@ -205,6 +182,6 @@ function findLearners(etcd: readonly EtcdFacts[], isQuorumLost: boolean): readon
 
 export const etcdDoctor: SystemDoctor<EtcdFacts> = {
   checks: etcdChecks,
-  causeSearches: [splitClusterSearch, loneVoterSearch],
+  causeSearches: [loneVoterSearch],
   read: (member, { now, readFailures }) => readEtcdFacts(member, now, readFailures),
 };

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
+import { numberOrNull } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -34,7 +34,6 @@ export async function readEtcdFacts(
 
   return {
     member: name,
-    clusterId: status?.clusterId ?? null,
     memberList: status?.memberList ?? null,
     ...parseEtcdMetrics(metrics ?? '', now),
     device,
@@ -42,14 +41,12 @@ export async function readEtcdFacts(
 }
 
 /** @throws StackError */
-export async function readMembership(access: MemberAccess): Promise<Pick<EtcdFacts, 'clusterId' | 'memberList'>> {
+export async function readMembership(access: MemberAccess): Promise<Pick<EtcdFacts, 'memberList'>> {
   const gateway = openEtcdGateway(access);
   try {
     const status = await gateway.call('/v3/maintenance/status', {}, doctorQueryTimeoutMs);
-    const id = stringOrEmpty(recordOrEmpty(status.header).cluster_id);
     const list = () => gateway.call('/v3/cluster/member/list', { linearizable: false }, doctorQueryTimeoutMs);
     return {
-      clusterId: /^\d+$/.test(id) ? BigInt(id).toString(16) : null,
       memberList: status.isLearner === true ? null : parseEtcdMemberList(await list()),
     };
   } catch (error) {
@@ -123,7 +120,6 @@ async function readDevice(platform: Platform, details: ContainerDetails): Promis
 /** Data about a member that only the doctor collects. */
 export type EtcdFacts = {
   readonly member: string;
-  readonly clusterId: string | null;
   /** The member list according to this member; null if unavailable, which is always the case for a learner. */
   readonly memberList: readonly EtcdPeer[] | null;
   readonly leaderChanges: number | null;

@@ -17,9 +17,11 @@ export function parseEtcdStatus(body: unknown, subject = 'etcd'): EtcdProbeResul
   const memberId = stringOrEmpty(recordOrEmpty(status.header).member_id);
   if (!/^\d+$/.test(memberId)) throw createProbeError('garbage', subject, undefined, 'the status has no member ID');
 
+  const clusterId = stringOrEmpty(recordOrEmpty(status.header).cluster_id);
   const leader = stringOrEmpty(status.leader);
   return {
     memberId: hexId(memberId),
+    ...(/^\d+$/.test(clusterId) && { clusterId: hexId(clusterId) }),
     leaderId: /^[1-9]\d*$/.test(leader) ? hexId(leader) : null,
     term: numberOrZero(status.raftTerm),
     raftIndex: numberOrZero(status.raftIndex),
