@@ -1,6 +1,6 @@
 import type { StackComponent } from '../base/events.ts';
 import { initiatorOf } from '../base/events.ts';
-import { formatList } from '../base/format.ts';
+import { formatIsoTime, formatList } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { writerRoleOf } from '../stack/components.ts';
 import { formatTimeSpan } from '../stack/incident-text.ts';
@@ -117,7 +117,7 @@ function formatBody({ event, reasons, outages, members, from, times, unwatchedMs
   const lines = event === 'closed' ? [] : reasons.filter((reason) => !title.endsWith(` – ${reason}`));
   lines.push(...outages.map(describeOutage));
 
-  const startTime = from.slice(0, 'YYYY-MM-DDTHH:MM:SS'.length).replace('T', ' ');
+  const startTime = formatIsoTime(from);
   const affected = members.length === 0 ? '' : `; affects ${formatList(members)}`;
   lines.push(`Started at ${startTime} UTC${affected}.`);
 

@@ -83,6 +83,9 @@ export const formatSeconds = (ms: number): string => `${Math.round(ms / 100) / 1
 /** Formats a stopwatch's reading, always with its tenths: `2.0 s`, `152.3 s`. */
 export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
 
+/** Formats a running clock in whole seconds: `2 s`, `152 s`. */
+export const formatWholeSeconds = (ms: number): string => `${Math.floor(Math.max(0, ms) / 1000)} s`;
+
 /** Formats a duration precisely enough for an incident or a setting: `350 ms`, `2.5 s`, `1m 30s`. */
 export function formatPreciseDuration(ms: number): string {
   if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
@@ -108,6 +111,9 @@ export function formatTimeOfDay(at: number, milliseconds = false): string {
 /** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
 export const formatMoment = (at: number, now: number): string =>
   formatDate(at) === formatDate(now) ? formatTimeOfDay(at) : `${formatDate(at)} ${formatTimeOfDay(at)}`;
+
+/** Formats an ISO time in UTC to the second: `2026-01-15 21:02:08`. */
+export const formatIsoTime = (iso: string): string => iso.slice(0, 'YYYY-MM-DDTHH:MM:SS'.length).replace('T', ' ');
 
 export const formatLag = (value: number | null): string => formatBytes(value);
 

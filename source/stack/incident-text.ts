@@ -1,4 +1,5 @@
 import { initiatorOf } from '../base/events.ts';
+import { formatTimeOfDay } from '../base/format.ts';
 import type { Incident } from '../model/incident.ts';
 import { writerRoleOf } from './components.ts';
 
@@ -14,7 +15,7 @@ export function formatIncident(incident: Incident): string {
   const steps = [formatCause(incident)];
 
   // `outageSince` is the start of an ongoing outage. `outageMs` is the length of the longest one that has ended.
-  if (role !== null && outageSince !== null) steps.push(`no ${role} since ${formatClockTime(outageSince)}`);
+  if (role !== null && outageSince !== null) steps.push(`no ${role} since ${formatTimeOfDay(outageSince)}`);
   else if (role !== null && outageMs !== 0) steps.push(`${formatMeasured(incident, outageMs ?? 0)} without a ${role}`);
 
   if (lostMs !== undefined) steps.push(lostMs === 0 ? 'no data loss' : `${formatTimeSpan(lostMs)} of writes lost`);
@@ -30,7 +31,7 @@ export function formatIncidentBrief(incident: Incident): string {
   const { cause, symptom, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
   const steps = [cause?.text ?? symptom ?? `${system} not ok`];
   // `outageMs` is null for a system that never accepts writes.
-  if (outageMs !== null && outageSince !== null) steps.push(`down since ${formatClockTime(outageSince)}`);
+  if (outageMs !== null && outageSince !== null) steps.push(`down since ${formatTimeOfDay(outageSince)}`);
   else if (outageMs) steps.push(`${incident.hasGap ? 'unknown' : formatTimeSpan(outageMs)} downtime`);
   if (lostMs !== 0) steps.push(`${formatTimeSpan(lostMs)} of writes lost`);
   return [
@@ -59,6 +60,3 @@ export function formatTimeSpan(ms: number): string {
   const minutes = Math.floor(wholeSeconds / 60);
   return minutes < 60 ? `${minutes} min ${wholeSeconds % 60} s` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
-
-/** Formats epoch ms as HH:MM:SS in local time. */
-const formatClockTime = (at: number): string => new Date(at).toTimeString().slice(0, 8);

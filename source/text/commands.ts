@@ -138,11 +138,21 @@ export function adviceSpans(before: Spans, text: string, columns: number, style:
   const lines = wrapAroundCommands(sanitizeText(text, maxAdviceLength), columns - indent, wrapText);
   return lines.flatMap((line, index): Spans[] => {
     if (typeof line === 'string') return [[...(index === 0 ? before : [span(' '.repeat(indent))]), span(line, style)]];
-
-    const hasLabel = index === 0 && before.some((part) => part.text.trim() !== '');
-    const rows = continueCommand(line, ' '.repeat(2 * flushMargin), columns + flushMargin);
-    return [...(hasLabel ? [before] : []), ...rows.map((row) => [{ ...span(row, style), isFlush: true } as const])];
+    return flushCommandSpans(index === 0 ? before : [], line, columns, style);
   });
+}
+
+/** Like `adviceSpans`, for a text that is one shell command. */
+export function commandSpans(before: Spans, command: string, columns: number): Spans[] {
+  const text = sanitizeText(command, maxAdviceLength);
+  if (spansWidth(before) + displayWidth(text) <= columns) return [[...before, span(text)]];
+  return flushCommandSpans(before, { text, isShell: true, start: 0, end: text.length }, columns, 'plain');
+}
+
+function flushCommandSpans(before: Spans, command: Command, columns: number, style: Style): Spans[] {
+  const hasLabel = before.some((part) => part.text.trim() !== '');
+  const rows = continueCommand(command, ' '.repeat(2 * flushMargin), columns + flushMargin);
+  return [...(hasLabel ? [before] : []), ...rows.map((row) => [{ ...span(row, style), isFlush: true } as const])];
 }
 
 /** Far more than a screen shows. */

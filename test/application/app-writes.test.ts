@@ -7,19 +7,14 @@ import { redactedAppName } from '../../source/application/app.ts';
 import { createAppWriter } from '../../source/application/app-writes.ts';
 import { parseApps, type WritingApp } from '../../source/base/app.ts';
 import { parseAppFlags } from '../../source/commands/drill/app-flags.ts';
-import { formatDrillReport } from '../../source/commands/drill/drill-text.ts';
-import { formatScorecard } from '../../source/commands/drill/suite.ts';
 import { parseDrillFile } from '../../source/drills/file/drill-file.ts';
-import { renderHtmlReport } from '../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../source/drills/report/report-junit.ts';
-import { formatMeasurementMarkdown } from '../../source/drills/report/report-markdown.ts';
-import { formatScorecardMarkdown } from '../../source/drills/suite/markup.ts';
 import { buildScorecard } from '../../source/drills/suite/scorecard.ts';
-import { drawDrillResults } from '../../source/ui/drills/drill-result.ts';
 import { createTemporaryFolder } from '../drills/measure/harness.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { defaultFlagsOf } from '../helpers/flags.ts';
 import { rejudge } from '../helpers/judge.ts';
+import { printRuns } from '../helpers/print-reports.ts';
 
 describe('the settings', () => {
   const parseFile = (app: string) =>
@@ -249,12 +244,12 @@ test('every format shows the writes and the workload, and keeps their text as te
 
   const options = { color: false, ascii: false, width: 200 };
   const scorecard = buildScorecard([report], { drills: [], baseline: [], skipped: [] });
-  const markup = [renderHtmlReport([report]), formatJunit([report])];
-  const markdown = [formatMeasurementMarkdown(report), formatScorecardMarkdown([report], scorecard, 'failed')];
-  const plain = [formatDrillReport(report, options), formatScorecard([report], scorecard, 'failed', options)];
-  for (const text of [...markup, ...markdown, ...plain, JSON.stringify(drawDrillResults(report, 200))])
+  const markup = [printRuns('html', [report]), formatJunit([report])];
+  const markdown = [printRuns('markdown', [report]), printRuns('markdown', [report], { scorecard })];
+  const plain = [printRuns('terminal', [report], options), printRuns('terminal', [report], { ...options, scorecard })];
+  for (const text of [...markup, ...markdown, ...plain, printRuns('screen', [report], options)])
     for (const part of [app.ids[1], "stays in the application's database", 'boom']) expect(text).toContain(part);
   for (const text of markup) expect(text).toContain('&lt;b&gt;boom');
-  for (const text of markdown) expect(text).toContain('\n\n    ```\n    <b>boom');
+  for (const text of markdown) expect(text).toContain('\n\n````\n```\n<b>boom\n````');
   expect(markup[1]?.match(/<failure/g)).toHaveLength(2);
 });

@@ -6,14 +6,12 @@ import { describeAppResult } from '../../source/application/app-result.ts';
 import { type AppCheckSample, measureAppDowntime } from '../../source/application/probe.ts';
 import { addRemediesToReport } from '../../source/application/remedies.ts';
 import { type AppRequest, parseApps } from '../../source/base/app.ts';
-import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
-import { formatDrillReport } from '../../source/commands/drill/drill-text.ts';
-import { renderHtmlReport } from '../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../source/drills/report/report-junit.ts';
 import type { AppDrillResult, LimitsBySystem } from '../../source/model/drills/report.ts';
 import { describeStrandedClients } from '../../source/stack/stranded.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { rejudge } from '../helpers/judge.ts';
+import { printHistory, printRuns } from '../helpers/print-reports.ts';
 
 const reportWith = (apps: readonly AppDrillResult[]) => rejudge(patroniLeaderKill, { apps });
 
@@ -78,10 +76,10 @@ describe('an application that is failing when the drill ends', () => {
       verdict: 'failed',
       apps: [{ outageMs: 2_100, backMs: 2_020, ownMs: 520, failingSinceMs: 46_920 }],
     });
-    const history = formatDrillHistory(report.drill, { reports: [report], notes: [] }, options);
+    const history = printHistory(report.drill, { reports: [report], notes: [] }, options);
     for (const text of [
-      formatDrillReport(report, options),
-      renderHtmlReport([report]),
+      printRuns('terminal', [report], options),
+      printRuns('html', [report]),
       formatJunit([report]),
       history,
     ]) {
@@ -126,9 +124,9 @@ test('reports escape user-supplied text and redact secrets', () => {
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
   const report = reportWith([app]);
   const texts = [
-    renderHtmlReport([report]),
+    printRuns('html', [report]),
     formatJunit([report]),
-    formatDrillReport(report, { color: false, ascii: false, width: 100 }),
+    printRuns('terminal', [report], { color: false, ascii: false, width: 100 }),
   ];
   for (const text of texts) expect(text).not.toMatch(/s3cret|\u001b/);
   expect(texts[0]).toContain('&lt;i&gt;');
@@ -142,7 +140,7 @@ test('huge names with markup and control characters are truncated and escaped in
   const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
   const judged = reportWith(apps);
   const report = { ...judged, stranded, why: [judged.why, ...describeStrandedClients(stranded)].join(' ') };
-  for (const text of [renderHtmlReport([report]), formatJunit([report])]) {
+  for (const text of [printRuns('html', [report]), formatJunit([report])]) {
     expect(text).toMatch(/echo &lt;b&gt;]]&gt;x+…/);
     expect(text).toMatch(/&lt;b&gt;]]&gt;x+… still has/);
     expect(text).not.toMatch(/x{201}|\u001b|\u0000/);
@@ -175,10 +173,10 @@ test('remedies match the observed symptoms, and appear in every report format wi
   expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
   const hung = await after(9_000, timedOut);
   const options = { color: false, ascii: false, width: 120 };
-  for (const text of [renderHtmlReport([hung]), formatJunit([hung]), formatDrillReport(hung, options)]) {
+  for (const text of [printRuns('html', [hung]), formatJunit([hung]), printRuns('terminal', [hung], options)]) {
     expect(text).toMatch(/tcp_user_timeout[\s\S]*libpq-connect\.html/);
   }
-  expect(formatDrillHistory(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
+  expect(printHistory(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
     / app +8\.0 s +8\.1 s +– +http:\/\/shop/,
   );
 });

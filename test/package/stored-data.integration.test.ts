@@ -1,9 +1,9 @@
 /** What every released build has stored must still open. fixtures/releases/README.md says how the files were made. */
+
 import { cpSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readJobAnswers } from '../../source/actions/jobs/answers.ts';
-import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { readLastRun } from '../../source/guard/last-run.ts';
 import { openJournal } from '../../source/journal/journal.ts';
@@ -12,6 +12,7 @@ import { readLastStart } from '../../source/platform/compose/project/last-start.
 import type { Platform } from '../../source/platform/platform.ts';
 import { readAnswer } from '../../source/trust/answers.ts';
 import { runCli } from '../helpers/cli.ts';
+import { printHistory } from '../helpers/print-reports.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { openTestRecording } from '../monitor/recordings.ts';
 
@@ -68,7 +69,7 @@ describe.each(commits)('written by %s', (commit) => {
     const history = await readDrillHistory(copyState(), project, drill);
     expect(history).toMatchObject({ reports: readStored(`drills/${drill}/*.json`), notes: [] });
     expect(history.reports.at(-1)?.systems).toMatchObject([{ system }]);
-    expect(formatDrillHistory(drill, history, { color: false, width: 120 })).not.toMatch(/undefined|NaN/);
+    expect(printHistory(drill, history, { color: false, width: 120 })).not.toMatch(/undefined|NaN/);
   });
 
   test('the journal has every undo step', async () => {

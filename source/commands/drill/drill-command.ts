@@ -16,8 +16,8 @@ import { parseWorkloadFlags } from './app-flags.ts';
 import type { DrillFlags } from './declaration.ts';
 import { runDrills } from './drill.ts';
 import { openDrillContext } from './drill-context.ts';
+import { printDrillHistory } from './drill-history.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
-import { printDrillHistory } from './drill-runs-text.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from './drill-safety.ts';
 
 /** Implements `paws-top drill`: lists the drills, prints past results, or runs drills. Returns the exit code. */

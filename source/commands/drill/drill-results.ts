@@ -12,26 +12,17 @@ import {
   listReasons,
 } from '../../drills/judge/judgement.ts';
 import { reasonCodes, reasonTexts } from '../../drills/judge/reasons.ts';
-import { listVerdictCaveats } from '../../drills/report/availability-view.ts';
-import { formatRehearsalMarkdown } from '../../drills/report/rehearsal-markup.ts';
+import { printMarkdown } from '../../drills/report/print/markdown.ts';
+import { printTerminal } from '../../drills/report/print/terminal.ts';
 import { combineRuns, type StepProblem } from '../../drills/report/repeat.ts';
-import { formatMeasurementMarkdown } from '../../drills/report/report-markdown.ts';
-import { formatScorecardMarkdown } from '../../drills/suite/markup.ts';
-import { buildScorecard, type Scorecard, type SuiteSetup } from '../../drills/suite/scorecard.ts';
-import type { DrillReason, DrillReport, DrillVerdict } from '../../model/drills/report.ts';
+import { buildResultsDocument, type Results } from '../../drills/report/results-document.ts';
+import { buildScorecard, type SuiteSetup } from '../../drills/suite/scorecard.ts';
+import type { DrillReason, DrillVerdict } from '../../model/drills/report.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { ReportFlags } from './declaration.ts';
-import { formatRepeatedRuns } from './drill-runs-text.ts';
-import { type ClientLanes, formatDrillReport, formatDrillVerdictLine } from './drill-text.ts';
-import { formatRehearsalText } from './rehearsal-text.ts';
-import { formatScorecard } from './suite.ts';
 
 /** The results of all drills in one invocation. */
-export type DrillRunResults = {
-  readonly name: string;
-  readonly runs: readonly DrillReport[];
-  /** The clients' writes over time, for the charts, in the order of `runs`. */
-  readonly clientLanes?: readonly ClientLanes[];
+export type DrillRunResults = Pick<Results, 'name' | 'runs' | 'clientLanes'> & {
   /** Failures of the sequence itself, such as an unmet `until` condition, as opposed to failures of its drills. */
   readonly stepFailures: readonly DrillReason[];
   /** Doubts of the sequence itself, such as the drills that a suite skipped. */
@@ -65,7 +56,7 @@ export async function printDrillResults(
   flags: ReportFlags & { readonly dryRun?: boolean },
   output: Output,
 ): Promise<number> {
-  const { name, runs, stepFailures, runnable, stopped } = outcome;
+  const { name, runs, clientLanes, stepFailures, runnable, stopped } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
 
   const doubts = listSequenceDoubts(outcome);
@@ -74,9 +65,10 @@ export async function printDrillResults(
     ...doubts.map((doubt) => toStepProblem({ ...emptyJudgement, doubts: [doubt] })),
   ];
   const scorecard = outcome.suite && buildScorecard(runs, outcome.suite);
+  const results = { name, runs, clientLanes, problems, scorecard };
 
   // Write the files first, because the reader of stdout may be slow or gone.
-  const writeError = await writeReportFiles(runs, problems, flags, scorecard).then(
+  const writeError = await writeReportFiles(results, flags).then(
     () => null,
     (error: unknown) => error,
   );
@@ -94,51 +86,21 @@ export async function printDrillResults(
   // A single run is printed as a plain report in JSON, without the wrapper for several runs.
   const isSingle = !scorecard && runs.length === 1 && stepFailures.length === 0 && firstRun?.verdict === verdict;
 
-  const formats = flags.markdown
-    ? { scorecard: formatScorecardMarkdown, rehearsal: formatRehearsalMarkdown }
-    : { scorecard: formatScorecard, rehearsal: formatRehearsalText };
   if (flags.json) {
     const result = isSingle ? firstRun : { ...combined, scorecard };
     await output.write(`${JSON.stringify(result, null, 2)}\n`);
-  } else if (scorecard !== undefined) {
-    await output.write(formats.scorecard(runs, scorecard, verdict, output));
-    for (const { why } of problems) await output.write(`${why}\n`);
-  } else if (firstRun?.rehearsal !== undefined) {
-    await output.write(`${formats.rehearsal(firstRun, firstRun.rehearsal, output)}\n`);
   } else if (flags.markdown) {
-    await output.write(runs.map(formatMeasurementMarkdown).join('\n'));
+    await output.write(`${printMarkdown(buildResultsDocument(results, 'markdown'))}\n`);
   } else {
-    await printTextReports(outcome, combined, problems, output);
+    await output.write(`${printTerminal(buildResultsDocument(results, 'terminal'), output)}\n`);
   }
 
   if (writeError !== null) throw writeError;
   return stopped ? shellExitCodes.interrupted : drillExitCodes[verdict];
 }
 
-async function printTextReports(
-  { name, runs, clientLanes }: DrillRunResults,
-  combined: ReturnType<typeof combineRuns>,
-  problems: readonly StepProblem[],
-  output: Output,
-): Promise<void> {
-  for (const [index, report] of runs.entries())
-    await output.write(`${formatDrillReport(report, output, clientLanes?.[index])}\n\n`);
-
-  const isRepeat = runs.every(({ drill }) => drill === runs[0]?.drill);
-  if (runs.length > 1) {
-    const summary = isRepeat ? formatRepeatedRuns(combined, output) : listVerdicts(runs);
-    await output.write(`${summary}\n`);
-  }
-  if (problems.length > 0) await output.write(`${formatDrillVerdictLine(combined.summary.verdict, [name], output)}\n`);
-  for (const { why } of problems) await output.write(`${why}\n`);
-}
-
-async function writeReportFiles(
-  runs: readonly DrillReport[],
-  problems: readonly StepProblem[],
-  flags: ReportFlags,
-  scorecard: Scorecard | undefined,
-) {
+async function writeReportFiles(results: Results, flags: ReportFlags): Promise<void> {
+  const { runs, problems = [], scorecard } = results;
   if (flags.junit !== undefined) {
     const { formatJunit } = await import('../../drills/report/report-junit.ts');
     const skipped = (scorecard?.skipped ?? []).map(
@@ -147,20 +109,9 @@ async function writeReportFiles(
     await writeReportFile(flags.junit, formatJunit(runs, [...problems, ...skipped]));
   }
   if (flags.html !== undefined) {
-    const { renderHtmlReport } = await import('../../drills/report/report-html.ts');
-    await writeReportFile(flags.html, renderHtmlReport(runs, problems, scorecard));
+    const { printHtml } = await import('../../drills/report/print/html.ts');
+    await writeReportFile(flags.html, printHtml(buildResultsDocument(results, 'html')));
   }
-}
-
-/** Lists only the verdicts, since different drills have no comparable metrics. */
-function listVerdicts(runs: readonly DrillReport[]): string {
-  const width = Math.max(...runs.map(({ drill }) => drill.length));
-  const rows = runs.map(
-    (run, index) =>
-      `${String(index + 1).padStart(3)}  ${run.drill.padEnd(width)}  ${[run.verdict, ...listVerdictCaveats([run])].join(' · ')}\n`,
-  );
-  const passed = runs.filter(({ verdict }) => verdict === 'passed').length;
-  return `${rows.join('')}${passed} of ${runs.length} passed`;
 }
 
 async function writeReportFile(path: string, text: string): Promise<void> {

@@ -35,7 +35,7 @@ import type { DrillFlags } from './declaration.ts';
 import { promptToConfirmDrill } from './drill-confirm.ts';
 import { parseLimits } from './drill-limits.ts';
 import type { DrillRunResults } from './drill-results.ts';
-import { type ClientLanes, formatDrillPlan } from './drill-text.ts';
+import { formatDrillPlan } from './plan-text.ts';
 import { prepareSuite } from './suite.ts';
 
 export type RunDrillsOptions = PlanningSession & {
@@ -102,7 +102,7 @@ type Sequence = Pick<SelectedSteps, 'name' | 'steps' | 'stopOnFailure'> & {
 
 class StepRunner {
   readonly runs: DrillReport[] = [];
-  readonly clientLanes: ClientLanes[] = [];
+  readonly clientLanes: DrillProgress['clientLanes'][] = [];
   readonly stepFailures: DrillReason[] = [];
   /** In a dry run, turns false once a plan has blockers, which a plan lists in `missing`. */
   runnable = true;

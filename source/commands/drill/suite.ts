@@ -1,32 +1,18 @@
-/**
- * The command-line side of `drill suite`, which runs every drill that applies: reads its baseline, announces its plan
- * and formats its scorecard.
- */
+/** Prepares `drill suite`, which runs every drill that applies: reads its baseline, and announces its plan. */
 
 import { isUnknownRecord } from '../../base/fields.ts';
 import { plural } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
 import { listReasons } from '../../drills/judge/judgement.ts';
 import type { PlanningSession } from '../../drills/plan/when-ready.ts';
-import { listAppSections } from '../../drills/report/app-view.ts';
 import { type PlannedSuite, planSuite } from '../../drills/suite/plan.ts';
-import { type Scorecard, scorecardNotes, scorecardTable, summarizeScorecard } from '../../drills/suite/scorecard.ts';
 import { measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
 import { migrateDrillReport } from '../../migration/migrate.ts';
-import type { DrillReport, DrillVerdict } from '../../model/drills/report.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import {
-  cell,
-  formatTable,
-  joinBlocks,
-  rightAlignedCell,
-  type TextOptions,
-  wrapWithHangingIndent,
-} from '../../text/plain-table.ts';
 import { invalidValueError } from '../flags.ts';
 import type { DrillFlags } from './declaration.ts';
 import { parseTargets } from './drill-limits.ts';
-import { appSectionLines, formatDrillVerdictLine } from './drill-text.ts';
 
 /** Plans the suite with the limits that the flags give, and announces it. @throws StackError */
 export async function prepareSuite(
@@ -87,31 +73,4 @@ function hasValidFigures({ systems, services = [] }: DrillReport): boolean {
   return services.every(
     (result) => isUnknownRecord(result) && [result.outageMs, result.lost].every(isNumberOrUnmeasured),
   );
-}
-
-const verdictColours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'dim' } as const;
-
-export function formatScorecard(
-  runs: readonly DrillReport[],
-  scorecard: Scorecard,
-  verdict: DrillVerdict,
-  options: TextOptions,
-): string {
-  const { titles, isFigure, rows } = scorecardTable(scorecard);
-  const toCell = (text: string, column: number) => (isFigure(column) ? rightAlignedCell(text) : cell(text));
-  const table = formatTable(
-    titles.map((title, column) => toCell(title.toUpperCase(), column)),
-    rows.map((row) => [...row.cells.slice(0, -1).map(toCell), cell(row.verdict, verdictColours[row.verdict])]),
-    options,
-  );
-  const notes = scorecardNotes(runs, scorecard).flatMap((text) => wrapWithHangingIndent('- ', text, options.width));
-  const sections = runs.flatMap((run) =>
-    listAppSections(run).map((section) => {
-      // A workload has a `code` only if it failed the drill or made it inconclusive. Only then is its output shown.
-      const output = run.workload?.code === undefined ? [] : section.output;
-      return appSectionLines({ ...section, subject: `${run.drill} · ${section.subject}`, output }, options);
-    }),
-  );
-  const heading = formatDrillVerdictLine(verdict, ['suite', summarizeScorecard(runs, scorecard)], options);
-  return `${joinBlocks([[heading], table, ...(notes.length === 0 ? [] : [notes]), ...sections], options)}\n`;
 }

@@ -3,10 +3,10 @@ import type { AppProbe } from '../../application/probe.ts';
 import { clip } from '../../base/format.ts';
 import type { MeasuredClient } from '../../drills/measure/client.ts';
 import { connectionFateTexts, laneNames } from '../../drills/report/client-view.ts';
+import { formatLaneBand } from '../../drills/report/print/terminal-chart.ts';
 import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { type TextOptions, toAsciiText } from '../../text/plain-table.ts';
 import { createProgressPrinter } from '../drill/drill.ts';
-import { formatLaneBand } from '../drill/write-timeline.ts';
 
 const sliceMs = 250;
 const labelWidth = 18;

@@ -1,8 +1,9 @@
+import { buildHistoryDocument } from '../../drills/report/history-document.ts';
+import { printTerminal } from '../../drills/report/print/terminal.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import type { DrillFlags } from '../drill/declaration.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
-import { formatDrillHistory } from '../drill/drill-runs-text.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
 
 const exit = { done: 0, notRun: 2 } as const;
@@ -34,7 +35,7 @@ export async function printRecordedDrills(
 
   const sorted = runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt));
   const runsByDrill = Map.groupBy(sorted, (report) => report.drill);
-  const texts = [...runsByDrill].map(([id, reports]) => formatDrillHistory(id, { reports, notes: [] }, stdout));
-  await stdout.write(`${texts.join('\n\n')}\n`);
+  const document = [...runsByDrill].flatMap(([id, reports]) => buildHistoryDocument(id, { reports, notes: [] }));
+  await stdout.write(`${printTerminal(document, stdout)}\n`);
   return exit.done;
 }

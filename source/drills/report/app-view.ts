@@ -7,15 +7,13 @@ import type { AppDrillResult, DrillReason, DrillReport } from '../../model/drill
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
 import type { Doubt } from '../judge/judgement.ts';
 import { judgeWorkload } from '../judge/workload.ts';
-
-/** `mark` is null for a fact that only informs. */
-export type AppFact = Readonly<{ label: string; text: string; mark: 'passed' | 'failed' | 'inconclusive' | null }>;
+import type { Fact, Mark } from './document.ts';
 
 export type AppSection = {
-  readonly title: 'Writes' | 'Workload';
+  readonly title: 'writes' | 'workload';
   /** A redacted URL or command. */
   readonly subject: string;
-  readonly facts: readonly AppFact[];
+  readonly facts: readonly Fact[];
   /** Lines to show as they are. */
   readonly output: readonly string[];
 };
@@ -24,17 +22,15 @@ export type AppSection = {
 const maxIdsShown = 3;
 
 /** Marks a fact by what the judge found. */
-function chooseMark(failures: readonly DrillReason[], doubts: readonly Doubt[] = []): AppFact['mark'] {
+function chooseMark(failures: readonly DrillReason[], doubts: readonly Doubt[] = []): Mark {
   if (failures.length > 0) return 'failed';
   return doubts.length > 0 ? 'inconclusive' : 'passed';
 }
 
-const createInfoFact = (label: string, text: string): AppFact => ({ label, text, mark: null });
+function listReadFacts(app: AppDrillResult, { attempted, acked, readBack }: AppWrites): readonly Fact[] {
+  if (readBack === null) return [{ label: 'lost', text: 'add --app-read to count them' }];
 
-function listReadFacts(app: AppDrillResult, { attempted, acked, readBack }: AppWrites): readonly AppFact[] {
-  if (readBack === null) return [createInfoFact('lost', 'add --app-read to count them')];
-
-  const facts: AppFact[] = [];
+  const facts: Fact[] = [];
   const failures = findAppWriteFailures(app);
   function addCount(label: string, code: string, count: number | null, total: string, ids: readonly string[]): void {
     if (count === null) return;
@@ -52,21 +48,21 @@ function listReadFacts(app: AppDrillResult, { attempted, acked, readBack }: AppW
   addCount('lost', 'drill.app-data-loss', lost, `${formatCount(acked)} acknowledged writes`, lostIds);
   addCount('duplicated', 'drill.app-duplicates', duplicated, `${formatCount(attempted)} writes`, duplicatedIds);
   if (duplicated === null && unread === 0)
-    facts.push(createInfoFact('duplicated', 'to count them, let the read return a list or a number'));
+    facts.push({ label: 'duplicated', text: 'to count them, let the read return a list or a number' });
   addCount('stale reads', 'drill.app-stale-reads', staleReads, `${formatCount(reads)} reads after a write`, staleIds);
   return facts;
 }
 
-function listWriteFacts(app: AppDrillResult, writes: AppWrites): readonly AppFact[] {
+function listWriteFacts(app: AppDrillResult, writes: AppWrites): readonly Fact[] {
   const { attempted, acked, failed, indeterminate, idPrefix, readBack } = writes;
   const outcomes = Object.entries({ attempted, acknowledged: acked, failed, indeterminate });
   const counts = outcomes.map(([outcome, count]) => `${formatCount(count)} ${outcome}`).join(', ');
   const recovered = readBack?.recovered ? `; ${formatCount(readBack.recovered)} stored without an acknowledgement` : '';
 
   return [
-    createInfoFact('writes', `${counts}${recovered}`),
+    { label: 'writes', text: `${counts}${recovered}` },
     ...listReadFacts(app, writes),
-    createInfoFact('test data', `stays in the application's database; its ids begin with ${idPrefix}`),
+    { label: 'test data', text: `stays in the application's database; its ids begin with ${idPrefix}` },
   ];
 }
 
@@ -77,7 +73,7 @@ const endings: Readonly<Record<WorkloadResult['ending'], string>> = {
   unfinished: 'when it was stopped unfinished',
 };
 
-function describeWorkload(workload: WorkloadResult): AppFact {
+function describeWorkload(workload: WorkloadResult): Fact {
   const { connected, ending } = workload;
   const connectionNote = connected ? '' : '; no connection to the stack was seen';
   const text = `${describeExit(workload)} ${endings[ending]}${connectionNote}`;
@@ -89,13 +85,11 @@ export function listAppSections({ apps = [], workload }: DrillReport): readonly 
   const sections: AppSection[] = [];
   for (const app of apps) {
     if (app.writes === undefined) continue;
-    sections.push({ title: 'Writes', subject: app.app, facts: listWriteFacts(app, app.writes), output: [] });
+    sections.push({ title: 'writes', subject: app.app, facts: listWriteFacts(app, app.writes), output: [] });
   }
   if (workload !== undefined) {
     const { command, output } = workload;
-    sections.push({ title: 'Workload', subject: command, facts: [describeWorkload(workload)], output });
+    sections.push({ title: 'workload', subject: command, facts: [describeWorkload(workload)], output });
   }
   return sections;
 }
-
-export const formatAppFact = ({ label, text }: AppFact): string => `${label}: ${text}`;

@@ -1,25 +1,21 @@
 import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../../application/app-result.ts';
-import { sanitizeLine } from '../../base/format.ts';
-import {
-  formatDrillDuration,
-  formatDurability,
-  formatLostWrites,
-  formatPredictedRange,
-  formatTimeLimit,
-} from '../../model/drills/format.ts';
-import type { WriteCounts } from '../../model/drills/ledger.ts';
+import { formatCount, sanitizeLine } from '../../base/format.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
 import type { TrialResult } from '../../model/drills/rehearsal.ts';
 import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../model/drills/report.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 import { notHealedReason } from '../judge/reasons.ts';
 import { overloadNotes } from '../observe/host-load.ts';
-import { type AppSection, formatAppFact, listAppSections } from './app-view.ts';
+import { type AppSection, listAppSections } from './app-view.ts';
 import { listClientFacts } from './client-view.ts';
-import { escapeMarkup } from './markup.ts';
+import { formatFact, toFact } from './document.ts';
+import { listPredictionFacts, listReadBackFacts } from './drill-document.ts';
+import { escapeMarkup } from './print/markup.ts';
 import { formatOutcome, toTrialProblem } from './rehearsal-view.ts';
 import { findWorstMetric, type StepProblem } from './repeat.ts';
-import { drillDurationMs } from './result-view.ts';
+import { describeWritable, drillDurationMs, formatFaultOffset } from './result-view.ts';
+import { listSystemFacts, summarizeSystem } from './summary-view.ts';
 
 type TestCase = {
   readonly name: string;
@@ -108,14 +104,14 @@ function verdictCase({ verdict, why }: StepProblem): TestCase {
 function appSectionCase({ title, subject, facts, output }: AppSection): TestCase {
   const mark = (['failed', 'inconclusive'] as const).find((candidate) => facts.some((fact) => fact.mark === candidate));
   return {
-    name: `${title.toLowerCase()}: ${subject}`,
+    name: `${title}: ${subject}`,
     durationMs: null,
     outcome: outcomes[mark ?? 'passed'],
     message: facts
       .filter((fact) => fact.mark === mark)
-      .map(formatAppFact)
+      .map(formatFact)
       .join('; '),
-    out: [...facts.map(formatAppFact), ...output],
+    out: [...facts.map(formatFact), ...output],
   };
 }
 
@@ -125,7 +121,7 @@ function systemCase(result: SystemDrillResult, report: DrillReport): TestCase {
     durationMs: result.phases.writableMs,
     outcome: classifySystemResult(result, report),
     message: result.failures.length > 0 ? result.failures.join('; ') : report.why,
-    out: systemResultLines(result),
+    out: describeSystem(result, report),
   };
 }
 
@@ -193,28 +189,22 @@ function classifyAppResult(result: AppDrillResult): TestCase['outcome'] {
   return isAppFailing(result) || result.unproven !== undefined ? 'error' : null;
 }
 
-function systemResultLines(result: SystemDrillResult): string[] {
-  const { targetMs, predicted, phases, outageMs, writes, lostWrites, twoPrimariesMs, client } = result;
-  const formatCounts = ({ attempted, acked, failed, indeterminate }: WriteCounts) =>
-    `${attempted} attempted, ${acked} acknowledged, ${failed} failed, ${indeterminate} indeterminate`;
-  const recovery = [
-    `writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)} (${predicted.why}), target ${formatTimeLimit(targetMs)}`,
-    `detected ${formatDrillDuration(phases.detectedMs)}, elected ${formatDrillDuration(phases.electedMs)}, redundant ${formatDrillDuration(phases.redundantMs)}`,
+/** Lists what the document says about one system. */
+function describeSystem(result: SystemDrillResult, report: DrillReport): string[] {
+  const { writes, client } = result;
+  const { downtime, dataLoss, target, predicted } = summarizeSystem(result);
+  const { attempted, acked, failed, indeterminate } = writes;
+  const counts = Object.entries({ attempted, acknowledged: acked, failed, indeterminate });
+  const recovery = { label: 'recovery', text: `${describeWritable(result)}, predicted ${predicted}, target ${target}` };
+  const facts = [
+    { label: 'downtime (RTO)', text: downtime },
+    { label: 'data loss (RPO)', text: dataLoss },
+    ...(client ? listClientFacts(result, client).map(toFact) : [recovery, ...listPredictionFacts([result])]),
+    ...listSystemFacts({ ...report, systems: [result] }),
+    { label: 'writes', text: counts.map(([outcome, count]) => `${formatCount(count)} ${outcome}`).join(', ') },
+    ...listReadBackFacts([result], { isComplete: true }),
   ];
-
-  return [
-    `downtime (RTO): ${outageMs === null ? 'unknown' : formatDrillDuration(outageMs)}`,
-    `data loss (RPO): ${formatLostWrites(writes.lost)}`,
-    `split brain: ${twoPrimariesMs > 0 ? formatDrillDuration(twoPrimariesMs) : 'none'}`,
-    ...(client === undefined ? recovery : listClientFacts(result, client).map((fact) => fact.join(': '))),
-    `leader: ${result.leaderBefore ?? 'unknown'} before, ${result.leaderAfter ?? 'unknown'} after`,
-    `writes: ${formatCounts(writes)}`,
-    `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${formatDurability(writes.durability)}`,
-    `writes to the old primary: ${formatCounts(writes.viaOldPrimary)}`,
-    ...lostWrites.map(
-      ({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${formatOffset(ackedMs)}`,
-    ),
-  ];
+  return facts.map(formatFact);
 }
 
 function buildProperties(report: DrillReport): Record<string, string> {
@@ -256,10 +246,9 @@ const countCases = (cases: readonly TestCase[]) => ({
 
 const suiteDurationMs = (report: DrillReport): number => Math.max(0, drillDurationMs(report));
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(3);
-const formatOffset = (ms: number): string => `${ms < 0 ? '-' : '+'}${formatSeconds(Math.abs(ms))} s`;
 
 const formatTimelineEntry = ({ atMs, source, text }: DrillReport['timeline'][number]): string =>
-  `${formatOffset(atMs)}  ${source}  ${sanitizeLine(text)}`;
+  `${formatFaultOffset(atMs)} s  ${source}  ${sanitizeLine(text)}`;
 
 const formatAttributes = (values: Readonly<Record<string, string>>): string =>
   Object.entries(values)

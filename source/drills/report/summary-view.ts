@@ -23,11 +23,9 @@ import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
-import type { AppFact } from './app-view.ts';
 import { describeDowntimeParts, describeOwnTrouble, formatBounds } from './availability-view.ts';
-import { describeWritable, formatAppFigures } from './result-view.ts';
-
-type Mark = NonNullable<AppFact['mark']>;
+import type { Fact, Mark } from './document.ts';
+import { describeWritable } from './result-view.ts';
 
 export type EntryPointSummary = {
   readonly name: string;
@@ -38,17 +36,6 @@ export type EntryPointSummary = {
   readonly predicted: string;
 };
 
-export const entryPointTitles = {
-  name: 'ENTRY POINT',
-  downtime: 'DOWNTIME (RTO)',
-  dataLoss: 'DATA LOSS (RPO)',
-  target: 'TARGET',
-  predicted: 'PREDICTED',
-} as const;
-
-/** `warning` marks what is unexpected, but does not change the verdict. */
-export type ResultFact = Omit<AppFact, 'mark'> & { readonly mark: Mark | 'warning' | null };
-
 export function summarizeEntryPoints(report: DrillReport): readonly EntryPointSummary[] {
   const { systems, services = [], apps = [] } = report;
   return [
@@ -58,7 +45,7 @@ export function summarizeEntryPoints(report: DrillReport): readonly EntryPointSu
   ];
 }
 
-function summarizeSystem(result: SystemDrillResult): EntryPointSummary {
+export function summarizeSystem(result: SystemDrillResult): EntryPointSummary {
   const { system, outageMs, writes, failures, targetMs, maxOutageMs, predicted, availability } = result;
   return {
     name: systemTitle(system),
@@ -146,17 +133,21 @@ export function explainVerdict(report: DrillReport): string {
   if (report.verdict === 'passed') for (const { app } of apps) why = removeSentence(why, `${app} `);
 
   const sentences = why.trim().split(/(?<=\.) +/); // at the spaces after each period
-  // The rows only mark a failure, so add the text of each one that the reason does not contain.
-  for (const { failures = [] } of [...systems, ...services]) {
-    const unmentioned = failures.filter((text) => !why.includes(text));
-    sentences.push(...unmentioned.map((text) => `${text}.`));
-  }
-
-  return sentences
+  return [...sentences, ...listUnmentionedFailures(report)]
     .filter((sentence) => !isPass(sentence))
     .map(withSystemTitle)
     .join(' ');
 }
+
+export const explainVerdictInFull = (report: DrillReport): string =>
+  [report.why, ...listUnmentionedFailures(report)].join(' ');
+
+/** The rows only mark a failure, so each one that the verdict's reason does not contain needs a sentence. */
+const listUnmentionedFailures = ({ systems, services = [], why }: DrillReport): string[] =>
+  [...systems, ...services]
+    .flatMap(({ failures = [] }) => failures)
+    .filter((text) => !why.includes(text))
+    .map((text) => `${text}.`);
 
 /** Replaces a leading system key with the system's title: `pgbouncer: …` becomes `PgBouncer: …`. */
 export function withSystemTitle(text: string): string {
@@ -170,12 +161,12 @@ function introduceApp(app: AppDrillResult): string {
   return app.backMs === 0 ? describeAppResult(app) : `${app.app} ${describeOwnDelay(app) ?? 'recovered'}.`;
 }
 
-export function listAppFacts(report: DrillReport): readonly ResultFact[] {
+export function listAppFacts(report: DrillReport): readonly Fact[] {
   return (report.apps ?? []).map((app) => {
-    const { failed, requests, slowest } = formatAppFigures(app);
+    const failed = `${formatCount(app.failed)} of ${formatCount(app.requests)} requests did not succeed`;
     return {
-      label: nameClient(app.app, report),
-      text: `${introduceApp(app)} ${failed} of ${requests} requests did not succeed; the slowest took ${slowest}.`,
+      label: nameClient(app.app, report).toLowerCase(),
+      text: `${introduceApp(app)} ${failed}; the slowest took ${formatDrillDuration(app.slowestMs)}.`,
       mark: chooseMark(appFailures(app), isAppFailing(app) || app.unproven !== undefined),
     };
   });
@@ -185,21 +176,21 @@ export function listAppFacts(report: DrillReport): readonly ResultFact[] {
 export function listSystemFacts(
   { systems, healedMs }: DrillReport,
   comparisons: DrillProgress['comparisons'] = {},
-): readonly ResultFact[] {
+): readonly Fact[] {
   // Proxies are left out of some facts, because they share the leader, phases and durability of their backend.
   const backends = systems.filter(({ system }) => proxyWriteSupportOf(system) === null);
   return [
-    ...mergeFacts('Split brain', 'failed', systems, describeSplitBrain),
-    ...mergeFacts('Unexpected', 'failed', systems, describeUnexpectedWrites),
-    ...mergeFacts('Downtime', 'warning', systems, describeDowntimeParts),
-    ...mergeFacts('Accuracy', 'warning', systems, describeOwnTrouble),
-    ...mergeFacts('Prediction', 'warning', systems, describeMissedPrediction),
-    ...mergeFacts('Leader', null, backends, describeLeaderChange),
-    ...mergeFacts('Phases', null, backends, describePhases),
-    ...mergeFacts('Writable', null, systems, (result) => describeResumption(result, healedMs ?? null)),
-    ...mergeFacts('Old primary', null, systems, describeOldPrimaryWrites),
-    ...mergeFacts('Durability', null, backends, ({ writes }) => formatDurability(writes.durability)),
-    ...mergeFacts('History', null, systems, ({ system }) => comparisons[system] ?? ''),
+    ...mergeFacts('split brain', 'failed', systems, describeSplitBrain),
+    ...mergeFacts('unexpected', 'failed', systems, describeUnexpectedWrites),
+    ...mergeFacts('downtime', 'warning', systems, describeDowntimeParts),
+    ...mergeFacts('accuracy', 'warning', systems, describeOwnTrouble),
+    ...mergeFacts('prediction', 'warning', systems, describeMissedPrediction),
+    ...mergeFacts('leader', undefined, backends, describeLeaderChange),
+    ...mergeFacts('phases', undefined, backends, describePhases),
+    ...mergeFacts('writable', undefined, systems, (result) => describeResumption(result, healedMs ?? null)),
+    ...mergeFacts('old primary', undefined, systems, describeOldPrimaryWrites),
+    ...mergeFacts('durability', undefined, backends, ({ writes }) => formatDurability(writes.durability)),
+    ...mergeFacts('history', undefined, systems, ({ system }) => comparisons[system] ?? ''),
   ];
 }
 
@@ -209,11 +200,11 @@ export function listSystemFacts(
  */
 export function mergeFacts(
   label: string,
-  mark: ResultFact['mark'],
+  mark: Mark | undefined,
   results: readonly SystemDrillResult[],
   describe: (result: SystemDrillResult) => string,
-): readonly ResultFact[] {
-  const facts: ResultFact[] = [];
+): readonly Fact[] {
+  const facts: Fact[] = [];
   for (const [text, sharing] of Map.groupBy(results, describe)) {
     if (text === '') continue;
 

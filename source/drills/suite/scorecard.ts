@@ -1,7 +1,6 @@
-/** Builds a suite's scorecard, the table of its results, which the terminal, Markdown, HTML and JSON share. */
-import { formatCount, formatList, missingValue } from '../../base/format.ts';
+/** Builds a suite's scorecard, the table of its results, for its document and for JSON. */
+import { formatList } from '../../base/format.ts';
 import { median } from '../../base/median.ts';
-import { formatDrillDuration, formatTimeLimit } from '../../model/drills/format.ts';
 import type { DominantSetting, DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
@@ -118,28 +117,6 @@ function buildAdvice(runs: readonly DrillReport[], baseline: readonly DrillRepor
     advice.push({ ...first.setting, ...(baselineValue !== undefined && { was: baselineValue }), drills });
   }
   return advice;
-}
-
-/** Returns the scorecard's table. `isFigure` tells which columns hold numbers. */
-export function scorecardTable({ rows }: Scorecard) {
-  const hasBaseline = rows.some(({ baselineMs }) => baselineMs !== null);
-  const titles = ['drill', 'system', 'downtime', 'lost', 'limit', ...(hasBaseline ? ['baseline'] : []), 'verdict'];
-  return {
-    titles,
-    isFigure: (column: number): boolean => column >= 2 && column < titles.length - 1,
-    rows: rows.map(({ drill, system, verdict, downtimeMs, limitMs, baselineMs, lost }) => ({
-      verdict,
-      cells: [
-        drill,
-        system ?? missingValue,
-        formatDrillDuration(downtimeMs),
-        lost === null && system !== null ? 'unknown' : formatCount(lost),
-        limitMs === null ? missingValue : formatTimeLimit(limitMs),
-        ...(hasBaseline ? [formatDrillDuration(baselineMs)] : []),
-        verdict,
-      ],
-    })),
-  };
 }
 
 /** Returns a note for each system that lost writes and has advice on how to prevent that. */

@@ -1,5 +1,5 @@
 /** Formats drill measurements for sentences and tables. All functions are pure; null is shown as a dash. */
-import { formatCount, missingValue } from '../../base/format.ts';
+import { formatCount, formatSeconds, missingValue } from '../../base/format.ts';
 import type { DowntimePrediction } from './report.ts';
 
 /** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
@@ -13,18 +13,18 @@ export function formatDrillDuration(ms: number | null): string {
 }
 
 /** Formats a configured time limit: `60 s`, `2.5 s`, `500 ms`. */
-export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${formatSeconds(ms)} s`);
+export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : formatSeconds(ms));
 
 /** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `no downtime`. */
 export function formatPredictedRange({ minMs, maxMs }: Pick<DowntimePrediction, 'minMs' | 'maxMs'>): string {
   if (maxMs === 0) return 'no downtime';
   return maxMs < 1000
     ? `${Math.round(minMs)}–${Math.round(maxMs)} ms`
-    : `${formatSeconds(minMs)}–${formatSeconds(maxMs)} s`;
+    : `${Math.round(minMs / 100) / 10}–${formatSeconds(maxMs)}`;
 }
 
 /** Formats data loss as the value after a label: `0 writes`, `1 write`, `unknown`. */
-export const formatLostWrites = (lost: number | null): string =>
+const formatLostWrites = (lost: number | null): string =>
   lost === null ? 'unknown' : `${formatCount(lost)} ${lost === 1 ? 'write' : 'writes'}`;
 
 /**
@@ -42,8 +42,6 @@ const quoteForYaml = (name: string): string => (/^[a-z_][\w.]*$/i.test(name) ? n
 /** Formats the line for .paws-top.yaml that accepts the differences in these tables, columns or keys. */
 export const formatAcceptLine = (names: readonly string[]): string =>
   `rehearse: { accept: [${[...new Set(names)].map(quoteForYaml).join(', ')}] }`;
-
-const formatSeconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
 
 /** What a report stores for a PostgreSQL server that flushes each commit, but waits for no standby. */
 export const asynchronousCommits = 'asynchronous: the last commits may be lost';

@@ -1,5 +1,5 @@
 import { Box } from 'ink';
-import { formatDuration, formatList, formatTimer } from '../../base/format.ts';
+import { formatDuration, formatList, formatTimer, formatWholeSeconds } from '../../base/format.ts';
 import type {
   ActionPreview,
   ActionProgress,
@@ -132,7 +132,7 @@ export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
 
 function Outcome({ stage, startedAt, endedAt, result, now }: ActionProgress & { readonly now: number }) {
   const elapsedMs = Math.max(0, (endedAt ?? now) - startedAt);
-  const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : formatDuration(elapsedMs);
+  const took = endedAt === null ? formatWholeSeconds(elapsedMs) : formatDuration(elapsedMs);
   if (stage === 'done') return <Paragraphs bullet={bullets.done}>{`Done after ${took}: ${result ?? ''}`}</Paragraphs>;
   if (stage === 'failed')
     return <Paragraphs bullet={bullets.error}>{`Failed after ${took}: ${result ?? ''}`}</Paragraphs>;

@@ -1,22 +1,20 @@
 import { formatTimer, plural } from '../../base/format.ts';
 import { selectDrillTopology } from '../../drills/observe/topology-history.ts';
-import { formatFaultOffset } from '../../drills/report/result-view.ts';
-import { withSystemTitle } from '../../drills/report/summary-view.ts';
+import { buildDrillDocument, buildTimeline } from '../../drills/report/drill-document.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
 import type { Topology } from '../../model/topology.ts';
 import { drawTopology } from '../../stack/topology/draw.ts';
 import type { DrillProgress } from '../../systems/contract/drills/types.ts';
-import { systemTitle } from '../../systems/systems.ts';
 import { joinSpans, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
+import { sanitizeText, wrapText } from '../../text/text.ts';
 import type { AreaSize } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { toLayerTarget } from '../components/MouseArea.tsx';
 import { useScroll } from '../components/ScrollView.tsx';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
-import { drawLiveLanes, drawResultLanes } from './drill-lanes.ts';
+import { drawDocument, drawTimeline } from './draw-document.ts';
+import { drawLiveLanes } from './drill-lanes.ts';
 import { drawDrillPhaseTable, drillRowsFromProgress, slowRecoveryWarnings } from './drill-phases.ts';
-import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
 import { drillStageLabels, summarizeFaults } from './drill-text.ts';
 
 /** The lines of one part of the screen. */
@@ -32,11 +30,12 @@ export function DrillPage({ layer, view, now, progress, report }: LayerProps<'dr
   const inside = useFrameInside();
 
   let mainSections: readonly Section[];
-  if (report !== null) mainSections = reportSections(report, inside.columns, progress);
+  if (report !== null)
+    mainSections = drawDocument(buildDrillDocument(report, 'screen', progress ?? {}), inside.columns);
   else if (progress !== null) mainSections = progressSections(progress, now, inside);
   else mainSections = [[[span('no drill is running', 'faint')]]];
 
-  const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
+  const timeline = drawTimeline(buildTimeline((report ?? progress)?.timeline ?? []), inside.columns);
   const topology = progress && view ? selectDrillTopology(progress.plan, view) : (report?.topology?.after ?? []);
   // The diagram follows the status line of a running drill, and comes last in a result.
   const topologyIndex = report === null ? 1 : mainSections.length;
@@ -95,15 +94,6 @@ function progressSections(progress: DrillProgress, now: number, { columns, lines
   return [...aboveLanes, fits ? lanes : lanes.slice(1)].filter((section) => section.length > 0);
 }
 
-/** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
-function reportSections(report: DrillReport, columns: number, progress: DrillProgress | null): readonly Section[] {
-  return [
-    drawDrillVerdict(report, columns),
-    drawDrillResults(report, columns, progress?.comparisons),
-    drawResultLanes(report, progress?.clientLanes, columns),
-  ].filter((part) => part.length > 0);
-}
-
 function drawStatusLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
   const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
   const status = [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])]];
@@ -114,19 +104,4 @@ function drawStatusLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, n
 
   const waitingLines = wrapText(sanitizeText(`waiting for ${waitsFor}`), columns);
   return [statusLine, ...waitingLines.map((text) => [span(text, 'faint')])];
-}
-
-function timelineLines(timeline: DrillReport['timeline'], columns: number): readonly Spans[] {
-  if (timeline.length === 0) return [];
-  return [
-    [span('Timeline', 'strong')],
-    ...timeline.map(({ atMs, source, text }): Spans => {
-      const time = `${formatFaultOffset(atMs, columns >= 70 ? 2 : 1)} s`;
-      return [
-        span(padToWidth(time, 9, 'right'), 'faint'),
-        span(`  ${padToWidth(sanitizeText(systemTitle(source)), 9)} `, 'faint'),
-        span(sanitizeText(withSystemTitle(text))),
-      ];
-    }),
-  ];
 }

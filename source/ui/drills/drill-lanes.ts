@@ -1,9 +1,8 @@
 /** A lane is a one-line chart of the test writes that a drill sent through one entry point. */
 import { formatCount } from '../../base/format.ts';
+import type { Chart } from '../../drills/report/document.ts';
 import { listLegendEntries } from '../../drills/report/lane-view.ts';
-import { nameClient } from '../../drills/report/summary-view.ts';
 import type { WriteCounts } from '../../model/drills/ledger.ts';
-import type { DrillReport } from '../../model/drills/report.ts';
 import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
@@ -44,29 +43,18 @@ export function drawLiveLanes(rows: readonly DrillSystemRow[], progress: DrillPr
   return injected ? [...lines, drawTimeAxis(axis)] : lines;
 }
 
-/** Draws the legend, one line for each entry point, and the time axis. Only a drill that ran on this screen has `clientLanes`. */
-export function drawResultLanes(
-  report: DrillReport,
-  clientLanes: DrillProgress['clientLanes'],
-  columns: number,
-): Spans[] {
-  const { apps = [], services = [] } = report;
-  const inResult = [...apps.map(({ app }) => app), ...services.map(({ service }) => service)];
-  const lanes = [
-    ...report.systems.map(({ system, lane }) => ({ name: systemTitle(system), lane })),
-    ...(clientLanes ?? [])
-      .filter(({ name }) => inResult.includes(name))
-      .map(({ name, lane }) => ({ name: sanitizeText(nameClient(name, report)), lane })),
-  ];
-  if (report.systems.length === 0) return [];
-
-  const nameWidth = Math.min(Math.floor(columns / 2), Math.max(...lanes.map(({ name }) => widthOf(name))));
-  const options = { columns: columns - nameWidth - 2, injected: report.injectedAt !== null };
+/** Draws the legend, one line for each lane, and the time axis. */
+export function drawResultLanes({ lanes, isInjected }: Chart, columns: number): Spans[] {
+  const nameWidth = Math.min(
+    Math.floor(columns / 2),
+    Math.max(...lanes.map(({ name }) => widthOf(sanitizeText(name)))),
+  );
+  const options = { columns: columns - nameWidth - 2, injected: isInjected };
   const axis = fitTimeAxis(
     lanes.map(({ lane }) => lane),
     options,
   );
-  const label = (name: string) => span(`${padToWidth(name, nameWidth)}  `, 'strong');
+  const label = (name: string) => span(`${padToWidth(sanitizeText(name), nameWidth)}  `, 'strong');
   const charts = lanes.map(({ lane }) => drawWriteChart(lane, axis));
 
   return [

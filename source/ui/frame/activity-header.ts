@@ -1,5 +1,5 @@
 /** Shows running drills and actions on every screen: their status in the header, and the notices below it. */
-import { plural } from '../../base/format.ts';
+import { formatWholeSeconds, plural } from '../../base/format.ts';
 import type { DrillVerdict } from '../../model/drills/report.ts';
 import type { FailoverWait } from '../../model/presence.ts';
 import type { StackState } from '../../model/view.ts';
@@ -21,8 +21,6 @@ export function activityIndicators(drawn: ScreenModel): readonly Spans[] {
   const action = actionHeader(model);
   return action.length > 0 ? action : drillHeader(model);
 }
-
-const formatWholeSeconds = (ms: number): string => `${Math.floor(Math.max(0, ms) / 1000)} s`;
 
 /** Returns the drill status for the header of every screen, as alternative wordings, longest first. */
 function drillHeader({ drills, now }: Pick<ScreenModel, 'drills' | 'now'>): readonly Spans[] {

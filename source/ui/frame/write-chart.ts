@@ -1,5 +1,11 @@
 /** Draws the test writes of a drill as one-line charts (lanes) on a shared time axis. A column is one time step. */
-import { classifySlices, type LaneCell, laneCells } from '../../drills/report/lane-view.ts';
+import {
+  chooseTickMs,
+  classifySlices,
+  type LaneCell,
+  laneCells,
+  minColumnsPerTick,
+} from '../../drills/report/lane-view.ts';
 import type { WriteHistogram } from '../../model/drills/ledger.ts';
 import type { DowntimePrediction } from '../../model/drills/report.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
@@ -61,15 +67,12 @@ export function drawWriteChart(
   });
 }
 
-const tickSeconds = [1, 2, 5, 10, 15, 30, 60, 120, 300];
-const minTickColumns = 9;
-
 /** Draws the seconds since the fault. A label begins in the column of its time. */
 export function drawTimeAxis({ stepMs, columns }: TimeAxis): Spans {
-  const seconds = tickSeconds.find((candidate) => (candidate * 1_000) / stepMs >= minTickColumns) ?? 600;
+  const tickMs = chooseTickMs(minColumnsPerTick * stepMs);
   let line = '';
   for (const [column, step] of columns.entries()) {
-    const label = labelColumn(step, stepMs, seconds * 1_000);
+    const label = labelColumn(step, stepMs, tickMs);
     if (label !== '' && column + label.length <= columns.length) line = line.padEnd(column) + label;
   }
   return [span(line, 'faint')];

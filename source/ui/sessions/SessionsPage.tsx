@@ -93,9 +93,9 @@ export function ActivityDetails({ layer, ...model }: LayerProps<'detail'> & Mode
   return <FactsView details={{ title, facts: shown }} position={layer} />;
 }
 
-export const nameColumns = 11;
+const nameColumns = 11;
 
-export const drawFacts = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
+const drawFacts = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
   facts.flatMap(([name, text]) => {
     const nonEmptyLines = text.match(/.+/g) ?? [];
     if (name === 'fix') return labelledLines(name.padEnd(nameColumns), nonEmptyLines, columns, 'plain', adviceSpans);

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
 import {
@@ -19,6 +18,7 @@ import {
 } from '../../../source/model/drills/rehearsal.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { listFixes } from '../../../source/rehearsal/fixes.ts';
+import { printRuns } from '../../helpers/print-reports.ts';
 
 const data = (result: WriteComparison['result']) => ({ data: { result, committed: [], differences: [] } });
 const trial: Trial = {
@@ -235,7 +235,7 @@ test('one hanging trial among passed ones is enough for the note on --timeout', 
 test('a long headline keeps its end, and shortens only its statement', () => {
   const statement = { number: 1, text: `INSERT INTO orders (${'a_column, '.repeat(9)}id)` };
   const { verdict, rehearsal } = judge({ trials: [{ ...trial, statement, ...data('dropped') }] });
-  const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
+  const text = printRuns('terminal', [{ verdict, rehearsal } as DrillReport]);
   expect(text.split('\n  data')[0]).toMatch(/^FAILED[^…]*INSERT[^…]*…\s+is\s+lost$/);
 });
 
@@ -262,7 +262,7 @@ test('one bug is one entry, the worst is first, and the summary fits a screen', 
   expect(Object.fromEntries(problems[1]?.facts ?? [])['to accept']).toContain('# covers only commit-0,');
   expect(problems[0]?.title).toContain('COMMIT of orders');
 
-  const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
+  const text = printRuns('terminal', [{ verdict, rehearsal } as DrillReport]);
   expect(text.split('\n').slice(0, 12).join('\n')).toMatch(/41 +lines +clean 3 rows +cut 1/);
 });
 

@@ -167,7 +167,7 @@ if (runsLongScenarios()) {
     );
     const { code, stdout } = await run.finished;
     expect(code).toBe(0);
-    expect(stdout.match(/^### Measurement: passed · no failover seen$/gm)).toHaveLength(2);
+    expect(stdout.match(/^### Measurement: passed \(no failover seen · /gm)).toHaveLength(2);
     expect(stdout).toContain('true stayed available');
     expect(stdout).not.toContain('noise');
 

@@ -1,9 +1,9 @@
 /** Feeds the same attempts to the code that builds the reports of a drill, of `measure` and of an imitation. */
+
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type AppProbe, isAppSteady } from '../../../source/application/probe.ts';
 import { addRemediesToReport } from '../../../source/application/remedies.ts';
-import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import type { MeasuredClient } from '../../../source/drills/measure/client.ts';
 import { buildMeasurementReport } from '../../../source/drills/measure/report.ts';
 import { createRequestLane } from '../../../source/drills/measure/request-lane.ts';
@@ -15,6 +15,7 @@ import type { LossUnknown } from '../../../source/model/drills/outage.ts';
 import type { DrillReport, LimitsBySystem } from '../../../source/model/drills/report.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
+import { printRuns } from '../../helpers/print-reports.ts';
 
 const intervalMs = 50;
 const faultAt = 3_000;
@@ -239,7 +240,7 @@ test('writes that could not survive are no downtime, and meet no limit on loss',
   expect(limited.measure.codes).toEqual(['drill.loss-unknown']);
 });
 
-const textOf = (report: DrillReport): string => formatDrillReport(report, { color: false, width: 200 });
+const textOf = (report: DrillReport): string => printRuns('terminal', [report], { color: false, width: 200 });
 const outage: Step[] = [
   ['refused', 5_000],
   ['ok', 20_000],
@@ -296,7 +297,7 @@ test('a pass with lost writes says so first, with two figures and two marks', ()
   expect(measure.systems).toMatchObject([{ outageMs: 7_050, availability, maxLost: null }]);
 
   for (const report of [drill, measure]) {
-    const text = formatDrillReport(report, { color: false, width: 100 });
+    const text = printRuns('terminal', [report], { color: false, width: 100 });
     expect(text).toMatch(/^PASSED.* 40 writes lost.*no limit/);
     expect(text).toMatch(/5\.0 s without service.*1\.9 s/);
     expect(text).toMatch(report === drill ? /█!+✖+▄?█/ : /open connection \.+─+/);

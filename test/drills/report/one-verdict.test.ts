@@ -3,17 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type DrillRunResults, printDrillResults } from '../../../source/commands/drill/drill-results.ts';
-import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { createDrillReportWatcher } from '../../../source/commands/recording/recording-drills.ts';
 import { type LoadSample, startHostLoadSampling, summarizeHostLoad } from '../../../source/drills/observe/host-load.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
-import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { createMetricCounters } from '../../../source/metrics/counters.ts';
-import { drawDrillVerdict } from '../../../source/ui/drills/drill-result.ts';
 import { inconclusiveReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { defaultFlagsOf } from '../../helpers/flags.ts';
 import { rejudge } from '../../helpers/judge.ts';
+import { printRuns } from '../../helpers/print-reports.ts';
 
 const options = { color: false, ascii: false, width: 200 };
 
@@ -129,8 +127,13 @@ describe('host load', () => {
 
   test.each([true, false])('is noted in every report format only if it was an overload: %s', (overloaded) => {
     const report = { ...patroniLeaderKill, hostLoad: summarizeHostLoad(samples(overloaded ? 6 : 0), 30) };
-    const screen = JSON.stringify(drawDrillVerdict(report, 200));
-    for (const text of [formatDrillReport(report, options), renderHtmlReport([report]), formatJunit([report]), screen])
+    const screen = printRuns('screen', [report], options);
+    for (const text of [
+      printRuns('terminal', [report], options),
+      printRuns('html', [report]),
+      formatJunit([report]),
+      screen,
+    ])
       expect(text.includes('was overloaded')).toBe(overloaded);
   });
 });

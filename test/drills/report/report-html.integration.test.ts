@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { type Browser, startChromium } from '../../helpers/chromium.ts';
 import {
@@ -15,6 +14,7 @@ import {
   redisFailover,
   repeatedRunReports,
 } from '../../helpers/drill-reports.ts';
+import { printRuns } from '../../helpers/print-reports.ts';
 
 let browser: Browser;
 beforeAll(async () => {
@@ -26,7 +26,7 @@ async function open(reports: readonly DrillReport[]) {
   const folder = await mkdtemp(join(tmpdir(), 'paws-top-page-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const url = pathToFileURL(join(folder, 'report.html')).href;
-  await writeFile(join(folder, 'report.html'), renderHtmlReport(reports));
+  await writeFile(join(folder, 'report.html'), printRuns('html', reports));
   return { url, page: await browser.openPage(url) };
 }
 const text = 'document.body.innerText';

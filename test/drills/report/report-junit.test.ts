@@ -49,7 +49,7 @@ test('each system is a test case timed by its recovery, and healing is a test ca
     ['healed', '0.000'],
   ])
     expect(xml).toContain(`<testcase name="${name}" classname="paws-top.cascade" time="${time}"`);
-  expect(xml).toContain('lost: cascademn7m01-000058, acknowledged by redis1 at -0.048 s');
+  expect(xml).toContain('lost: cascademn7m01-000058, acked by redis1 at −0.048 s');
 });
 
 test('a failed drill is a failure with its reasons, even if only the healing failed', () => {
@@ -84,7 +84,7 @@ test('a drill that has passed with an unknown loss is no error, and says that th
   }));
   const xml = formatJunit([{ ...redisFailover, verdict: 'passed', systems }]);
   expect(xml).toContain('failures="0" errors="0"');
-  expect(xml).toContain('read back: unknown lost');
+  expect(xml).toContain('data loss (RPO): unknown');
 });
 
 test('runs of the same drill get distinct names', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { formatDrillPlan, formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
+import { formatDrillPlan } from '../../../source/commands/drill/plan-text.ts';
 import { drillCatalogue } from '../../../source/drills/plan/catalogue.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';
@@ -8,6 +8,7 @@ import type { Incident } from '../../../source/model/incident.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { systemNames } from '../../../source/systems/by-system.ts';
 import { eventOf } from '../../helpers/events.ts';
+import { printRuns } from '../../helpers/print-reports.ts';
 import { proxySnapshot } from '../../helpers/proxies.ts';
 import { done, fakeDrills, lane, report, result } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
@@ -79,7 +80,7 @@ describe('the result of a drill through two proxies', () => {
   });
 
   test('says each figure once in the terminal', () => {
-    const text = formatDrillReport(throughProxies, { color: false, width: 100 }, clientLanes);
+    const text = printRuns('terminal', [throughProxies], { width: 100, clientLanes: [clientLanes] });
     expectSaidOnce(text);
     expect(count(text, 'the lease of')).toBe(1);
     expect(text).toMatchSnapshot();
@@ -102,7 +103,7 @@ describe('the result of a drill through two proxies', () => {
 
   test('has a row for a Service', () => {
     const services = [{ service: 'pg-rw', system: 'patroni', outageMs: 25_100, acked: 90, lost: 2 }];
-    const text = formatDrillReport({ ...throughProxies, services }, { color: false, width: 80 });
+    const text = printRuns('terminal', [{ ...throughProxies, services }], { color: false, width: 80 });
     expect(text).toMatch(/^ {2}Service pg-rw +25\.1 s +2 of 90 +60 s/m);
   });
 });

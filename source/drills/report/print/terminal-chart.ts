@@ -2,11 +2,19 @@
  * Draws a drill's test writes over time. Each row is a lane: the counts of acknowledged, failed and indeterminate
  * writes in consecutive slices of `sliceMs`. Times are relative to the fault, so they are negative before it.
  */
-import { displayWidth, pad, sanitizeLine } from '../../base/format.ts';
-import { classifySlices, type LaneCell, laneCells, listLegendEntries } from '../../drills/report/lane-view.ts';
-import type { WriteHistogram } from '../../model/drills/ledger.ts';
-import type { RecoveryPhases } from '../../model/drills/report.ts';
-import { colourize, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
+import { displayWidth, pad, sanitizeLine } from '../../../base/format.ts';
+import type { WriteHistogram } from '../../../model/drills/ledger.ts';
+import type { RecoveryPhases } from '../../../model/drills/report.ts';
+import { colourize, type TextOptions, wrapWithHangingIndent } from '../../../text/plain-table.ts';
+import type { Lane } from '../document.ts';
+import {
+  chooseTickMs,
+  classifySlices,
+  type LaneCell,
+  laneCells,
+  listLegendEntries,
+  minColumnsPerTick,
+} from '../lane-view.ts';
 
 /** What one column of a lane shows. Null if the column is before the lane's start or after its end. */
 type CellKind = LaneCell | null;
@@ -19,22 +27,11 @@ const phaseMarkers = [
   { letter: 'R', label: 'redundant', phase: 'redundantMs' },
 ] as const;
 
-/** One row of the chart. If it has `phases`, a line of markers for them is drawn above it. */
-export type NamedLane = {
-  readonly name: string;
-  readonly lane: WriteHistogram;
-  readonly phases?: RecoveryPhases | undefined;
-  /** When the lane's connection was closed. */
-  readonly closedMs?: number | undefined;
-};
-
 type Scale = { readonly fromMs: number; readonly toMs: number; readonly columns: number };
 
-/** Draws each lane on one line, above their common time axis and the legend. Empty if there were no writes. */
-export function formatWriteTimeline(allLanes: readonly NamedLane[], { color, width }: TextOptions): string[] {
+/** Draws each lane on one line, below the markers of its phases, and then the common time axis and the legend. */
+export function formatWriteTimeline(allLanes: readonly Lane[], { color, width }: TextOptions): string[] {
   const lanes = allLanes.filter(({ lane }) => lane.acked.length > 0);
-  if (lanes.length === 0) return [];
-
   const longestName = Math.max(...lanes.map(({ name }) => displayWidth(sanitizeLine(name))));
   const nameWidth = Math.min(longestName, Math.floor(width / 2));
   const scale = {
@@ -63,7 +60,7 @@ export function formatWriteTimeline(allLanes: readonly NamedLane[], { color, wid
 }
 
 /** Returns the time that the axis must reach to show all slices and markers. A phase that is null counts as 0. */
-function findEndMs({ lane, phases }: NamedLane): number {
+function findEndMs({ lane, phases }: Lane): number {
   const times = Object.values(phases ?? {}).map((ms) => Number(ms) + lane.sliceMs);
   return Math.max(lane.fromMs + lane.sliceMs * lane.acked.length, ...times);
 }
@@ -83,7 +80,7 @@ function formatMarkers(phases: RecoveryPhases, scale: Scale): string {
   return markers.join('');
 }
 
-function classifyColumns({ lane, closedMs }: NamedLane, scale: Scale): readonly CellKind[] {
+function classifyColumns({ lane, closedMs }: Lane, scale: Scale): readonly CellKind[] {
   const slicesByColumn = Array.from({ length: scale.columns }, (): number[] => []);
   for (const index of lane.acked.keys()) {
     // A slice that is wider than one column fills every column it covers.
@@ -101,13 +98,8 @@ function classifyColumns({ lane, closedMs }: NamedLane, scale: Scale): readonly 
   });
 }
 
-const tickStepsSeconds = [1, 2, 5, 10, 15, 30, 60, 120, 300];
-const maxTickStepSeconds = 600;
-const minColumnsPerTick = 9;
-
 function formatAxis(scale: Scale): string {
-  const isWideEnough = (seconds: number): boolean => (seconds * 1000) / msPerColumn(scale) >= minColumnsPerTick;
-  const step = tickStepsSeconds.find(isWideEnough) ?? maxTickStepSeconds;
+  const step = chooseTickMs(minColumnsPerTick * msPerColumn(scale)) / 1000;
   const ticks = blank(scale.columns);
   for (let seconds = 0; seconds * 1000 < scale.toMs; seconds += step) {
     const label = seconds === 0 ? '0' : `${seconds} s`;
