@@ -1,3 +1,7 @@
+/**
+ * Starts the included stack's Redis nodes. Their start scripts compare the data and choose the master themselves
+ * (compose/redis/decide), so this reads no file. It only passes on their question, and the user's answer.
+ */
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { shell } from '../../../base/quoting.ts';
